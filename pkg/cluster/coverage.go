@@ -51,6 +51,9 @@ type Cover struct {
 	Watchdog bool
 	// StaysOff is true if every successful fencing cuts the node's power, and the cluster does not restore it.
 	StaysOff bool
+	// CutsPower is true if the node has fencing levels, and each of them cuts its power or is a grace period. Without
+	// a level, Pacemaker may call only the hook.
+	CutsPower bool
 	// Connection is how the cluster would detect the node's failure.
 	Connection Connection
 }
@@ -102,5 +105,22 @@ func coverOf(c cibconfig.Config, hooks []cibconfig.Primitive, node string) Cover
 	}
 	cover.Watchdog = cover.Watchdog && !cover.Gap
 	cover.StaysOff = !cover.Gap && !c.Reboots() && !ByWatchdog(c, node) && !c.MaySpare(node)
+	cover.CutsPower = cutsPower(c, levels)
 	return cover
+}
+
+func cutsPower(c cibconfig.Config, levels []cibconfig.Level) (found bool) {
+	for _, l := range levels {
+		var cuts, spares bool
+		for _, id := range l.Devices {
+			device, _ := c.Primitive(id)
+			cuts = cuts || id != Watchdog && c.CutsPower(device)
+			spares = spares || device.Type == cibconfig.Patience
+		}
+		if !cuts && !spares {
+			return false
+		}
+		found = found || cuts
+	}
+	return found
 }

@@ -53,6 +53,7 @@ func TestCoverageOfARemoteNode(t *testing.T) {
 		{"a watchdog, and no hook would take the node", other, []string{"watchdog"}, Cover{Plug: "compute-1", Gap: true, Level: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			c.want.CutsPower = c.levels != nil && !strings.Contains(fmt.Sprint(c.levels), "watchdog")
 			got := CoverageOf(coveredCluster(c.hostMap, c.levels...)).Nodes
 			if diff := cmp.Diff(map[string]Cover{"compute-1": c.want}, got); diff != "" {
 				t.Error(diff)
@@ -83,6 +84,14 @@ func TestCoverageOfClusterOptions(t *testing.T) {
 		config.Properties[c.name] = c.value
 		if got := CoverageOf(config); got.FencingOff != c.fencingOff || got.OutlivesQuorum != c.outlives || got.Option != "stonith-enabled" {
 			t.Errorf("%s=%s: %+v", c.name, c.value, got)
+		}
+	}
+}
+
+func TestALevelWithoutAPowerDeviceCutsNoPower(t *testing.T) {
+	for _, levels := range [][]string{{"hook"}, {"patience"}, {"ipmi,hook", "hook"}, {"missing"}} {
+		if CoverageOf(coveredCluster("", levels...)).Nodes["compute-1"].CutsPower {
+			t.Errorf("%q cut the power", levels)
 		}
 	}
 }

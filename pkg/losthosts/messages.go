@@ -40,7 +40,7 @@ func (c condition) entries(hosts []host) []status.Host {
 			if len(h.fencings) > 0 {
 				entry.Updated = h.fencings[0].Completed
 			}
-			message = c.fencingMessage(h.name, entry.Host, h.instances())
+			message = h.withFencingOffer(c, c.fencingMessage(h.name, entry.Host, h.instances()))
 		case c == rebooted:
 			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.off
 			entry.Outage = h.guests.outage.stored()

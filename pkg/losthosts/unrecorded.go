@@ -1,6 +1,7 @@
 package losthosts
 
 import (
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -113,4 +114,17 @@ func (c condition) unrecordedMessage(node, name, count string) record.Message {
 			Action: manualAction}
 	}
 	return record.Message{}
+}
+
+// withFencingOffer puts 'host --fence' before a message's advice to declare the host off, if that command can work. It
+// is the safe one, since it does not rest on the operator's word. After a failed fencing or a watchdog's, the host's
+// fence devices have just proved useless.
+func (h host) withFencingOffer(c condition, m record.Message) record.Message {
+	noDeviceHasFailed := c == lostWithoutFencing || c == notRecorded
+	canBeFenced := h.cover.CutsPower && h.quorum && !h.fencingOff
+	if noDeviceHasFailed && canBeFenced {
+		m.Action = record.Steps("To power it off and evacuate it: nova-evac host --fence "+h.novaName(),
+			"If that fails, "+strings.ToLower(m.Action[:1])+m.Action[1:])
+	}
+	return m
 }
