@@ -71,6 +71,8 @@ type Config struct {
 
 	// Metrics, Webhook and WebhookSecretFile are empty if not configured.
 	Metrics, Webhook, WebhookSecretFile string
+	// MetricsExpose is the value of metrics_expose.
+	MetricsExpose string
 	// Records is the path of a records file. Empty selects the cluster's CIB.
 	Records  string
 	StateDir string
@@ -181,6 +183,9 @@ func Load(sources Sources) (cfg Config, warnings []string, err error) {
 			text = sources.expandPath(text)
 		}
 		invalid := p.set(text)
+		if invalid == nil && p.Name == "metrics" {
+			invalid = checkExposure(text, values["metrics_expose"])
+		}
 		if invalid == nil {
 			warnings = append(warnings, p.warnings(text)...)
 			continue

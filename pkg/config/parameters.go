@@ -466,11 +466,21 @@ func table(c *Config) []Parameter {
 				"lacks capacity elsewhere. They are disabled again when they are empty and no evacuation is pending.",
 		},
 		{
-			Name: "metrics", Group: Supervision, Kind: Loopback, WhenUnset: "none", Placeholder: "address",
+			Name: "metrics", Group: Supervision, Kind: Address, WhenUnset: "none", Placeholder: "address",
 			dest:  &c.Metrics,
 			Short: "listen address for metrics and the status page, such as 127.0.0.1:9817",
-			Long: "A loopback address and port, such as 127.0.0.1:9817, on which the supervisor serves Prometheus " +
-				"metrics at /metrics and a status page at /. There is no authentication. Empty disables both.",
+			Long: "An IP address and port, such as 127.0.0.1:9817, on which the supervisor serves Prometheus " +
+				"metrics at /metrics and a status page at /. There is no authentication, so any but a loopback " +
+				"address needs metrics_expose. Empty disables both.",
+		},
+		{
+			Name: "metrics_expose", Group: Supervision, Kind: OneOf, Default: exposeNothing, Placeholder: "what",
+			dest:   &c.MetricsExpose,
+			Values: []string{exposeNothing, exposeMetrics, exposeAll},
+			Short:  "what other machines may read at the address of metrics",
+			Long: "What the supervisor serves if metrics is not a loopback address. With nothing, such an address " +
+				"is refused. With metrics, it serves only the metrics. With all, it also serves the status page, " +
+				"which has the names of tenants' instances.",
 		},
 		{
 			Name: "webhook", Group: Supervision, Kind: URL, WhenUnset: "none", Placeholder: "url", dest: &c.Webhook,

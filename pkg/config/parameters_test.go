@@ -120,7 +120,7 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 				t.Error("its default cannot be read:", err)
 			}
 			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
-				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Loopback: new(string),
+				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Address: new(string),
 				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
 			if reflect.TypeOf(p.dest) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.dest, want)

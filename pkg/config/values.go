@@ -26,7 +26,7 @@ const (
 	Seconds       // a positive duration, in seconds or with a unit
 	OneOf         // one of Parameter.Values, in any case
 	SomeOf        // any of Parameter.Values, separated by spaces or commas
-	Loopback      // a loopback address with a port, such as 127.0.0.1:9817
+	Address       // an IP address with a port, such as 127.0.0.1:9817
 	URL           // an http:// or https:// URL
 	File          // the path of a file; ~ is the user's home directory
 	Files         // file paths, separated by spaces or commas
@@ -102,8 +102,8 @@ func (p Parameter) parseString(text string) (string, error) {
 	case text == "":
 	case p.Kind == OneOf:
 		return p.parseOneOf(text)
-	case p.Kind == Loopback:
-		return text, p.checkLoopback(text)
+	case p.Kind == Address:
+		return text, p.checkAddress(text)
 	case p.Kind == URL:
 		return text, p.checkURL(text)
 	}
@@ -200,13 +200,12 @@ func (p Parameter) parseOneOf(text string) (string, error) {
 	return "", fmt.Errorf("%s is %q: expected one of %s", p.Name, text, strings.Join(p.Values, ", "))
 }
 
-// checkLoopback rejects any address but a loopback one, since other machines could read what is served there.
-func (p Parameter) checkLoopback(text string) error {
+// checkAddress rejects anything but an IP address with a port.
+func (p Parameter) checkAddress(text string) error {
 	host, port, err := net.SplitHostPort(text)
 	number, portErr := strconv.ParseUint(port, 10, 16)
-	if ip := net.ParseIP(host); err != nil || portErr != nil || number == 0 || ip == nil || !ip.IsLoopback() {
-		return fmt.Errorf("%s: %q is not a loopback address with a port, such as 127.0.0.1:9817",
-			p.Name, text)
+	if err != nil || portErr != nil || number == 0 || net.ParseIP(host) == nil {
+		return fmt.Errorf("%s: %q is not an IP address with a port, such as 127.0.0.1:9817", p.Name, text)
 	}
 	return nil
 }

@@ -120,7 +120,8 @@ func (d Daemon) Run(ctx context.Context) error {
 	if d.Config.Metrics != "" {
 		go func() {
 			// The supervisor works without metrics.
-			if err := d.Metrics.Serve(ctx, d.Config.Metrics, node, events.snapshots); err != nil {
+			endpoint := metrics.Endpoint{Address: d.Config.Metrics, HasPage: d.Config.ServesStatusPage(), Node: node}
+			if err := d.Metrics.Serve(ctx, endpoint, events.snapshots); err != nil {
 				log.Warnf("metrics: %v", err)
 			}
 		}()

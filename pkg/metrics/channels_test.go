@@ -261,7 +261,7 @@ func TestEachStateShowsInEachChannel(t *testing.T) {
 			m.watch(source)
 			get := func(path string) string {
 				response := httptest.NewRecorder()
-				m.handler("ctl1", source, func() time.Time { return now }).ServeHTTP(response,
+				m.handler(withPage, source, func() time.Time { return now }).ServeHTTP(response,
 					httptest.NewRequest("GET", path, nil))
 				return response.Body.String()
 			}

@@ -44,9 +44,11 @@ var threeHosts = fakeSupervisor{cluster: status.Snapshot{Census: &status.Census{
 	{Host: "*", Phase: status.Unprotected, Cause: status.FencingOff, Since: at, WaitingFor: "Switch fencing on."},
 }}
 
+var withPage = Endpoint{HasPage: true, Node: "ctl1"}
+
 func getMetrics(t *testing.T, m *Metrics, s Source, path string) (int, string) {
 	t.Helper()
-	server := httptest.NewServer(m.handler("ctl1", s, func() time.Time { return at.Add(90 * time.Second) }))
+	server := httptest.NewServer(m.handler(withPage, s, func() time.Time { return at.Add(90 * time.Second) }))
 	defer server.Close()
 	answer, err := http.Get(server.URL + path)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -14,15 +15,35 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
+// maxConnections limits the open connections. Clients need no credentials, and must not use up the file descriptors
+// that an evacuation needs.
+const maxConnections = 64
+
+// Endpoint says where and what a supervisor serves.
+type Endpoint struct {
+	// Address is a TCP address.
+	Address string
+	// HasPage is true if the status page is served beside the metrics. Node is the controller that it names.
+	HasPage bool
+	Node    string
+}
+
 // handler answers /metrics for Prometheus, and / with a page that shows the hosts of s.
-func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Handler {
+func (m *Metrics) handler(e Endpoint, s Source, now func() time.Time) http.Handler {
 	mux := http.NewServeMux()
 	// If two metrics are the same, the page still shows all others. A records file can have two lines for a host.
 	mux.Handle("GET /metrics", promhttp.HandlerFor(m.registry,
 		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		if !e.HasPage {
+			http.Error(w, "The metrics are at /metrics. The status page needs a loopback address, or metrics_expose=all.",
+				http.StatusNotFound)
+			return
+		}
 		var text bytes.Buffer
-		page := status.Page{Snapshot: s.Snapshot(), Node: node, Now: now(), Stuck: s.Healthy(), Degraded: s.Degraded()}
+		page := status.Page{
+			Snapshot: s.Snapshot(), Node: e.Node, Now: now(), Stuck: s.Healthy(), Degraded: s.Degraded(),
+		}
 		if err := page.HTML(&text); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -34,16 +55,31 @@ func (m *Metrics) handler(node string, s Source, now func() time.Time) http.Hand
 	return mux
 }
 
-// Serve listens at a TCP address until ctx ends. It serves /metrics, and a status page at / for the supervisor s,
-// which runs on node. Call it at most once.
-func (m *Metrics) Serve(ctx context.Context, address, node string, s Source) error {
+// limitConnections returns a hook for http.Server.ConnState that closes the connections beyond maxConnections.
+func limitConnections() func(net.Conn, http.ConnState) {
+	var open atomic.Int64
+	return func(conn net.Conn, state http.ConnState) {
+		switch state {
+		case http.StateNew:
+			if open.Add(1) > maxConnections {
+				_ = conn.Close()
+			}
+		case http.StateClosed:
+			open.Add(-1)
+		}
+	}
+}
+
+// Serve serves the state of the supervisor s until ctx ends. Call it at most once.
+func (m *Metrics) Serve(ctx context.Context, e Endpoint, s Source) error {
 	m.watch(s)
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", address)
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", e.Address)
 	if err != nil {
 		return fmt.Errorf("show the metrics: %w", err)
 	}
 	server := &http.Server{
-		Handler:        m.handler(node, s, time.Now),
+		Handler:        m.handler(e, s, time.Now),
+		ConnState:      limitConnections(),
 		ReadTimeout:    10 * time.Second,
 		WriteTimeout:   10 * time.Second,
 		IdleTimeout:    time.Minute,

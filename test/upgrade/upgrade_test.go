@@ -205,6 +205,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"reserve":             {"--reserve=spare"},
 		"manual_return":       {"--manual-return"},
 		"metrics":             {"--metrics=" + freeAddress(t)},
+		"metrics_expose":      {"--metrics=" + freeAddress(t), "--metrics-expose=metrics"},
 		"webhook":             {"--webhook=URL"},
 		"webhook_secret_file": {"--webhook=URL", "--webhook-secret-file=" + secret},
 	}
