@@ -34,6 +34,8 @@ func statusCommand() *cli.Command {
 				Name: "instances", DisableDefaultText: true,
 				Usage: "list the instances that are still down or need a look, with the reason",
 			},
+			durationFlag(waitFlag, "wait at most this `TIME` until the named hosts, or all, are protected; "+
+				"exit with 3 if they are not"),
 			statusFormats.flag("")),
 		Action: showStatus,
 	}
@@ -47,48 +49,38 @@ func showStatus(c *cli.Context) error {
 	if format == "json" && c.Bool("watch") {
 		return misuse("status: --watch cannot be combined with --output json")
 	}
+	if err := checkWaitFlags(c, format); err != nil {
+		return err
+	}
 	b, err := openBackend(c.String("records"))
 	if err != nil {
 		return err
 	}
 	onCluster := c.String("records") == ""
-	accounts := &accountant{c: c}
-	var supervisor control.Response // the last result of accounts
-	poll := func(ctx context.Context) ([]status.Host, error) {
-		stored, disarmed, err := b.records.All(ctx)
-		if err != nil {
-			return nil, err
-		}
-		verifications, err := b.records.Verifications(ctx)
-		if err != nil {
-			return nil, err
-		}
-		supervisor = accounts.query(ctx, c.Bool("instances"))
-		others := status.Unrecorded{Known: supervisor.Hosts, Disarmed: disarmed, Verifications: verifications}
-		if onCluster {
-			others.Asked = fence.QueryGracePeriods(ctx)
-		}
-		return others.AddTo(status.Newest(stored, supervisor.Hosts)), nil
+	r := &statusReader{backend: b, accounts: accountant{c: c}, onCluster: onCluster, instances: c.Bool("instances")}
+	if c.IsSet(waitFlag) {
+		return waitUntilProtected(c, r)
 	}
-	hosts, err := poll(c.Context)
+	hosts, err := r.poll(c.Context)
 	if errors.Is(err, cib.ErrUnavailable) && onCluster {
 		return &exitError{exitFailed, err}
 	}
 	if err != nil {
 		return err
 	}
-	if supervisor.Degraded != "" {
+	if r.supervisor.Degraded != "" {
 		fmt.Fprintf(c.App.ErrWriter,
 			"nova-evac: the supervisor of %s is running, but cannot evacuate, or soon will not: %s\n",
-			supervisor.Node, supervisor.Degraded)
+			r.supervisor.Node, r.supervisor.Degraded)
 	}
 	if onCluster {
-		if !supervisor.OK {
+		if !r.supervisor.OK {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: no supervisor responds on this machine. "+
 				"Hosts are protected only if one runs on another controller. To check the cluster: crm_mon -1")
 		}
-		if accounts.surveyErr != nil {
-			fmt.Fprintf(c.App.ErrWriter, "nova-evac: hosts without a record cannot be shown: %v\n", accounts.surveyErr)
+		if r.accounts.surveyErr != nil {
+			fmt.Fprintf(c.App.ErrWriter, "nova-evac: hosts without a record cannot be shown: %v\n",
+				r.accounts.surveyErr)
 		}
 		for _, line := range olderSupervisors(c.Context) {
 			fmt.Fprintln(c.App.ErrWriter, "nova-evac: "+line)
@@ -102,14 +94,14 @@ func showStatus(c *cli.Context) error {
 	}
 	if c.Bool("watch") {
 		return watchStatus(c, func(ctx context.Context) ([]status.Host, error) {
-			hosts, err := poll(ctx)
+			hosts, err := r.poll(ctx)
 			return status.Named(hosts, names...), err
-		}, func() *status.Census { return supervisor.Census })
+		}, func() *status.Census { return r.supervisor.Census })
 	}
 	hosts = status.Named(hosts, names...)
 	view, err := b.members.View(c.Context)
 	noQuorum := err == nil && !view.Quorum
-	unsupervised := onCluster && err == nil && len(view.Supervisors) == 0 && !supervisor.OK
+	unsupervised := onCluster && err == nil && len(view.Supervisors) == 0 && !r.supervisor.OK
 	now := time.Now()
 	current := slices.Clone(hosts)
 	for n, h := range hosts {
@@ -118,9 +110,36 @@ func showStatus(c *cli.Context) error {
 	return printout{value: current, text: func(terminal screen.Terminal) string {
 		return status.Table(hosts, status.Viewer{
 			Terminal: terminal, Now: now, Instances: c.Bool("instances"), NoQuorum: noQuorum,
-			NoSupervisor: onCluster && !supervisor.OK, Census: supervisor.Census, Unsupervised: unsupervised,
+			NoSupervisor: onCluster && !r.supervisor.OK, Census: r.supervisor.Census, Unsupervised: unsupervised,
 		})
 	}}.print(c, format)
+}
+
+// statusReader collects what status shows.
+type statusReader struct {
+	backend
+	accounts             accountant
+	onCluster, instances bool
+	// supervisor is the result of accounts in the last poll.
+	supervisor control.Response
+}
+
+// poll returns the entries of status.
+func (r *statusReader) poll(ctx context.Context) ([]status.Host, error) {
+	stored, disarmed, err := r.records.All(ctx)
+	if err != nil {
+		return nil, err
+	}
+	verifications, err := r.records.Verifications(ctx)
+	if err != nil {
+		return nil, err
+	}
+	r.supervisor = r.accounts.query(ctx, r.instances)
+	others := status.Unrecorded{Known: r.supervisor.Hosts, Disarmed: disarmed, Verifications: verifications}
+	if r.onCluster {
+		others.Asked = fence.QueryGracePeriods(ctx)
+	}
+	return others.AddTo(status.Newest(stored, r.supervisor.Hosts)), nil
 }
 
 // noRecordError returns the error for a name that matches none of the hosts.

@@ -63,6 +63,13 @@ type Resource struct {
 	Nodes []string
 }
 
+func (r Resource) isSupervisor() bool {
+	return slices.ContainsFunc(agentSuffixes, func(suffix string) bool { return strings.HasSuffix(r.Agent, suffix) })
+}
+
+// IsWorkingSupervisor reports whether r is a supervisor that runs, and has not failed.
+func (r Resource) IsWorkingSupervisor() bool { return r.isSupervisor() && r.Active && !r.Failed }
+
 // Snapshot returns the View and the state of every resource, from a single run of crm_mon.
 func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
 	out, _, err := run(ctx, 0, "crm_mon", crmMon...)
@@ -144,7 +151,7 @@ func parse(out []byte) (View, []Resource, error) {
 	}
 	all := resources(m.Resources)
 	for _, r := range all {
-		if slices.ContainsFunc(agentSuffixes, func(suffix string) bool { return strings.HasSuffix(r.Agent, suffix) }) {
+		if r.isSupervisor() {
 			for _, n := range r.Nodes {
 				v.Supervisors[n] = true
 			}

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// waitFlag is the option of status that waits until hosts are protected.
+const waitFlag = "wait-protected"
+
+// checkWaitFlags rejects what cannot be combined with waitFlag.
+func checkWaitFlags(c *cli.Context, format string) error {
+	switch {
+	case !c.IsSet(waitFlag):
+	case durationOf(c, waitFlag) <= 0:
+		return misuse("status: --%s needs a time limit above 0, such as 10m", waitFlag)
+	case c.String("records") != "":
+		return misuse("status: --%s needs a cluster, and cannot be used with a records file", waitFlag)
+	case c.Bool("watch"), c.Bool("instances"), format == "json":
+		return misuse("status: --%s cannot be combined with --watch, --instances or --output json: "+
+			"its result is the exit code", waitFlag)
+	}
+	return nil
+}
+
+// waitUntilProtected polls until the named hosts, or all, are protected. It outlasts a cluster that is unreachable
+// for a while, since it typically follows a start or a reboot.
+func waitUntilProtected(c *cli.Context, r *statusReader) error {
+	limit := durationOf(c, waitFlag)
+	ctx, cancel := context.WithTimeout(c.Context, limit)
+	defer cancel()
+	obstacle := error(&exitError{exitNotYet, errors.New("the cluster or Nova has not answered")})
+	for range loop.Every(ctx, watchInterval, loop.Immediately) {
+		protected, err := r.requireProtection(ctx, c.Args().Slice())
+		if err == nil {
+			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(protected, hostname.MaxNamed))
+			return nil
+		}
+		if ctx.Err() == nil { // otherwise the time limit itself has caused the error
+			obstacle = err
+		}
+	}
+	if c.Context.Err() != nil {
+		return &exitError{exitNotYet, errInterrupted}
+	}
+	return fmt.Errorf("status: gave up after %v: %w", limit, obstacle)
+}
+
+// requireProtection returns the named hosts, or all, if they are protected now. Otherwise the error says why not.
+func (r *statusReader) requireProtection(ctx context.Context, names []string) ([]string, error) {
+	notYet := func(format string, args ...any) error { return &exitError{exitNotYet, fmt.Errorf(format, args...)} }
+	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// Without a supervisor, a survey would find the hosts protected all the same.
+	if !slices.ContainsFunc(resources, cluster.Resource.IsWorkingSupervisor) {
+		return nil, notYet("no supervisor runs in the cluster; to see why: crm_mon -1rf")
+	}
+	hosts, err := r.poll(ctx)
+	if err != nil {
+		return nil, err
+	}
+	shown := status.Snapshot{Hosts: hosts, Census: r.supervisor.Census, NoQuorum: !view.Quorum}
+	switch p := shown.Protection(names...); {
+	case r.supervisor.Degraded != "":
+		return nil, notYet("the supervisor of %s cannot evacuate: %s", r.supervisor.Node, r.supervisor.Degraded)
+	case p.IsComplete():
+		return p.Protected, nil
+	case !r.supervisor.OK && r.accounts.surveyErr != nil:
+		return nil, r.accounts.surveyErr
+	case len(p.Unknown) > 0 && shown.Census != nil && !shown.Census.Starting:
+		return nil, refused("the cluster has no compute host %s%s", strings.Join(p.Unknown, ", "),
+			hostname.Hint(p.Unknown[0], shown.Census.Names))
+	case len(p.Unprotected) > 0:
+		return nil, notYet("not protected: %s; to see why: nova-evac status",
+			hostname.Abridged(p.Unprotected, hostname.MaxNamed))
+	}
+	return nil, notYet("no host is known to be protected; to see why: nova-evac status")
+}

@@ -1,0 +1,60 @@
+package status
+
+import (
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Protection says which hosts would be evacuated if they failed now, provided that a supervisor runs.
+type Protection struct {
+	// Protected and Unprotected have Nova's names. Unknown are the operator's names that match no compute host.
+	Protected, Unprotected, Unknown []string
+}
+
+// IsComplete reports whether there are hosts, and all of them are protected.
+func (p Protection) IsComplete() bool {
+	return len(p.Protected) > 0 && len(p.Unprotected)+len(p.Unknown) == 0
+}
+
+// Protection judges the named hosts or, without names, all that are in use. A spare host may be off for good.
+func (s Snapshot) Protection(names ...string) (p Protection) {
+	var census Census
+	if s.Census != nil {
+		census = *s.Census
+	}
+	wanted := map[string]bool{}
+	var known []hostname.Names
+	for _, host := range census.Names {
+		wanted[host] = len(names) == 0 && !slices.Contains(census.Unused, host)
+		known = append(known, hostname.Names{Host: host})
+	}
+	for _, name := range names {
+		matches := hostname.Pick(known, name)
+		if len(matches) == 0 {
+			p.Unknown = append(p.Unknown, name)
+		}
+		for _, n := range matches {
+			wanted[known[n].Host] = true
+		}
+	}
+	for _, host := range census.Names {
+		switch {
+		case !wanted[host]:
+		case slices.Contains(census.ProtectedNames, host) && !s.NoQuorum && !s.contradictsProtection(host):
+			p.Protected = append(p.Protected, host)
+		default:
+			p.Unprotected = append(p.Unprotected, host)
+		}
+	}
+	return p
+}
+
+// contradictsProtection reports whether an entry concerns the host itself, or all hosts. The entries may be a few
+// seconds newer than the census.
+func (s Snapshot) contradictsProtection(host string) bool {
+	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
+		return h.Phase != Verifying && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
+	})
+}
