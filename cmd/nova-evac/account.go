@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -78,5 +79,8 @@ func (a *accountant) rebooted(ctx context.Context) map[string]operator.Reboot {
 // withMonitoring adds what a supervisor needs to account for all compute hosts.
 func (conn connections) withMonitoring(o supervisor.Options) supervisor.Options {
 	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime
+	o.Attribute = func(ctx context.Context, name string) (map[string]string, error) {
+		return cluster.Attribute(name).Values(ctx)
+	}
 	return o
 }

@@ -12,12 +12,20 @@ groups:
           summary: "fencing of {{ $labels.host }} failed: {{ $value }} instances are on it"
           description: "Power it off manually, and verify that it is off. To start the evacuation, then run on a controller: `stonith_admin --confirm={{ $labels.node }}`"
       - alert: NovaEvacHostLost
-        expr: max by (host, cause) (nova_evac_unfenced_host_instances{cause!~"fencing_failed|"}) >= 0
+        expr: max by (host, cause) (nova_evac_unfenced_host_instances{cause!~"fencing_failed|unhealthy|"}) >= 0
         labels:
           severity: critical
         annotations:
           summary: "{{ $value }} instances of {{ $labels.host }} may be down ({{ $labels.cause }}), and are not being recovered"
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
+      # One alert, however many hosts it concerns: a fault of the storage concerns all.
+      - alert: NovaEvacHealthCheckFails
+        expr: count by (cause) (max by (host, cause) (nova_evac_unfenced_host_instances{cause="unhealthy"})) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "hosts whose guests may hang, because a health attribute is bad: {{ $value }}"
+          description: "Run `nova-evac status` on a controller for the hosts and the next step."
       - alert: NovaEvacUnprotected
         expr: max by (host, cause) (nova_evac_unprotected{cause=~"fencing_off|no_hook"}) > 0
         labels:

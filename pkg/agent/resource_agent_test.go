@@ -385,7 +385,7 @@ func TestAParameterThatDoesNotExistIsNamed(t *testing.T) {
 func TestBadParametersAreErrConfigured(t *testing.T) {
 	values := map[string]string{"auth_url": "", "state_dir": "here", "log_file": "log"}
 	wrong := map[config.Kind]string{config.YesNo: "perhaps", config.Number: "0", config.Seconds: "soon",
-		config.OneOf: "sideways", config.SomeOf: "sideways",
+		config.OneOf: "sideways", config.SomeOf: "sideways", config.Attributes: "storage=0",
 		config.Address: "0.0.0.0:80", config.URL: "here", config.Rules: "leave", config.Tiers: "here", config.Command: "here"}
 	for _, p := range agents.Supervisor.Parameters {
 		value, can := wrong[p.Kind]

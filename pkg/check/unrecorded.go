@@ -9,7 +9,7 @@ import (
 )
 
 // unprotectedCauses are the causes of unprotected hosts that no other topic reports.
-var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown}
+var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown, status.Unhealthy}
 
 // checkUnrecordedHosts reports the hosts that status lists although they have no record. Each finding is only a
 // warning, because the supervisors' own alerts page for instances that are down.

@@ -32,6 +32,8 @@ type Coverage struct {
 	// Started is the time of the oldest resource action in the CIB's status, or zero. The cluster has been running at
 	// least since then.
 	Started time.Time
+	// HealthAttributes has the names of all #health attributes, each with its permanent values by node.
+	HealthAttributes map[string]map[string]string
 }
 
 // Cover describes whether and how the fencing of one node is recorded.
@@ -66,7 +68,7 @@ func CoverageOf(c cibconfig.Config) Coverage {
 		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
 	times := actionTimesOf(c.Status)
-	all.Started = times.first
+	all.Started, all.HealthAttributes = times.first, healthAttributesOf(c)
 	hooks, members := append(c.Hooks(), c.OfType("fence_evacuate")...), c.Members()
 	for _, node := range c.NodeNames() {
 		cover := coverOf(c, hooks, node)

@@ -435,6 +435,14 @@ func table(c *Config) []Parameter {
 				"before it returns to service.",
 		},
 		{
+			Name: "health_attributes", Group: Supervision, Kind: Attributes, WhenUnset: "none", Placeholder: "names",
+			dest:  &c.Supervisor.Health.Attributes,
+			Short: "node attributes that are 0 on a host that does not work",
+			Long: "The node attributes that are 0 on a compute host that does not work, as ocf:pacemaker:ping and " +
+				"ocf:heartbeat:ethmonitor set them. Separate them by spaces or commas. Attributes that begin with " +
+				"#health are always watched, and are bad if they are red.",
+		},
+		{
 			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180",
 			Placeholder: "seconds", dest: &c.Supervisor.VerifyTimeout, zeroDisables: true,
 			Short: "seconds before an evacuated guest without a sign of life is reported",

@@ -85,10 +85,11 @@ func TestEveryFieldOfAConfigIsFilledByOneParameter(t *testing.T) {
 		filled[p.dest] = p.Name
 	}
 	policy := &c.Supervisor.Policy
-	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping, policy, &policy.Rules} {
+	for _, of := range []any{&c, &c.Nova, &c.Supervisor, &c.Supervisor.Guard, &c.Supervisor.Flapping,
+		&c.Supervisor.Health, policy, &policy.Rules} {
 		for field, at := range reflect.ValueOf(of).Elem().Fields() {
 			// These are the program's own, or follow from others.
-			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Policy", "Rules", "KeepOff", "APITimeout", "RetryMin", "RetryMax",
+			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Health", "Policy", "Rules", "KeepOff", "APITimeout", "RetryMin", "RetryMax",
 				"UserAgent", "Dial", "Observe", "Log", "Renew", "UnknownPolicy", "Trials", "CloudUnreadable"}
 			if filled[at.Addr().Interface()] == "" && !slices.Contains(own, field.Name) {
 				t.Errorf("no parameter fills %s", field.Name)
@@ -121,7 +122,8 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			}
 			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Address: new(string),
-				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line)}[p.Kind]
+				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line),
+				Attributes: new([]string)}[p.Kind]
 			if reflect.TypeOf(p.dest) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.dest, want)
 			}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,20 +20,21 @@ type Kind int
 
 // The kinds of parameters.
 const (
-	Text     Kind = iota
-	Password      // like Text, but white space is significant, and it must not appear on a command line
-	YesNo         // 1, yes, on, true, or 0, no, off, false, in any case
-	Number        // a positive integer
-	Seconds       // a positive duration, in seconds or with a unit
-	OneOf         // one of Parameter.Values, in any case
-	SomeOf        // any of Parameter.Values, separated by spaces or commas
-	Address       // an IP address with a port, such as 127.0.0.1:9817
-	URL           // an http:// or https:// URL
-	File          // the path of a file; ~ is the user's home directory
-	Files         // file paths, separated by spaces or commas
-	Rules         // rules that select instances, see rules.Parse
-	Tiers         // rules that order instances, see rules.ParseTiers
-	Command       // a program and its arguments, see pacemaker.ParseLine
+	Text       Kind = iota
+	Password        // like Text, but white space is significant, and it must not appear on a command line
+	YesNo           // 1, yes, on, true, or 0, no, off, false, in any case
+	Number          // a positive integer
+	Seconds         // a positive duration, in seconds or with a unit
+	OneOf           // one of Parameter.Values, in any case
+	SomeOf          // any of Parameter.Values, separated by spaces or commas
+	Address         // an IP address with a port, such as 127.0.0.1:9817
+	URL             // an http:// or https:// URL
+	File            // the path of a file; ~ is the user's home directory
+	Files           // file paths, separated by spaces or commas
+	Attributes      // names of node attributes, separated by spaces or commas
+	Rules           // rules that select instances, see rules.Parse
+	Tiers           // rules that order instances, see rules.ParseTiers
+	Command         // a program and its arguments, see pacemaker.ParseLine
 )
 
 // Duration parses text as the value of the named parameter: a number of seconds ("60", "0.5"), or a number with a unit
@@ -65,9 +67,12 @@ func (p Parameter) set(text string) error {
 	case *time.Duration:
 		return parseInto(dest, text, p.parseSeconds)
 	case *[]string:
-		if p.Kind == Files {
+		switch p.Kind {
+		case Files:
 			*dest = splitList(text)
 			return nil
+		case Attributes:
+			return parseInto(dest, text, p.parseAttributes)
 		}
 		return parseInto(dest, text, p.parseSomeOf)
 	case *rules.List:
@@ -228,6 +233,18 @@ func (p Parameter) parseSomeOf(text string) ([]string, error) {
 		values = append(values, value)
 	}
 	return values, nil
+}
+
+var attributeName = regexp.MustCompile(`^[#\w][\w.:-]*$`)
+
+func (p Parameter) parseAttributes(text string) ([]string, error) {
+	names := splitList(text)
+	for _, name := range names {
+		if !attributeName.MatchString(name) {
+			return nil, fmt.Errorf("%s: %q: expected the name of a node attribute, such as pingd", p.Name, name)
+		}
+	}
+	return names, nil
 }
 
 // splitList splits text at commas and white space. It returns nil for an empty list.

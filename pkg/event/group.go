@@ -5,10 +5,17 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 // minGroup is the number of hosts from which they share one notification.
 const minGroup = 3
+
+// isGroup reports whether n hosts with one cause share a notification. Two with a bad health attribute already do,
+// because their message blames the storage or the network.
+func isGroup(n int, cause status.Cause) bool {
+	return n >= minGroup || n > 1 && cause == status.Unhealthy
+}
 
 // grouped adds one notification for each group of an Announcer's notifications that differ only in their host. A
 // failure of the network or of RabbitMQ then needs one message, however many hosts it concerns. The group's parts are
@@ -25,7 +32,7 @@ func grouped(all []Notification) []Notification {
 	var result, parts []Notification
 	for _, n := range all {
 		switch group := groups[keyOf(n)]; {
-		case !n.announced || len(group) < minGroup:
+		case !n.announced || !isGroup(len(group), n.Cause):
 			result = append(result, n)
 		case group[0].ID == n.ID:
 			whole := merge(group)

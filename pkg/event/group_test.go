@@ -101,3 +101,18 @@ func TestAMassFailureWhileTheReceiverIsAway(t *testing.T) {
 		})
 	}
 }
+
+func TestTwoUnhealthyHostsShareANotification(t *testing.T) {
+	for cause, want := range map[status.Cause]int{status.Unhealthy: 1, status.Lost: 2} {
+		h := status.Host{Phase: status.Unfenced, Cause: cause, WaitingFor: "Check the network."}
+		pages := 0
+		for _, n := range announce(alike(h, 2)) {
+			if n.Name == NeedsOperator && !n.isPart() {
+				pages++
+			}
+		}
+		if pages != want {
+			t.Errorf("%s: %d pages, want %d", cause, pages, want)
+		}
+	}
+}

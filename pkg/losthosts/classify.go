@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -34,6 +35,9 @@ type Facts struct {
 	Cloud        hostname.Directory
 	NovaErr      error
 	NovaFailedAt time.Time
+	// Health has the attributes that are watched. HealthSettings are the operator's parameters for them.
+	Health         HealthReadings
+	HealthSettings settings.Health
 	// Began is when the observations began.
 	Began time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
@@ -141,7 +145,7 @@ func (h host) classify() condition {
 	default:
 		return fencing
 	}
-	switch c := h.judgeEvidence(); {
+	switch c := h.judgeHealth(h.judgeEvidence()); {
 	case c == recovering, c.pages():
 		return c
 	case (c != protected || h.cover.Gap) && h.isUnused():

@@ -73,6 +73,8 @@ const (
 	guestsMayBeOff
 	// unexplained: Nova has the host down, and nothing shows whether its machine is on.
 	unexplained
+	// unhealthy: a health attribute of the host is bad, and it may have running instances.
+	unhealthy
 
 	// The conditions in which no instance is known to be down.
 
@@ -92,6 +94,10 @@ const (
 	cellDown
 	// uninspected: nothing shows a reboot, but the guests could not be inspected.
 	uninspected
+	// unhealthyAndIdle: a health attribute of the host is bad, and no instance runs there.
+	unhealthyAndIdle
+	// noLibvirt: nova-compute has lost libvirt, and has disabled the host.
+	noLibvirt
 )
 
 // naming is how status shows a condition.
@@ -123,6 +129,7 @@ var namings = map[condition]naming{
 	computeDownAfterBoot:     {status.ComputeDown, true},
 	guestsMayBeOff:           {status.Unknown, true},
 	unexplained:              {status.Unknown, true},
+	unhealthy:                {status.Unhealthy, true},
 	noHook:                   {status.NoHook, false},
 	notMonitored:             {status.NotMonitored, false},
 	withoutQuorum:            {status.NoQuorum, false},
@@ -131,6 +138,8 @@ var namings = map[condition]naming{
 	unknownToNova:            {status.UnknownHost, false},
 	cellDown:                 {status.NovaUnavailable, false},
 	uninspected:              {status.Unknown, false},
+	unhealthyAndIdle:         {status.Unhealthy, false},
+	noLibvirt:                {status.NoLibvirt, false},
 }
 
 func (c condition) isNamed() bool { return namings[c].cause != "" }
@@ -140,6 +149,9 @@ func (c condition) pages() bool { return namings[c].pages }
 
 // isFailedFencing reports whether the host's fencing has failed.
 func (c condition) isFailedFencing() bool { return namings[c].cause == status.FencingFailed }
+
+// isUnhealthy reports whether the host is named for a health attribute.
+func (c condition) isUnhealthy() bool { return namings[c].cause == status.Unhealthy }
 
 // isUnrecorded reports whether the cluster has lost or fenced the host without a record, and no fencing has failed.
 func (c condition) isUnrecorded() bool {

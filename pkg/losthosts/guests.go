@@ -210,7 +210,11 @@ func (h host) awaitsInspection() bool {
 func (h host) needsCount() bool {
 	age := h.now.Sub(h.count.at)
 	switch {
-	case !h.novaKnows(), h.isRecovering() && h.judgeFencing() == noFencingProblem, h.wasForgotten(), age < countMaxAge:
+	case !h.novaKnows(), h.wasForgotten(), age < countMaxAge:
+		return false
+	case h.fault() != nil && !h.isOutOfService():
+		return true
+	case h.isRecovering() && h.judgeFencing() == noFencingProblem:
 		return false
 	case h.isUnused(): // no instance arrives on a host that is disabled and down
 		return h.isUp() && h.cover.Gap && age >= idleInterval

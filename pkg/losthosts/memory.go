@@ -58,6 +58,7 @@ type Memory struct {
 	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record.
 	wasConnected bool
 	absence
+	healthMemory
 	count   instanceCount
 	guests  inspection
 	attempt attempt

@@ -41,6 +41,8 @@ func (c condition) entries(hosts []host) []status.Host {
 				entry.Updated = h.fencings[0].Completed
 			}
 			message = h.withFencingOffer(c, c.fencingMessage(h.name, entry.Host, h.instances()))
+		case c.isUnhealthy():
+			message = h.healthMessage()
 		case c == rebooted:
 			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.off
 			entry.Outage = h.guests.outage.stored()
@@ -168,6 +170,8 @@ func (c condition) message(s subject) record.Message {
 	case cellDown:
 		return with(record.Message{Reason: record.ReasonNovaUnavailable}, "Nova does not reach the cell of %s.",
 			"It is unknown whether instances are down.", "Check the cell's database and message queue.")
+	case noLibvirt:
+		return s.libvirtIsLost()
 	case uninspected:
 		return with(warning, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
 			"Check the logs of the supervisor and of nova-compute.")

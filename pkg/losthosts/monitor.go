@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -88,6 +89,9 @@ type Options struct {
 	Uptime   func(ctx context.Context, host string) (time.Duration, error)
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
+	// Attribute returns the values of a transient node attribute, by node. Optional: without it, no attribute is watched.
+	Attribute func(ctx context.Context, name string) (map[string]string, error)
+	Health    settings.Health
 	// Recovery is optional. Without it, hosts are only named.
 	Recovery Recovery
 	// ManualReturn is true if an operator has to admit each host.
@@ -159,7 +163,8 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn},
+		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
+			HealthSettings: o.Health},
 	}
 }
 
@@ -243,7 +248,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		case failing:
 			delay = urgentInterval
 		}
-		woken = m.await(ctx, delay)
+		woken = m.rest(ctx, delay)
 		select { // Pacemaker may retry an immediately refused fencing in a tight loop
 		case <-time.After(minInterval - m.Now().Sub(began)):
 		case <-ctx.Done():
@@ -290,7 +295,7 @@ func (m *Monitor) neededDelay() time.Duration {
 		delay = busyInterval // no fencing follows a host's death, and so no alert on this controller
 	}
 	for _, h := range f.hosts() {
-		delay = min(delay, h.pollInterval())
+		delay = min(delay, h.pollInterval(), h.healthPollInterval())
 	}
 	return delay
 }

@@ -54,6 +54,10 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	if err := m.readState(ctx, age); err != nil {
 		return nil, err
 	}
+	m.facts.Health, err = m.readHealth(ctx) // after Nova, which may have taken a while
+	if err != nil {
+		return nil, err
+	}
 	m.forgetRemovedNodes()
 	m.findIronic(ctx)
 	hosts := m.facts.hosts()
@@ -76,6 +80,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 		h.noteSession(m.facts.Began)
 		h.noteAbsence()
 	}
+	m.facts.noteHealth(hosts)
 	return fencings, nil
 }
 
@@ -208,7 +213,7 @@ func (m *Monitor) queryHosts(ctx context.Context) error {
 	var group errgroup.Group
 	group.SetLimit(queryConcurrency)
 	for n, h := range hosts {
-		if h.isHealthy() && h.guests.complete && !h.disabledByOperator() && len(h.fencings) == 0 {
+		if h.isHealthy() && h.guests.complete && !h.disabledByOperator() && len(h.fencings) == 0 && h.fault() == nil {
 			h.count = instanceCount{}
 		}
 		if !h.needsCount() && !h.needsInspection() {

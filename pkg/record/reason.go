@@ -40,6 +40,8 @@ type Reason string
 const (
 	// ReasonUnprotected: the host might not be evacuated if it died, or its nova-compute is down.
 	ReasonUnprotected Reason = "unprotected"
+	// ReasonUnhealthy: a health attribute of the host is bad, or is not good yet after a fencing.
+	ReasonUnhealthy Reason = "unhealthy"
 	// ReasonGracePeriod: fence_nova_patience is probing the host before it is fenced.
 	ReasonGracePeriod Reason = "grace_period"
 	// ReasonFencingFailed: no fence device could power the host off.

@@ -29,6 +29,7 @@ type Settings struct {
 	Reserve string
 	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
 	VerifyTimeout time.Duration
+	Health        Health
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string
 }
@@ -53,4 +54,10 @@ func (g Guard) LimitsShare() bool { return g.Share > 0 && g.Share < 100 }
 type Flapping struct {
 	Fencings int
 	Within   time.Duration
+}
+
+// Health defines which node attributes report the health of a compute host, beside those that begin with #health.
+type Health struct {
+	// Attributes are their names.
+	Attributes []string
 }

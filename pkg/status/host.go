@@ -82,6 +82,10 @@ const (
 	NotMonitored Cause = "not_monitored"
 	// ComputeDown: the machine is on, and Nova has its nova-compute as down.
 	ComputeDown Cause = "compute_down"
+	// Unhealthy: a node attribute reports a fault of the host, such as a lost storage network.
+	Unhealthy Cause = "unhealthy"
+	// NoLibvirt: the host's nova-compute has lost libvirt, and has disabled its service.
+	NoLibvirt Cause = "no_libvirt"
 	// UnknownHost: the node matches no host in Nova, or several.
 	UnknownHost Cause = "unknown_host"
 	// NovaUnavailable: Nova does not list its compute services, or the host's cell is down.

@@ -99,6 +99,8 @@ type Options struct {
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
 	// Uptime returns for how long a host's machine has been running. Optional.
 	Uptime func(ctx context.Context, host string) (time.Duration, error)
+	// Attribute returns the values of a transient node attribute, by node. Optional.
+	Attribute func(ctx context.Context, name string) (map[string]string, error)
 	// Recovery lets the supervisor recover hosts that the cluster does not fence. Optional.
 	Recovery losthosts.Recovery
 	// Observer is optional.

@@ -25,6 +25,8 @@ import (
 func testExamples(t *testing.T, c *cluster) {
 	requireSameCIB(t, c, []string{"nova-evac.crm"}, []string{"nova-evac.pcs.sh"})
 	requireSameCIB(t, c, []string{"nova-evac.crm", "patience.crm"}, []string{"nova-evac.pcs.sh", "patience.pcs.sh"})
+	requireSameCIB(t, c, []string{"nova-evac.crm", "storage-network.crm"},
+		[]string{"nova-evac.pcs.sh", "storage-network.pcs.sh"})
 	for _, example := range []struct {
 		files  []string // the last one changes what the others have made
 		has    string

@@ -42,6 +42,7 @@ contents:
   - {src: ../../../crm-examples/moving-over.crm, dst: /usr/share/doc/nova-evac/examples/moving-over.crm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/needrestart-pacemaker-remote.conf, dst: /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
+  - {src: "../../../crm-examples/storage-network.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/kolla/*", dst: /usr/share/doc/nova-evac/examples/kolla/, file_info: {mode: 0o644}}
 scripts: {postinstall: reload-units.sh, preremove: refuse-removal.sh, postremove: forget-controller.sh}
 overrides:

@@ -1,0 +1,51 @@
+package losthosts
+
+import (
+	"fmt"
+
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// healthMessage reports the fault of a host's attribute. All hosts with a fault of that attribute get the same message.
+func (h host) healthMessage() record.Message {
+	c := h.fault()
+	if len(c.faulty) > 1 {
+		return sharedFault(c)
+	}
+	m := record.Message{
+		Reason:  record.ReasonUnhealthy,
+		Problem: fmt.Sprintf("The health check %s fails on %s.", c.name, h.novaName()),
+		Next:    "Its guests may hang.",
+		Action:  "Repair the host, or evacuate it: nova-evac host --fence " + h.novaName(),
+	}
+	if h.count.known() && h.count.running == 0 {
+		m.Next = "No instance runs there, but Nova may still start one."
+		m.Action = "Until it is repaired: openstack compute service set --disable " + h.novaName() + " nova-compute"
+	}
+	return m
+}
+
+// sharedFault reports an attribute that is bad on several hosts.
+func sharedFault(c *healthCheck) record.Message {
+	m := record.Message{
+		Reason:  record.ReasonUnhealthy,
+		Problem: fmt.Sprintf("The health check %s fails on %s.", c.name, hostname.Abridged(c.faulty, manyHosts)),
+		Next:    "Their guests may hang. nova-evac fences none of them, because they share the fault.",
+		Action:  "Check the storage and the network, which are the likely cause.",
+	}
+	if c.witnesses > 0 {
+		m.Action = record.Steps(m.Action, "To evacuate them: nova-evac host --fence "+argumentsOr("HOST...", c.faulty))
+	}
+	return m
+}
+
+// libvirtIsLost reports hosts that their own nova-compute has disabled.
+func (s subject) libvirtIsLost() record.Message {
+	return record.Message{
+		Reason:  record.ReasonUnprotected,
+		Problem: fmt.Sprintf("nova-compute has lost libvirt on %s.", s),
+		Next:    "Guests keep running, so this is no reason for a fencing. Nova can neither manage them nor start others.",
+		Action:  "Check libvirt on the host: systemctl status libvirtd",
+	}
+}
