@@ -92,6 +92,12 @@ var adviceTable = []advice{
 				w.admitAsAsked(r, host, match)
 			}
 		}},
+	{"resume a host in a storm", regexp.MustCompile(`\(storm_share\).*To start now: nova-evac resume`), 0,
+		func(w *world, r cib.Stored, host string, _ []string) {
+			if !w.isPoweredOn(host) {
+				w.log("an operator resumes %s: %v", r.Host, w.resume(w.shell(w.nth("storm "+host)), r.Host))
+			}
+		}},
 	{"add capacity", regexp.MustCompile(`(Add|Free) capacity`), 10 * time.Minute,
 		func(w *world, _ cib.Stored, _ string, _ []string) { w.addCapacity() }},
 	{"purge a queue", purgeWanted, 0, (*world).admitAsAsked},

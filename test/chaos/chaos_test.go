@@ -45,6 +45,7 @@ type outcome struct {
 	recovery   time.Duration // from the end of the chaos until all was well
 	trace      []event
 	faults     map[string]int // how often each has occurred
+	day        *day
 }
 
 // The heap is small. To collect it all the time took a third of the CPUs.
@@ -60,7 +61,9 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			counter: map[string]int{}, fenced: map[string]time.Time{}, actedAt: map[string]time.Time{},
 			attended: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
 			names: map[string]names{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},
-			waiting: map[string]bool{}, splitRecord: map[string]bool{}, databaseDown: &atomic.Bool{}, verbose: verbose}
+			waiting: map[string]bool{}, splitRecord: map[string]bool{}, databaseDown: &atomic.Bool{}, verbose: verbose,
+			day: g.day()}
+		o.day = w.day
 		if w.hasOrdinaryFault("devices") {
 			w.devices.dead = map[string]bool{}
 		}
@@ -168,7 +171,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.ended.Store(true)
 		w.boots.Wait()
 		w.env.end()
-		time.Sleep(2 * apiTime) // requests of dead processes are still on their way
+		time.Sleep(2 * w.config.apiTimeout()) // requests of dead processes are still on their way
 	})
 	return o
 }
@@ -277,14 +280,16 @@ func TestASeedReplaysExactly(t *testing.T) {
 }
 
 // eachSeed calls do for the seeds that -first and -seeds select, on all CPUs. It returns when all calls have ended.
-func eachSeed(t *testing.T, do func(t *testing.T, seed uint64)) {
+func eachSeed(t *testing.T, do func(t *testing.T, seed uint64)) { eachSeedFrom(t, *first, *seeds, do) }
+
+func eachSeedFrom(t *testing.T, first uint64, seeds int, do func(t *testing.T, seed uint64)) {
 	var next atomic.Uint64
-	next.Store(*first - 1)
+	next.Store(first - 1)
 	t.Run("schedules", func(t *testing.T) {
 		for range runtime.GOMAXPROCS(0) {
 			t.Run("", func(t *testing.T) {
 				t.Parallel()
-				for seed := next.Add(1); seed < *first+uint64(*seeds); seed = next.Add(1) {
+				for seed := next.Add(1); seed < first+uint64(seeds); seed = next.Add(1) {
 					do(t, seed)
 				}
 			})

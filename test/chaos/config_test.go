@@ -19,13 +19,15 @@ type config struct {
 	broker       bool // the supervisors have access to the broker
 	neverOn      bool // power_on=never
 	manualReturn bool // manual_return=1
+	defaults     bool // all other parameters have their defaults, and no host has a watchdog
 }
 
 var forcedConfig string
 
 func init() {
 	const usage = "force settings, such as broker,gate: off or reboot, [no]gate, [no]refence, [no]purge, [no]broker, " +
-		"[no]novagate, poweron or never, autoreturn or manualreturn (by default each schedule draws them)"
+		"[no]novagate, poweron or never, autoreturn or manualreturn; or recommended, for exactly that configuration " +
+		"(by default each schedule draws them)"
 	flag.Func("config", usage, func(text string) error {
 		forcedConfig = text
 		return new(config).set(text)
@@ -42,6 +44,10 @@ func (c *config) set(words string) error {
 		{"purge", "nopurge", &c.purge}, {"broker", "nobroker", &c.broker}, {"never", "poweron", &c.neverOn},
 		{"manualreturn", "autoreturn", &c.manualReturn}, {"novagate", "nonovagate", &c.novaGate}}
 	for word := range strings.FieldsFuncSeq(words, func(r rune) bool { return r == ',' }) {
+		if word == "recommended" {
+			*c = recommendedConfig
+			continue
+		}
 		at := slices.IndexFunc(settings, func(s setting) bool { return word == s.on || word == s.off })
 		if at < 0 {
 			return fmt.Errorf("there is no setting %q", word)
@@ -62,6 +68,10 @@ func (w *world) configure() {
 	c.reboot, c.broker = w.chance("kept off") >= 0.6, w.chance("broker") < 0.4
 	c.purge = w.chance("commands") < 0.15 && w.chance("purges") < 0.5 || w.chance("purge script") < 0.1
 	c.neverOn, c.manualReturn = w.chance("power_on") < 0.07, w.chance("manual_return") < 0.07
+	if forcedConfig+w.guards.config == "" && w == w.first() && w.chance("recommended") < 0.1 {
+		*c = recommendedConfig
+		return
+	}
 	force()
 	c.gate = w.chance("gated") < 0.25 || c.broker && w.chance("gate with broker") < 0.5
 	force()
@@ -75,6 +85,9 @@ func (c config) recommended() bool { return c.broker && c.gate }
 
 // String names the settings that decide about harm, as -config takes them.
 func (c config) String() string {
+	if c == recommendedConfig {
+		return "recommended"
+	}
 	words := []string{"off"}
 	if c.reboot {
 		words[0] = "reboot"

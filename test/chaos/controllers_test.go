@@ -100,6 +100,9 @@ func (w *world) start(n *node) {
 	if w.chance("few slots") < 0.3 { // for all hosts together
 		policy.Total, policy.PerDestination = 1+int(w.chance("total "+p.id)*8), int(w.chance("each "+p.id)*4)
 	}
+	if w.config.defaults {
+		policy = defaultSettings().Policy
+	}
 	if p.totalSlots = policy.Total; w.guards.noSlots {
 		policy.Total, policy.PerDestination = 0, 0
 	}
@@ -116,6 +119,9 @@ func (w *world) start(n *node) {
 			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
 		Owner: n.name, Records: records{p}, Members: p, Nova: p, Power: p,
 		Now: w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
+	if w.config.defaults {
+		o.Settings = defaultSettings()
+	}
 	if w.config.broker {
 		o.Broker = p
 	}

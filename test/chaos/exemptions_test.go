@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"slices"
 	"strings"
@@ -89,13 +88,6 @@ func (h harm) breaksGuarantee() bool {
 
 func (h harm) is(kinds ...string) bool { return slices.Contains(kinds, h.kind) }
 func (h harm) by(causes ...cause) bool { return slices.Contains(causes, h.cause) }
-
-// allowance returns in how many of some schedules the exemption may be needed: the ceiling, and three standard
-// deviations, so that a short run does not fail by chance.
-func (e exemption) allowance(schedules int) int {
-	expected := float64(e.ceiling*schedules) / 1000
-	return int(math.Ceil(expected + 3*math.Sqrt(expected)))
-}
 
 func TestEachExemptionIsADocumentedLimit(t *testing.T) {
 	var limits []byte

@@ -37,6 +37,11 @@ func (w *world) countFault(kind int) {
 
 // injectFault injects one fault of a random kind.
 func (w *world) injectFault(about string) {
+	w.injectFaultOfKind(about, int(w.chance("kind "+about)*20))
+}
+
+// injectFaultOfKind injects the fault with an index in faultNames.
+func (w *world) injectFaultOfKind(about string, kind int) {
 	names := w.nodeNames()
 	n := w.nodes[names[int(w.chance("node "+about)*float64(len(names)))]]
 	w.mu.Lock()
@@ -44,7 +49,6 @@ func (w *world) injectFault(about string) {
 	p := n.process
 	w.mu.Unlock()
 	dest := w.hosts[1+int(w.chance("dest "+about)*float64(len(w.hosts)-1))]
-	kind := int(w.chance("kind "+about) * 20)
 	if w.restoresNova() {
 		kind %= 6 // only controllers fail
 	}

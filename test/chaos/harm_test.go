@@ -84,6 +84,11 @@ type request struct {
 	blind bool
 }
 
+// isOverdue reports whether the request has outlived api_timeout.
+func (r request) isOverdue() bool {
+	return r.cluster != nil && r.inFlight > r.cluster.config.apiTimeout()
+}
+
 // ledger holds a run's harm, and the events that can explain it. Its times are by Nova's clock.
 type ledger struct {
 	mu           *sync.Mutex
@@ -226,7 +231,7 @@ func (s *surroundings) causeOf(h harm) cause {
 		return operatorRetry
 	case evacuations && h.event.Host == "" && s.ledger.retriedBetween(h.instance, h.event.Accepted, h.other.Accepted):
 		return operatorRetry
-	case max(ours.inFlight, others.inFlight) > apiTime:
+	case ours.isOverdue() || others.isOverdue():
 		return overdueRequest
 	case ours.cluster != nil && s.bootedInFlight(h, ours):
 		return bootInFlight

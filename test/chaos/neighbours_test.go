@@ -26,6 +26,9 @@ func (w *world) addCluster(cfg *novasim.Config) {
 		splitRecord: map[string]bool{}}
 	o := s.second
 	o.configure()
+	if w.config.defaults { // the clusters share an API, and with it api_timeout
+		o.config = w.config
+	}
 	o.config.purge = false // only the first cluster has commands
 	kind := o.chance("names")
 	for n := range 2 {
@@ -290,7 +293,7 @@ func (p *process) send(ctx context.Context, id, dest, source string, stopped boo
 // request when the request's time limit began to run.
 func (s *surroundings) listedAt(ctx context.Context, by string) time.Time {
 	limit, _ := ctx.Deadline()
-	decided, last := limit.Add(-apiTime), time.Time{}
+	decided, last := limit.Add(-s.first.config.apiTimeout()), time.Time{}
 	for _, at := range s.lists[by] {
 		if !at.After(decided) {
 			last = at

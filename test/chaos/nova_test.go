@@ -30,7 +30,7 @@ func (p *process) request(ctx context.Context, kind, about string, effect func()
 	}
 	if w.hangsInStall(kind, about, id, effect) {
 		defer w.env.arrivals.noteFault() // the verification waits for the list of services, too
-		return unknown(apiTime)
+		return unknown(w.config.apiTimeout())
 	}
 	if w.databaseDown.Load() {
 		return &nova.Error{Op: kind + " " + about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}
@@ -60,7 +60,7 @@ func (p *process) request(ctx context.Context, kind, about string, effect func()
 		}
 		late := make(chan struct{})
 		go func() {
-			w.pause("late "+id, time.Second, apiTime-5*time.Second)
+			w.pause("late "+id, time.Second, w.config.apiTimeout()-5*time.Second)
 			_ = effect()
 			close(late)
 		}()
@@ -507,7 +507,8 @@ func (p *process) checkSlots(id, host string, sent time.Time) {
 	if overdue {
 		limit *= 2
 	}
-	if hung := time.Since(sent) > apiTime; p.totalSlots > 0 && underWay >= limit && !hung {
+	hung := time.Since(sent) > p.w.config.apiTimeout()
+	if p.totalSlots > 0 && underWay >= limit && !hung {
 		p.w.violate("%s evacuates %s while %d of %s are under way, and it has %d slots for all hosts", p.id, id[:8], underWay, host, p.totalSlots)
 	}
 }

@@ -65,7 +65,7 @@ func (p *process) noteUncleanHosts(v cluster.View) {
 // checkDestinationNotLost notes a violation if a process lets the scheduler choose although it knows of a lost host that Nova has up.
 func (p *process) checkDestinationNotLost(ctx context.Context, id, dest string) {
 	deadline, _ := ctx.Deadline()
-	decided := deadline.Add(-apiTime)
+	decided := deadline.Add(-p.w.config.apiTimeout())
 	for _, h := range p.w.cloud.State().Hosts {
 		p.w.mu.Lock()
 		known := p.uncleanSince[h.Name]

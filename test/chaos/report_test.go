@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -91,9 +92,9 @@ func (r *report) add(seed uint64, o outcome) {
 // exceeded returns a line for each exemption that was needed too often.
 func (r *report) exceeded() (lines []string) {
 	for _, e := range exemptions {
-		if seeds := r.exempted[e.id]; len(seeds) > e.allowance(r.schedules) {
+		if seeds := r.exempted[e.id]; len(seeds) > allowance(e.ceiling, r.schedules) {
 			lines = append(lines, fmt.Sprintf("the exemption %s was needed in %d of %d schedules, and its ceiling allows %d: %s",
-				e.id, len(seeds), r.schedules, e.allowance(r.schedules), someSeeds(seeds)))
+				e.id, len(seeds), r.schedules, allowance(e.ceiling, r.schedules), someSeeds(seeds)))
 		}
 	}
 	return lines
@@ -109,16 +110,9 @@ func someSeeds(seeds []uint64) string {
 }
 
 func (r *report) String() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "%d schedules, %d failed; %d crashes of supervisors; the longest recovery took %v (seed %d)\n",
-		r.schedules, r.failed, r.crashes, r.longest.Round(time.Second), r.longestSeed)
-	for _, write := range []func(io.Writer){r.writeConfigs, r.writeCauses, r.writeExemptions, r.writeOperators} {
-		table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-		fmt.Fprintln(table)
-		write(table)
-		table.Flush()
-	}
-	return b.String()
+	return fmt.Sprintf("%d schedules, %d failed; %d crashes of supervisors; the longest recovery took %v (seed %d)\n",
+		r.schedules, r.failed, r.crashes, r.longest.Round(time.Second), r.longestSeed) +
+		tables(r.writeConfigs, r.writeCauses, r.writeExemptions, r.writeOperators)
 }
 
 func (r *report) writeConfigs(w io.Writer) {
@@ -148,7 +142,7 @@ func (r *report) writeCauses(w io.Writer) {
 func (r *report) writeExemptions(w io.Writer) {
 	fmt.Fprintln(w, "EXEMPTION\tSCHEDULES\tALLOWED\tCEILING PER 1,000")
 	for _, e := range exemptions {
-		fmt.Fprintf(w, "%s\t%d\t%d\t%d\n", e.id, len(r.exempted[e.id]), e.allowance(r.schedules), e.ceiling)
+		fmt.Fprintf(w, "%s\t%d\t%d\t%d\n", e.id, len(r.exempted[e.id]), allowance(e.ceiling, r.schedules), e.ceiling)
 	}
 }
 
@@ -157,4 +151,23 @@ func (r *report) writeOperators(w io.Writer) {
 	for _, what := range slices.Sorted(maps.Keys(r.operators)) {
 		fmt.Fprintf(w, "%s\t%d\t%s\n", what, len(r.operators[what]), someSeeds(r.operators[what]))
 	}
+}
+
+// tables aligns the columns of each table, and puts an empty line before it.
+func tables(writers ...func(io.Writer)) string {
+	var b strings.Builder
+	for _, write := range writers {
+		table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(table)
+		write(table)
+		table.Flush()
+	}
+	return b.String()
+}
+
+// allowance returns in how many of some runs something may happen whose ceiling is so many per 1,000. It adds three
+// standard deviations, so that a short run does not fail by chance.
+func allowance(ceiling, runs int) int {
+	expected := float64(ceiling*runs) / 1000
+	return int(math.Ceil(expected + 3*math.Sqrt(expected)))
 }

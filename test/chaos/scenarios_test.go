@@ -43,6 +43,9 @@ const (
 
 // scenario returns the scenario of a run, and whether it has one.
 func (g guards) scenario() (scenario, bool) {
+	if g.day() != nil {
+		return scenario{(*world).prepareDay, (*world).playDay}, true
+	}
 	s, found := map[string]scenario{
 		slowAnswer:            {play: (*world).admitDuringEvacuation},
 		buttonAfterEvacuation: {play: (*world).pressButtonAfterEvacuation},

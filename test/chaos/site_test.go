@@ -509,7 +509,7 @@ func TestChaosOutages(t *testing.T) {
 	writeDigests(t, hashes)
 	t.Logf("%d schedules; in %d, guests were down until an operator acted:%s", schedules, attended, faultsOf(reasons))
 	t.Logf("the limit %s applied to the seeds %v", staysStopped.id, limited)
-	if *faultFactor == 1 && len(limited) > staysStopped.allowance(schedules) {
+	if *faultFactor == 1 && len(limited) > allowance(staysStopped.ceiling, schedules) {
 		t.Errorf("%s exceeds its ceiling", staysStopped.id)
 	}
 	t.Logf("the faults:%s", faultsOf(faults))

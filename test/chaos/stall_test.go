@@ -85,7 +85,7 @@ func (w *world) hangsOnLock(kind, about, id string, effect func() error) bool {
 // An evacuation, or a change of a service, takes effect all the same.
 func (w *world) hangsInStall(kind, about, id string, effect func() error) bool {
 	left := w.stallDelay(kind, id)
-	if left < apiTime {
+	if left < w.config.apiTimeout() {
 		time.Sleep(left)
 		return false
 	}

@@ -15,7 +15,9 @@ import (
 // hasWatchdogs reports whether the compute hosts have a second fencing level with the watchdog. They need the gate.
 func (w *world) hasWatchdogs() bool { return w.hasOrdinaryFault("watchdogs") && w.mayHaveWatchdogs() }
 
-func (w *world) mayHaveWatchdogs() bool { return w.devices.dead != nil && w.config.gate }
+func (w *world) mayHaveWatchdogs() bool {
+	return w.devices.dead != nil && w.config.gate && !w.config.defaults
+}
 
 // Coverage returns how the cluster's configuration has the nodes recorded.
 func (p *process) Coverage(ctx context.Context) (cluster.Coverage, error) {

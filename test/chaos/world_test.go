@@ -27,7 +27,7 @@ const (
 	tokenTime = 2 * time.Second
 	// monitorTime is how long Pacemaker takes at most to notice that a supervisor is gone.
 	monitorTime = 10 * time.Second
-	// apiTime is api_timeout, as the engine has it: how long a request can live inside the API.
+	// apiTime is api_timeout, unless a world has the defaults: see config.apiTimeout.
 	apiTime = time.Minute
 	// chaosTime is how long things go wrong; endTime when all must be well again.
 	chaosTime = 6 * time.Minute
@@ -95,11 +95,15 @@ type world struct {
 	violations []string // violations that the cloud does not know of
 	crashes    int
 	verbose    bool
+	day        *day // nil: the run has dense faults, or a scenario
 }
 
 // chance is a number in [0,1) that depends on the seed and on what it is for, and not
 // on which goroutine asks first.
 func (w *world) chance(about string) float64 {
+	if value, fixed := w.fixedDraw(about); fixed {
+		return value
+	}
 	h := fnv.New64a()
 	h.Write(append(strconv.AppendUint(make([]byte, 0, 24), w.seed, 10), ' '))
 	h.Write([]byte(about))
