@@ -158,6 +158,14 @@ func (a Arrivals) examples() []Finding {
 const noneHasWritten = "None of these guests has written to a disk, so they probably share a cause. " +
 	"With Ceph, remove the dead host's locks, then hard-reboot the instances."
 
+// withArrivalsOf adds the verification to the host's own lines. The part for which an operator has to act comes first.
+func withArrivalsOf(h Host, own string, view Viewer) string {
+	if h.pagesOnlyForArrivals(view.Now) {
+		return arrivals(h, view) + own
+	}
+	return own + arrivals(h, view)
+}
+
 // arrivals renders the verification of a host's evacuated instances.
 func arrivals(h Host, view Viewer) string {
 	findings := h.Arrivals.Findings

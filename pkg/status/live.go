@@ -38,7 +38,7 @@ func (l *Live) Picture(view Viewer) string {
 		const later = " A failed host appears here once the cluster has fenced it."
 		parts = append(parts, screen.Note(view.Census.quietHeadline()+later, view.Terminal))
 	}
-	for _, h := range withoutRepetitions(l.hosts) {
+	for _, h := range withoutRepetitions(urgentFirst(l.hosts, view.Now)) {
 		parts = append(parts, l.picture(h, view))
 	}
 	for _, h := range l.gone {
@@ -60,7 +60,7 @@ func (l *Live) picture(h Host, view Viewer) string {
 	return head +
 		screen.Indented(strings.Join(l.pace.progress(h, view.Now), ", "), screen.Plain, view.Terminal) +
 		screen.Indented(strings.Join(circumstances(h, view.Now), ", "), screen.Plain, view.Terminal) +
-		advice(h, view) + instances(h, view) + arrivals(h, view)
+		withArrivalsOf(h, advice(h, view)+instances(h, view), view)
 }
 
 // bar renders a progress bar of a host's instances: # for moved, x for skipped.

@@ -67,6 +67,9 @@ func (p Pace) remaining(h Host, now time.Time) (time.Duration, bool) {
 	if h.Phase != record.Evacuating || instances <= 0 || perMinute <= 0 {
 		return 0, false
 	}
+	if h.Failed > 0 { // the rate of those that have moved says nothing about one that fails
+		return 0, false
+	}
 	// Instances that were submitted together arrive together. After the first of twenty, the estimate for the others
 	// was 44 minutes, and they needed two.
 	if h.Done < min(instances, evacuate.DefaultPolicy.MaxInFlight) {

@@ -95,8 +95,9 @@ type card struct {
 	Verdict         string
 	Bar             []segment
 	Progress, Facts string
-	Advice, Hints   []string
-	Findings        []findingCard
+	// The card shows Advice, Findings, Hints and Rest, in this order.
+	Advice, Hints, Rest []string
+	Findings            []findingCard
 }
 
 // segment is a part of a progress bar.
@@ -208,6 +209,9 @@ func (h Host) card(now time.Time) card {
 		progress = slices.Insert(progress, 0, fmt.Sprintf("%d of %d evacuated", h.Done, h.Total))
 	}
 	c.Progress = strings.Join(progress, ", ")
+	if h.pagesOnlyForArrivals(now) {
+		c.Advice, c.Rest = nil, c.Advice
+	}
 	if !h.Arrivals.IsZero() {
 		c.Advice = append(c.Advice, h.Arrivals.String())
 	}

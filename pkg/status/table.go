@@ -117,7 +117,7 @@ func Table(hosts []Host, view Viewer) string {
 	if oneLine || len(shown) > 1 {
 		b.WriteString(view.Row(titles, widths))
 	}
-	for _, h := range withoutRepetitions(hosts) {
+	for _, h := range withoutRepetitions(urgentFirst(hosts, view.Now)) {
 		var cells []screen.Cell
 		for _, c := range shown {
 			cells = append(cells, c.cell(h, view.Now))
@@ -130,10 +130,11 @@ func Table(hosts []Host, view Viewer) string {
 		}
 		b.WriteString(view.Row(cells, widths))
 		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))
+		own := instances(h, view)
 		if !oneLine {
-			b.WriteString(advice(h, view))
+			own = advice(h, view) + own
 		}
-		b.WriteString(instances(h, view) + arrivals(h, view))
+		b.WriteString(withArrivalsOf(h, own, view))
 	}
 	return b.String()
 }

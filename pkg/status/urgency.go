@@ -60,6 +60,26 @@ func (h Host) UrgencyAt(now time.Time) record.Urgency {
 // NeedsOperator reports whether an operator has to act for the host.
 func (h Host) NeedsOperator(now time.Time) bool { return h.UrgencyAt(now) == record.ActionRequired }
 
+// pagesOnlyForArrivals reports whether evacuated instances need an operator, and the host itself does not.
+func (h Host) pagesOnlyForArrivals(now time.Time) bool {
+	own := h
+	own.Arrivals = Arrivals{}
+	return h.Arrivals.NeedsOperator() && !own.NeedsOperator(now)
+}
+
+// urgentFirst returns the hosts that need an operator, and then the others.
+func urgentFirst(hosts []Host, now time.Time) []Host {
+	var urgent, others []Host
+	for _, h := range hosts {
+		if h.NeedsOperator(now) {
+			urgent = append(urgent, h)
+		} else {
+			others = append(others, h)
+		}
+	}
+	return append(urgent, others...)
+}
+
 // textAt returns the text of the host's status as it holds at a moment.
 func (h Host) textAt(now time.Time) string {
 	limit := h.overdue(now)

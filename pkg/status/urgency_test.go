@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 func TestHeadline(t *testing.T) {
@@ -54,5 +55,35 @@ func TestUrgencyFromAnEarlierSupervisor(t *testing.T) {
 	answer := []Host{{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 1}, Updated: r.Updated, WaitingFor: "2 sent"}}
 	if h := Newest([]cib.Stored{{Record: r}}, answer)[0]; h.NeedsOperator(now) || h.Done != 1 || !h.NeedsOperator(now.Add(time.Hour)) {
 		t.Errorf("%+v", h)
+	}
+}
+
+func TestNoTimeIsPromisedForAFailingInstance(t *testing.T) {
+	moving := record.Join(record.NoActionNeeded(record.ReasonInProgress, "It goes on.", ""))
+	for failed, want := range []string{", back in about 30s.", "; they are being started on other hosts."} {
+		h := Host{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3, Done: 2, Failed: failed},
+			Since: now.Add(-time.Minute), Updated: now}.WithStatus(moving)
+		if got := Summary([]Host{h}, Pace{}, Viewer{Now: now}); !strings.HasSuffix(got, want) {
+			t.Errorf("%d failed: %s", failed, got)
+		}
+	}
+}
+
+func TestTheThingToDoComesFirst(t *testing.T) {
+	booting := record.Join(record.NoActionNeeded(record.ReasonBooting, "It boots.", ""))
+	calm := Host{Host: "compute-0", Phase: record.Returning, Updated: now}.WithStatus(booting)
+	withBroken := calm
+	withBroken.Host = "compute-1"
+	hosts := WithVerifications([]Host{calm, withBroken}, verified(broken))
+	view := Viewer{Terminal: screen.Terminal{Width: 100}, Now: now}
+	var live Live
+	live.Saw(hosts, now)
+	for name, shown := range map[string]string{
+		"table": Table(hosts, view), "live view": live.Picture(view),
+		"page": strings.Join(textsOf(render(t, pageOf(2, hosts...)), `(?s)<p>(.*?)</p>`), "\n"),
+	} {
+		if at := strings.Index(shown, "Broken: "); at < 0 || strings.Index(shown, "Nothing to do") < at {
+			t.Errorf("%s:\n%s", name, shown)
+		}
 	}
 }
