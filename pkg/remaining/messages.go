@@ -104,6 +104,12 @@ func suspended(i nova.Server) record.Message {
 		WithCommand("resume it", serverCommand(i, "resume"))
 }
 
+func wasPaused(i nova.Server) record.Message {
+	return record.AsConfigured(record.ReasonInstancesDown,
+		i.QuotedName()+" was paused when its host failed, and is off.", notStartedByUs,
+	).WithCommand("boot it", serverCommand(i, hardReboot))
+}
+
 // interrupted reports an instance that was in a state from which only its user knows how to proceed.
 func interrupted(i nova.Server, state string) record.Message {
 	action := "To boot it: " + serverCommand(i, hardReboot)

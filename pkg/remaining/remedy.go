@@ -42,7 +42,7 @@ const (
 	ByStop                        // it is to be stopped, but is in error or has a lost request: a supervisor stops it
 	ByReset                       // its guest runs: a supervisor resets the task of a lost request
 	ByWaiting                     // a task of Nova's is in progress
-	ByUser                        // it is suspended as it was before, or runs with an unconfirmed resize
+	ByUser                        // it was suspended or paused, and so did not run, or it runs with an unconfirmed resize
 )
 
 // Automatic reports whether a supervisor carries the remedy out.
@@ -104,10 +104,10 @@ func (i offInstance) decide() (Remedy, record.Message) {
 		return ByStop, beingStarted(i.Server)
 	case i.VMState == "suspended":
 		return ByUser, suspended(i.Server)
+	case i.VMState == "paused", i.Evacuable() && i.power.Wanted == history.Paused:
+		return ByUser, wasPaused(i.Server)
 	case !i.Evacuable():
 		return ByOperator, interrupted(i.Server, i.VMState)
-	case i.power.Wanted == history.Paused:
-		return ByOperator, interrupted(i.Server, "paused")
 	case i.VMState == "active" && i.power.SinceFencing: // it was started, and is off again
 		return ByOperator, offAgain(i.Server)
 	}

@@ -54,8 +54,9 @@ func (w *world) repairInstances(r cib.Stored) {
 	if w.actedAt[about].IsZero() {
 		w.actedAt[about] = time.Now()
 	}
-	if time.Since(w.actedAt[about]) >= time.Minute { // a lost confirmation pages nobody
+	if time.Since(w.actedAt[about]) >= time.Minute { // these page nobody
 		w.repeatDecision(text)
+		w.bootPaused(r, text)
 	}
 	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.hasBooted(w.novaName(r.Host)) {
 		return
@@ -91,6 +92,18 @@ func (w *world) repairInstances(r cib.Stored) {
 			}
 		}
 		w.log("an operator runs %q, as the record of %s asks: %v", m[0], r.Host, err)
+	}
+}
+
+var pausedAdvice = regexp.MustCompile(`was paused when its host failed[^|\n]*?openstack server reboot --hard (\S{36})`)
+
+// bootPaused has an operator boot the instances that a record reports as paused, although it pages nobody for them.
+func (w *world) bootPaused(r cib.Stored, text string) {
+	if r.Failed > 1 { // the record describes only the most urgent one
+		text = w.instancesOf(r.Host)
+	}
+	for _, m := range pausedAdvice.FindAllStringSubmatch(text, -1) {
+		w.log("an operator boots %s, which was paused: %v", m[1][:8], w.cloud.Reboot(m[1], "req-operator-"+m[1]))
 	}
 }
 
