@@ -76,6 +76,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	if inCluster {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
+		options.GateVersions = cluster.GateVersionAttribute.Values
 	}
 	s = supervisor.New(options)
 	events.snapshots.supervisorState = s

@@ -59,6 +59,8 @@ type Progress struct {
 	InFlight int
 	// Messages are the status messages for the operator, the most important first.
 	Messages []record.Message
+	// AlertAt is when the first of the failing instances has been failing for five minutes; zero if none is failing.
+	AlertAt time.Time
 	// Held counts the instances that are not submitted because they may be running on the host, and Source is the power
 	// state that causes this. Begun is true if other instances were submitted in this generation.
 	Held   int
@@ -383,12 +385,8 @@ func (e *Engine) report(plan Plan, s Situation) {
 	if n := len(e.arrived); n > 0 {
 		p.Messages = append(p.Messages, stoppingMessage(n))
 	}
-	// An instance that is being retried still counts as failed.
-	for _, i := range plan.Instances {
-		if i.State == Waiting && s.Attempts[i.ID].Failures > 0 {
-			p.Failed++
-		}
-	}
+	retried, alertAt := failing(plan, s)
+	p.Failed, p.AlertAt = p.Failed+retried, alertAt
 	e.emit(p)
 }
 

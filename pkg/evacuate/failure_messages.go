@@ -49,6 +49,23 @@ func waitsAfterFailures(problem string, inst history.Instance, host string, fail
 	return m.Unless(alertAfter, fmt.Sprintf("check the console of %s.", host))
 }
 
+// failing returns the number of instances that are being retried, which count as failed until they have arrived. alertAt
+// is as in Progress.
+func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
+	var longest time.Duration
+	for n, i := range plan.Instances {
+		lasted := s.failingFor(s.History.Instances[n])
+		if (lasted > 0 || s.Attempts[i.ID].Failures > 0) && (i.State == Waiting || i.State == Sent || i.State == Rebuilding) {
+			retried++
+		}
+		longest = max(longest, lasted)
+	}
+	if longest > 0 {
+		alertAt = s.Now.Add(alertAfter - longest)
+	}
+	return retried, alertAt
+}
+
 // stillDownMessage keeps asking for an operator while an instance that has long been failing has another attempt.
 func stillDownMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {

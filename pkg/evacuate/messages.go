@@ -532,12 +532,22 @@ func queryFailedMessage(problem string, err error) record.Message {
 	if err != nil {
 		problem += " (" + record.Foreign(errorText(err)) + ")"
 	}
-	return record.Message{
+	return TransientIf(err, record.Message{
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: problem + ".",
 		Next:    "nova-evac retries automatically.",
-		Action:  "If this persists: nova-evac check",
+		Action:  "To find the cause: nova-evac check",
+	})
+}
+
+// TransientIf marks the message about an error as transient if a service of the cloud has failed or is unreachable. A
+// refusal does not end by itself.
+func TransientIf(err error, m record.Message) record.Message {
+	var e *nova.Error
+	if !errors.As(err, &e) || e.Code == http.StatusUnauthorized || nova.IsDenied(err) || errors.Is(err, nova.ErrNotFound) {
+		return m
 	}
+	return m.Transient()
 }
 
 // returnedMessage explains why a host that came back up after its fencing is not evacuated.
@@ -573,7 +583,9 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 }
 
 // ErrorMessage returns the status message for an error of Nova, Keystone or the cluster that blocks an evacuation.
-func ErrorMessage(err error) record.Message {
+func ErrorMessage(err error) record.Message { return TransientIf(err, errorMessage(err)) }
+
+func errorMessage(err error) record.Message {
 	var e *nova.Error
 	switch {
 	case !errors.As(err, &e):

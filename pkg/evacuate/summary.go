@@ -29,7 +29,7 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 			position[cause] = len(examples)
 			examples = append(examples, m)
 		}
-		if m.NeedsOperator() && !examples[lead].NeedsOperator() {
+		if isMoreUrgent(m, examples[lead]) {
 			lead = position[cause]
 			examples[lead] = m
 		}
@@ -41,6 +41,11 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 	}[state]
 	summary := oneOf(examples[lead], n, all, s.History.Host)
 	return withOtherCauses(summary, slices.Delete(examples, lead, lead+1))
+}
+
+// isMoreUrgent reports whether a pages sooner than b.
+func isMoreUrgent(a, b record.Message) bool {
+	return a.NeedsOperator() && !b.NeedsOperator() || a.PagesAtOnce() && !b.PagesAtOnce()
 }
 
 // uuid matches the IDs of instances, volumes and requests in Nova's errors.

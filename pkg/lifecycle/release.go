@@ -147,6 +147,8 @@ const (
 	// PurgeSettling: the broker has confirmed it while a node is down. QueryQueuedRPCs finds only the requests that may
 	// still be in transit, and none once those are old enough.
 	PurgeSettling
+	// PurgeInterrupted: the broker has been away for less than record.Patience. Its return may spare an operator the purge.
+	PurgeInterrupted
 	// PurgeComplete: every node of the broker has confirmed it.
 	PurgeComplete
 )
@@ -156,7 +158,8 @@ func (h *State) awaitsPurge() bool {
 	if IsPurgeAttested(h.Record) {
 		return false
 	}
-	return h.purge() == PurgePending || h.purge() == PurgeSettling && h.hasQueuedRPC()
+	mayHelp := h.purge() == PurgeSettling || h.purge() == PurgeInterrupted
+	return h.purge() == PurgePending || mayHelp && h.hasQueuedRPC()
 }
 
 // hasQueuedRPC reports whether a user's RPC message is queued for the host.

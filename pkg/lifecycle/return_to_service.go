@@ -26,7 +26,7 @@ func (h *State) planReturn() Step {
 	name := h.Match.Service.Host
 	switch {
 	case h.Match.Service.Partial:
-		return h.waitQuietly(cellDown(name))
+		return h.waitQuietly(cellDown(name).Transient())
 	case h.awaitsOwnCompute():
 		return h.wait(awaitsCompute(name))
 	case !h.admitRequested() && h.isNode() && !h.isLive():

@@ -66,7 +66,7 @@ func (h *State) waitQuietly(cause blocker) Step {
 // wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
 // the record to the phase returning.
 func (h *State) wait(cause blocker) Step {
-	next, wait := h.Record, record.Join(cause, h.instancesDown())
+	next, wait := h.Record, record.JoinAfter(h.Status, h.Now, cause, h.instancesDown())
 	asksForPurge := cause.Reason == record.ReasonQueuedRPC
 	switch {
 	case h.ComputeAlive:

@@ -23,6 +23,10 @@ type Message struct {
 	// Action is what the operator has to do, or may do, with the command at its end. Unless Urgency is ActionRequired,
 	// it is optional and begins in lower case.
 	Action string
+
+	// See Transient and TransientAs.
+	transient bool
+	meanwhile string
 }
 
 // NoActionNeeded returns a message about something that ends automatically.
@@ -43,7 +47,7 @@ func (m Message) Unless(timeout time.Duration, action string) Message {
 
 // Requiring returns the message with an action that an operator has to take.
 func (m Message) Requiring(action string) Message {
-	m.Urgency, m.Timeout, m.Action = ActionRequired, 0, action
+	m.Urgency, m.Timeout, m.Action, m.transient = ActionRequired, 0, action, false
 	return m
 }
 

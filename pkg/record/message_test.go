@@ -81,7 +81,7 @@ func TestStatusInARecord(t *testing.T) {
 		"its text was replaced": {keys + "waiting_for=Nova fails. Check it.", LegacyStatus("Nova fails. Check it.")},
 		"its text was removed":  {keys, Status{}},
 		"an unknown urgency":    {strings.Replace(r.Encode(), "urgency=none", "urgency=soon", 1), func() Status { s := r.Status; s.Urgency = ActionRequired; return s }()},
-		"format 2, healthy":     {format2 + "waiting_for=2 sent", Status{ReasonUnknown, NoAction, format2Timeout, "2 sent", "", true}},
+		"format 2, healthy":     {format2 + "waiting_for=2 sent", Status{ReasonUnknown, NoAction, format2Timeout, "2 sent", "", time.Time{}, true}},
 		"format 2, failures":    {format2 + "failed=1 waiting_for=1 failed", LegacyStatus("1 failed")},
 		"format 2, held":        {format2 + "hold=guard waiting_for=too many", LegacyStatus("too many")},
 	} {

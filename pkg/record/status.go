@@ -21,6 +21,8 @@ type Status struct {
 	text string
 	// refused has the short ids of the instances whose last request Nova has refused, separated by commas.
 	refused string
+	// troubleSince is when the troubles began that do not page yet; see JoinAfter.
+	troubleSince time.Time
 	// legacy is true if the fields above were inferred from the text of an earlier version. They are not stored then.
 	legacy bool
 }
@@ -87,6 +89,9 @@ func line(m Message) string {
 // IsZero reports whether there is nothing to say.
 func (s Status) IsZero() bool { return s.text == "" }
 
+// Pages reports whether the status calls an operator without regard to its age.
+func (s Status) Pages() bool { return !s.IsZero() && s.Urgency == ActionRequired }
+
 // String returns the text, which is for people alone.
 func (s Status) String() string { return s.text }
 
@@ -146,6 +151,9 @@ func (s Status) encode(put func(key, value string)) {
 	if s.Timeout > 0 {
 		put("timeout", s.Timeout.String())
 	}
+	if !s.troubleSince.IsZero() {
+		put("trouble", s.troubleSince.Format(timeFormat)+"/"+checksum(s.text))
+	}
 	put("refused", s.refused)
 	put("text_crc", checksum(s.text))
 }
@@ -156,6 +164,8 @@ func checksum(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEE
 type storedStatus struct {
 	Status
 	checksum string
+	// troubleChecksum is that of the text to which troubleSince belongs. Release 0.3 keeps the key beside a new text.
+	troubleChecksum string
 }
 
 // set takes the value of a key. It returns false if the key is not a Status's. No value makes a record malformed.
@@ -167,6 +177,10 @@ func (s *storedStatus) set(key, value string) bool {
 		_ = s.Urgency.UnmarshalText([]byte(value))
 	case "timeout":
 		s.Timeout, _ = time.ParseDuration(value)
+	case "trouble":
+		var since string
+		since, s.troubleChecksum, _ = strings.Cut(value, "/")
+		s.troubleSince, _ = time.Parse(timeFormat, since)
 	case "refused":
 		s.refused = escape(value)
 	case "text_crc":
@@ -181,6 +195,9 @@ func (s *storedStatus) set(key, value string) bool {
 
 // of returns the Status of a record: the stored fields if they belong to the text, and otherwise what can be inferred.
 func (s storedStatus) of(r Record) Status {
+	if s.troubleChecksum != s.checksum {
+		s.troubleSince = time.Time{}
+	}
 	if !s.IsZero() && s.checksum == checksum(s.text) {
 		return s.Status
 	}

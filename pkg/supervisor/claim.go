@@ -29,13 +29,15 @@ var (
 // claim is a record that this supervisor has claimed for one task, such as evacuating its host, powering it on or
 // returning it to service.
 type claim struct {
-	s      *Supervisor
-	host   string
-	prior  string // the record's previous claim
-	log    *logrus.Entry
-	ctx    context.Context
-	cancel context.CancelCauseFunc
-	ended  chan struct{}
+	s     *Supervisor
+	host  string
+	prior string // the record's previous claim
+	// priorStatus is the record's status before the claim, which may have cleared it.
+	priorStatus record.Status
+	log         *logrus.Entry
+	ctx         context.Context
+	cancel      context.CancelCauseFunc
+	ended       chan struct{}
 	// despiteHold is true for a task that a hold does not prevent: the release of a held host that somebody has booted.
 	despiteHold bool
 

@@ -38,7 +38,8 @@ type evacuator struct {
 	// The claim's mutex guards the following fields.
 
 	progress   evacuate.Progress
-	reported   bool // progress has been set
+	status     record.Status // of progress
+	reported   bool          // progress has been set
 	power      sourcePower
 	hasAddress bool    // watchAddress probes the machine
 	command    blocker // the operator's command for which the evacuation waits
@@ -255,7 +256,7 @@ func (e *evacuator) report(p evacuate.Progress) {
 	if p.Failed > 0 && e.record.FailedToBoot() {
 		p.Messages = append(p.Messages, staysOff(e.record.Record))
 	}
-	e.progress, e.reported = p, true
+	e.progress, e.status, e.reported = p, e.statusOf(p), true
 	if e.s.Observer != nil {
 		e.s.Observer.OnProgress(e.record.Record, p)
 	}
@@ -270,7 +271,7 @@ func (e *evacuator) setStatus(m record.Message) {
 func (e *evacuator) withProgress(r record.Record) record.Record {
 	if e.reported {
 		p := e.progress
-		r.Counts, r.Status = p.Counts, record.Join(p.Messages...).WithRefused(p.Refused())
+		r.Counts, r.Status = p.Counts, e.status.WithRefused(p.Refused())
 		r = r.WithSourceHold(p.Held > 0 && p.Source.On())
 	}
 	if !e.command.IsZero() {

@@ -30,22 +30,15 @@ type Power interface {
 	BannedRemotes(ctx context.Context) ([]string, error)
 }
 
-const (
-	// probeInterval is the interval between probes of a host that is being evacuated. A booting machine is reachable
-	// long before its nova-compute starts.
-	probeInterval = time.Second
-	// gateReportTime is how long a host that has come on may take to report its gate: the cluster must connect to it
-	// first (five seconds, seen on Pacemaker 3.0.0). It is short because it delays the warning where there is no gate.
-	gateReportTime = timing.MinBoot / 2
-)
+// probeInterval is the interval between probes of a host that is being evacuated. A booting machine is reachable long
+// before its nova-compute starts.
+const probeInterval = time.Second
 
 // sourcePower is what an evacuation has observed of its host's power, in addition to the record.
 type sourcePower struct {
 	probes int              // the number of probes so far
 	power  record.PowerSeen // the strongest sign since the fencing that the host is on
 	gate   cluster.GateState
-	// gateDeadline is when gateReportTime ends; zero until the host is on without a gate.
-	gateDeadline time.Time
 	// unprobeable is true if the machine cannot be probed, so that only heartbeats show whether it is on.
 	unprobeable bool
 	gateQueried bool // the gate was queried, after a sign that the host is on
@@ -73,18 +66,7 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	if liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
-	state := e.power.source(e.record.Record, e.canProbe())
-	// Sites with a gate set refence=no. Both states hold back the same requests, but only SourceOn raises the alarm.
-	if state == evacuate.SourceOn && !e.s.Refence && e.s.Power != nil &&
-		e.claimed.Power == record.PowerOff && !e.power.neverOff {
-		if e.power.gateDeadline.IsZero() {
-			e.power.gateDeadline = e.s.Now().Add(gateReportTime)
-		}
-		if e.s.Now().Before(e.power.gateDeadline) {
-			return evacuate.SourceUnknown
-		}
-	}
-	return state
+	return e.power.source(e.record.Record, e.canProbe())
 }
 
 // isComputeStopped reports whether the host is off or gated. An operator's resume of a host that is on does not count.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -177,10 +178,10 @@ func stalledEvacuationTargetsHost(instance, source, host string) blocker {
 }
 
 // queryFailed reports that a required query of Nova or placement failed.
-func queryFailed(op, message string) blocker {
-	return blocker{Reason: record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("A query to Nova about this host failed (%s: %s).", op, record.Foreign(message)),
-		Next:    "nova-evac retries every few seconds.", Action: "If this persists, check nova-api and placement."}
+func queryFailed(err *nova.Error) blocker {
+	return evacuate.TransientIf(err, blocker{Reason: record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("A query to Nova about this host failed (%s: %s).", err.Op, record.Foreign(err.Message)),
+		Next:    "nova-evac retries every few seconds.", Action: "Check nova-api and placement."})
 }
 
 // outboundEvacuations reports evacuations in progress from a host that an operator admits. Starting its nova-compute
@@ -309,12 +310,12 @@ func powerOnError(node string, err error) blocker {
 
 // notAdmitted reports that the host could not be returned to service.
 func notAdmitted(host string, err error) blocker {
-	return blocker{
+	return evacuate.TransientIf(err, blocker{
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("%s could not return to service (%s).", host, nova.MessageOf(err)),
 		Next:    "nova-evac retries automatically.",
-		Action:  "If this persists, check the host's nova-compute, and nova-api.",
-	}
+		Action:  "Check the host's nova-compute, and nova-api.",
+	})
 }
 
 // Messages about a host that does not boot.

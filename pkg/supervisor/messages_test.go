@@ -43,7 +43,7 @@ func TestMessages(t *testing.T) {
 	c.Add("queuedUserRequest", queuedUserRequest("compute-1", "compute-1", "web-1", "stop"))
 	c.Add("evacuationTargetsHost", evacuationTargetsHost("web-1", "compute-2"))
 	c.Add("stalledEvacuationTargetsHost", stalledEvacuationTargetsHost("web-1", "compute-2", "compute-1"))
-	c.Add("queryFailed", queryFailed("list evacuations", "HTTP 503"))
+	c.Add("queryFailed", queryFailed(&nova.Error{Op: "list evacuations", Message: "HTTP 503"}))
 	c.Add("outboundEvacuations", outboundEvacuations(2, "compute-1"))
 	c.Add("delayed", delayed(90*time.Second))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))

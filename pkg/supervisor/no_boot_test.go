@@ -92,8 +92,7 @@ func TestAnOutageStrandsNoInstance(t *testing.T) {
 					w.start("ctl2")
 					w.must(h.fenceHost("compute-1"))
 					time.Sleep(2 * time.Minute)
-					// Without Neutron, Nova lists no instances, and an error of Nova pages immediately.
-					if r := w.record(); r.Phase != record.Evacuating || status.OfRecord(r, nil).NeedsOperator(time.Now()) != c.outage.Neutron {
+					if r := w.record(); r.Phase != record.Evacuating || status.OfRecord(r, nil).NeedsOperator(time.Now()) {
 						w.Errorf("after two minutes: %s", r.Encode())
 					}
 					if lasts == time.Hour {

@@ -60,8 +60,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 
 // isUrgent reports whether progress has a change on which other supervisors decide, or that pages an operator.
 func isUrgent(old, next record.Record) bool {
-	pages := func(s record.Status) bool { return !s.IsZero() && s.Urgency == record.ActionRequired }
-	return next.Hold != old.Hold || next.Power != old.Power || pages(next.Status) && !pages(old.Status)
+	return next.Hold != old.Hold || next.Power != old.Power || next.Status.Pages() && !old.Status.Pages()
 }
 
 // takeWriteTurn reports whether a host's progress, last written at the given time, may be written now. The hosts under

@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"sync"
@@ -35,6 +36,8 @@ type purgeState struct {
 	// confirmation and err are the result of the last purge.
 	confirmation broker.Confirmation
 	err          error
+	// unavailableSince is when the purges began to find no broker; zero if the last one has found it.
+	unavailableSince time.Time
 	// emptyUpTo is a moment before which no request that is still queued was made; zero if none is known.
 	emptyUpTo time.Time
 
@@ -109,6 +112,10 @@ func (h *purgeHistory) observe(r record.Record, began time.Time, c broker.Confir
 		news = c != p.confirmation || (err == nil) != (p.err == nil) ||
 			errors.Is(err, broker.ErrInUse) != errors.Is(p.err, broker.ErrInUse)
 		p.confirmation, p.err = c, err
+		p.unavailableSince = cmp.Or(p.unavailableSince, began)
+		if !errors.Is(err, broker.ErrUnavailable) {
+			p.unavailableSince = time.Time{}
+		}
 		var emptyUpTo time.Time
 		switch c {
 		case broker.ByAllNodes:

@@ -43,7 +43,7 @@ func (s *Supervisor) keepQueuesEmpty(ctx context.Context) {
 			if c := s.claims.of(r.Host); c != nil { // the stored counts lag behind
 				r = c.current()
 			}
-			if stored.Err == nil && s.handles(r) && mayBeStopped(r) && s.purges.begin(r, s.fencedAt(r), s.Now()) {
+			if stored.Err == nil && s.handles(r) && mayBeStopped(r) && s.purges.begin(r, s.fencedBy(r), s.Now()) {
 				attempts.Go(func() {
 					defer func() { s.purges.end(r, s.Now()) }()
 					if host, known := s.queueName(ctx, r); known {

@@ -32,7 +32,7 @@ func (c *claim) admit() {
 	c.log.Warnf("the host could not return to service: %v", err)
 	c.release(anyGeneration, func(r *record.Record) {
 		if !r.Unfinished() && !interrupted { // an interruption is no failure, and the next claim continues
-			r.Status = record.Join(notAdmitted(r.Host, err))
+			r.Status = record.JoinAfter(c.priorStatus, c.s.Now(), notAdmitted(r.Host, err))
 		}
 		if errors.Is(err, nova.ErrRefused) {
 			r.Request = ""

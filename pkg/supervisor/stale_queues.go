@@ -36,7 +36,7 @@ func (s *Supervisor) purgeProgress(ctx context.Context, h *lifecycle.State) (lif
 	}
 	p := s.purges.await(r, s.Now())
 	waited := s.Now().Sub(p.awaitedSince)
-	expected := s.Now().Sub(h.FencedAt) < confirmationTimeout || waited < lateConfirmationTimeout
+	expected := s.Now().Sub(s.fencedBy(r)) < confirmationTimeout || waited < lateConfirmationTimeout
 	switch {
 	case p.confirmation == broker.ByAllNodes:
 		return lifecycle.PurgeComplete, nil
@@ -44,6 +44,8 @@ func (s *Supervisor) purgeProgress(ctx context.Context, h *lifecycle.State) (lif
 		return lifecycle.PurgeSettling, nil
 	case p.confirmation == broker.Unconfirmed && expected && !p.isFutile():
 		return lifecycle.PurgePending, nil
+	case s.Now().Sub(p.unavailableSince) < record.Patience:
+		return lifecycle.PurgeInterrupted, nil
 	}
 	return lifecycle.NoPurge, nil
 }

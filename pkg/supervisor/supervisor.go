@@ -86,6 +86,8 @@ type Options struct {
 	Probe func(ctx context.Context, address string) cluster.ProbeResult
 	// Versions returns the versions of the supervisors, by node. If it is nil, all run this one.
 	Versions func(ctx context.Context) (map[string]string, error)
+	// GateVersions returns the versions of the gates that have announced themselves, by node. Optional.
+	GateVersions func(ctx context.Context) (map[string]string, error)
 	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the supervisor to the records for which it returns true. Optional.
@@ -147,6 +149,8 @@ type Supervisor struct {
 	ledgers  ledgers
 	purges   purgeHistory
 	takeover takeover
+	// installedGates is empty without GateVersions.
+	installedGates installedGates
 	// lastStorm is when the guard last saw too many hosts down, in Unix nanoseconds; 0 if never.
 	lastStorm atomic.Int64
 	// aliveComputes are the hosts of held records whose nova-compute was alive at the watch's last poll, by their names
@@ -212,6 +216,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })
+	}
+	if s.GateVersions != nil {
+		watching.Go(func() { s.watchInstalledGates(ctx) })
 	}
 	if s.Broker != nil {
 		watching.Go(func() { s.keepQueuesEmpty(ctx) })

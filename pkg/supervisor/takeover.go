@@ -235,6 +235,7 @@ func (s *Supervisor) claim(ctx context.Context, r cib.Stored, next record.Record
 		return nil, nil
 	}
 	c := newClaim(s, claimed, r.Claim)
+	c.priorStatus = r.Status
 	s.claims.add(c)
 	s.reread() // from now on the loop compares the record with the claim
 	return c, nil

@@ -16,8 +16,6 @@ func TestTiming(t *testing.T) {
 		"a host would stop waiting for a purge that is about to be confirmed")
 	inequality.Less(t, probeInterval+disconnectTime+refenceMin, timing.MinBoot,
 		"a host that is powered on early would start its guests before it can be fenced again")
-	inequality.Less(t, gateReportTime, timing.MinBoot,
-		"a host without a gate would start its guests before anybody is warned")
 	inequality.Less(t, 2*leaseRenewInterval, leaseDuration,
 		"one slow query of quorum would stop all evacuations")
 	inequality.Less(t, 2*destinationPollInterval, gateEvidenceMaxAge,

@@ -182,7 +182,7 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		var unanswered *nova.Error
 		switch {
 		case errors.As(err, &unanswered):
-			s = lifecycle.AfterFailedQuery(h, queryFailed(unanswered.Op, unanswered.Message))
+			s = lifecycle.AfterFailedQuery(h, queryFailed(unanswered))
 			return w.apply(ctx, r, h.Match.Service.Host, s)
 		case err != nil:
 			return err

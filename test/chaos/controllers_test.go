@@ -122,6 +122,9 @@ func (w *world) start(n *node) {
 	if w.config.defaults {
 		o.Settings = defaultSettings()
 	}
+	if w.config.gate {
+		o.GateVersions = p.gateVersions
+	}
 	if w.config.broker {
 		o.Broker = p
 	}

@@ -158,6 +158,22 @@ func (p *process) Gate(_ context.Context, node string) (cluster.GateState, error
 	return cluster.NoGate, nil
 }
 
+// gateVersions returns what the gates of the connected hosts have announced.
+func (p *process) gateVersions(context.Context) (map[string]string, error) {
+	if err := p.awaitRunnable(); err != nil {
+		return nil, err
+	}
+	p.w.mu.Lock()
+	defer p.w.mu.Unlock()
+	versions := map[string]string{}
+	for host, m := range p.w.machines {
+		if m.connected(time.Now()) {
+			versions[p.w.names[host].node] = "current"
+		}
+	}
+	return versions, nil
+}
+
 func (p *process) BanRemote(_ context.Context, node string) error   { return p.setBanned(node, true) }
 func (p *process) UnbanRemote(_ context.Context, node string) error { return p.setBanned(node, false) }
 

@@ -1,0 +1,48 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+)
+
+// This file remembers which hosts have a gate, because the cluster forgets that when a host fails. The knowledge only
+// decides when an operator is paged: no request and no fencing rests on it.
+
+// installedGates has the nodes whose gate had announced itself when they were last in service.
+type installedGates struct{ nodes sync.Map }
+
+func (g *installedGates) has(node string) bool {
+	_, found := g.nodes.Load(node)
+	return found
+}
+
+// watchInstalledGates keeps s.installedGates current until ctx ends.
+func (s *Supervisor) watchInstalledGates(ctx context.Context) {
+	for range loop.Every(ctx, idlePollInterval, loop.Immediately) {
+		versions, err := s.GateVersions(ctx)
+		if err != nil {
+			continue
+		}
+		for node := range versions {
+			s.installedGates.nodes.Store(node, true)
+		}
+		for node := range s.installedGates.nodes.Range {
+			if node := node.(string); versions[node] == "" && s.isInService(ctx, node) {
+				s.installedGates.nodes.Delete(node)
+			}
+		}
+	}
+}
+
+// isInService reports whether a node is online and has no record. A fenced remote node may seem online.
+func (s *Supervisor) isInService(ctx context.Context, node string) bool {
+	if slices.ContainsFunc(s.cache.all(), func(r cib.Stored) bool { return r.NodeName() == node }) {
+		return false
+	}
+	view, err := s.view(ctx, idlePollInterval)
+	return err == nil && view.Nodes[node].Live()
+}
