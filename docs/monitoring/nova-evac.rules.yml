@@ -1,18 +1,58 @@
 # Alert rules for Prometheus. Every controller exports the same recorded hosts, so the rules take
-# the maximum across controllers.
+# the maximum across controllers. They need the job nova-evac. With several clusters, give the targets
+# of each a label cluster, also those of node_exporter.
 # critical: page an operator, who has to act now. warning: this can wait until the morning.
 groups:
   - name: nova-evac
     rules:
+      # 1 for a cluster of which no supervisor answers. Targets also vanish, with an agent that scrapes them or
+      # through service discovery, and are then missed for a day. Those that have only gained a cluster label are not.
+      - record: cluster:nova_evac_unsupervised
+        expr: |
+          group by (cluster) (max by (cluster) (up{job="nova-evac"}) == 0)
+          or (
+            group by (cluster) (present_over_time(up{job="nova-evac"}[1d]))
+            unless on (cluster) up{job="nova-evac"}
+            unless on (cluster) group(up{job="nova-evac"})
+          )
+      # The next three keep their last value meanwhile. A page must not resolve because its reporters have died.
+      - record: host:nova_evac_unfenced_host_instances:last
+        expr: |
+          max by (cluster, host, node, cause) (nova_evac_unfenced_host_instances)
+          or (host:nova_evac_unfenced_host_instances:last and on (cluster) cluster:nova_evac_unsupervised)
+      - record: host:nova_evac_host_needs_operator:last
+        expr: |
+          max by (cluster, host) (nova_evac_host_needs_operator)
+          or (host:nova_evac_host_needs_operator:last and on (cluster) cluster:nova_evac_unsupervised)
+      - record: host:nova_evac_unprotected:last
+        expr: |
+          max by (cluster, host, cause) (nova_evac_unprotected)
+          or (host:nova_evac_unprotected:last and on (cluster) cluster:nova_evac_unsupervised)
+      - alert: NovaEvacNoSupervisor
+        expr: cluster:nova_evac_unsupervised
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "no supervisor answers: a host that fails is not evacuated, and not reported"
+          description: "Run `crm_mon -1rf` on a controller. Without quorum, start the controllers that are down. If nova-evacuate runs, check its parameter metrics, and the path from Prometheus."
+      - alert: NovaEvacNotScraped
+        expr: absent(up{job="nova-evac"}) unless on () cluster:nova_evac_unsupervised
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "Prometheus has no target in the job nova-evac: nobody is paged if the supervisors die"
+          description: "Add the controllers to a scrape job with that name."
       - alert: NovaEvacHostNotFenced
-        expr: max by (host, node) (nova_evac_unfenced_host_instances{cause=~"fencing_failed|"}) >= 0
+        expr: max by (cluster, host, node) (host:nova_evac_unfenced_host_instances:last{cause=~"fencing_failed|"}) >= 0
         labels:
           severity: critical
         annotations:
           summary: "fencing of {{ $labels.host }} failed: {{ $value }} instances are on it"
           description: "Power it off manually, and verify that it is off. To start the evacuation, then run on a controller: `stonith_admin --confirm={{ $labels.node }}`"
       - alert: NovaEvacHostLost
-        expr: max by (host, cause) (nova_evac_unfenced_host_instances{cause!~"fencing_failed|unhealthy|"}) >= 0
+        expr: max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause!~"fencing_failed|unhealthy|"}) >= 0
         labels:
           severity: critical
         annotations:
@@ -20,14 +60,27 @@ groups:
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
       # One alert, however many hosts it concerns: a fault of the storage concerns all.
       - alert: NovaEvacHealthCheckFails
-        expr: count by (cause) (max by (host, cause) (nova_evac_unfenced_host_instances{cause="unhealthy"})) > 0
+        expr: count by (cluster, cause) (max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause="unhealthy"})) > 0
         labels:
           severity: critical
         annotations:
           summary: "hosts whose guests may hang, because a health attribute is bad: {{ $value }}"
           description: "Run `nova-evac status` on a controller for the hosts and the next step."
+      # Deployment tools disable fencing for some minutes. For longer work, disarming the whole cloud prevents this page.
+      - alert: NovaEvacFencingOff
+        expr: max by (cluster) (host:nova_evac_unprotected:last{cause="fencing_off"}) > 0
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "fencing has been disabled for 15 minutes: a host that fails is not evacuated"
+          description: "Wait until `crm_mon -1` shows every node online. Then run on a controller: `nova-evac setup --apply`"
       - alert: NovaEvacUnprotected
-        expr: max by (host, cause) (nova_evac_unprotected{cause=~"fencing_off|no_hook"}) > 0
+        expr: |
+          max by (cluster, host, cause) (nova_evac_unprotected{cause="no_hook"} or (
+            nova_evac_unprotected{cause="fencing_off"}
+            unless on (cluster) ALERTS{alertname="NovaEvacFencingOff",alertstate="firing"}
+          )) > 0
         labels:
           severity: warning
         annotations:
@@ -35,7 +88,7 @@ groups:
           description: "Run `nova-evac status` on a controller for the cause and the fix."
       # One alert for each cause, however many hosts it concerns: a restart of RabbitMQ concerns all.
       - alert: NovaEvacHostsAtRisk
-        expr: count by (cause) (max by (host, cause) (nova_evac_unprotected{cause!~"fencing_off|no_hook"})) > 0
+        expr: count by (cluster, cause) (max by (cluster, host, cause) (nova_evac_unprotected{cause!~"fencing_off|no_hook"})) > 0
         for: 1m
         labels:
           severity: warning
@@ -44,7 +97,7 @@ groups:
           description: "Run `nova-evac status` on a controller for the hosts and the fix."
       # Every other case that needs an operator: held, on again, unknown to Nova, out of capacity.
       - alert: NovaEvacNeedsOperator
-        expr: max by (host) (nova_evac_host_needs_operator) > 0
+        expr: host:nova_evac_host_needs_operator:last > 0
         for: 2m
         labels:
           severity: critical
@@ -54,7 +107,7 @@ groups:
       # The next four name single causes. Where one needs an operator, NovaEvacNeedsOperator pages
       # for it. So they are warnings, and nobody is paged twice.
       - alert: NovaEvacHostHeld
-        expr: max(nova_evac_hosts{phase="held"}) > 0
+        expr: max by (cluster) (nova_evac_hosts{phase="held"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -62,7 +115,7 @@ groups:
           summary: "{{ $value }} fenced hosts are held: their instances are down until the hold ends"
           description: "`nova-evac status` gives the reason for each."
       - alert: NovaEvacWaiting
-        expr: max by (host) (nova_evac_host_waiting) > 0
+        expr: max by (cluster, host) (nova_evac_host_waiting) > 0
         for: 10m
         labels:
           severity: warning
@@ -70,7 +123,7 @@ groups:
           summary: "the evacuation or return of {{ $labels.host }} is unfinished after ten minutes"
           description: "`nova-evac status {{ $labels.host }}` gives the reason."
       - alert: NovaEvacInstancesFail
-        expr: max by (host) (nova_evac_host_instances{outcome="failed"}) > 0
+        expr: max by (cluster, host) (nova_evac_host_instances{outcome="failed"}) > 0
         for: 15m
         labels:
           severity: warning
@@ -78,7 +131,7 @@ groups:
           summary: "{{ $value }} instances of {{ $labels.host }} could not be evacuated or restarted"
           description: "`nova-evac status {{ $labels.host }} --instances` gives Nova's reason for each."
       - alert: NovaEvacRecordUnreadable
-        expr: max(nova_evac_hosts{phase="malformed"}) > 0
+        expr: max by (cluster) (nova_evac_hosts{phase="malformed"}) > 0
         labels:
           severity: warning
         annotations:
@@ -86,38 +139,39 @@ groups:
           description: "`nova-evac status` shows the record and the parse error."
       # NovaEvacNeedsOperator pages if an instance is certainly broken, or if none of five or more guests has written.
       - alert: NovaEvacInstancesSuspect
-        expr: max by (host) (nova_evac_host_arrivals{state="suspect"}) > 0
+        expr: max by (cluster, host) (nova_evac_host_arrivals{state="suspect"}) > 0
         labels:
           severity: warning
         annotations:
           summary: "{{ $value }} instances that were evacuated from {{ $labels.host }} show no sign of life"
           description: "`nova-evac status {{ $labels.host }}` gives the evidence and the likely cause for each."
       - alert: NovaEvacSlow
-        expr: time() - max by (host) (nova_evac_host_fenced_timestamp_seconds{phase=~"fenced|evacuating"}) > 3600
+        expr: time() - max by (cluster, host) (nova_evac_host_fenced_timestamp_seconds{phase=~"fenced|evacuating"}) > 3600
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.host }} was fenced more than an hour ago, and is not evacuated yet"
           description: "`nova-evac status {{ $labels.host }} --instances` lists the remaining instances."
+      # The next two fire once for a cluster: its supervisors share their code, and their password.
       - alert: NovaEvacUnhealthy
-        expr: nova_evac_healthy == 0
+        expr: count by (cluster) (nova_evac_healthy == 0)
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "the supervisor of {{ $labels.instance }} is stuck"
-          description: "Pacemaker normally restarts it sooner. For the cause, read its log on that controller: `/var/log/nova-evac.log` by default."
+          summary: "stuck supervisors:{{ range printf `nova_evac_healthy{cluster=%q} == 0` $labels.cluster | query | sortByLabel `instance` }} {{ .Labels.instance }}{{ end }}"
+          description: "Pacemaker normally restarts them sooner. For the cause, read the log on such a controller: `/var/log/nova-evac.log` by default."
       - alert: NovaEvacLoginRefused
-        expr: nova_evac_degraded == 1
+        expr: count by (cluster) (nova_evac_degraded == 1)
         for: 5m
         labels:
           severity: critical
         annotations:
-          summary: "Keystone rejects the credentials of the supervisor of {{ $labels.instance }}: it cannot evacuate"
-          description: "Run `nova-evac status` on that controller for the cause. A changed password file is reloaded automatically."
+          summary: "supervisors that cannot evacuate, because Keystone rejects their credentials:{{ range printf `nova_evac_degraded{cluster=%q} == 1` $labels.cluster | query | sortByLabel `instance` }} {{ .Labels.instance }}{{ end }}"
+          description: "Run `nova-evac status` on such a controller for the cause. A changed password file is reloaded automatically."
       # A controller that has lost quorum alone is no reason to page: the others evacuate.
       - alert: NovaEvacNoQuorum
-        expr: max(nova_evac_quorum) == 0
+        expr: max by (cluster) (nova_evac_quorum) == 0
         for: 2m
         labels:
           severity: critical
@@ -125,7 +179,7 @@ groups:
           summary: "no supervisor has quorum: a host that fails is not evacuated"
           description: "Start the controllers that are down. To list them, run on a controller: `crm_mon -1`"
       - alert: NovaEvacSupervisorGone
-        expr: up{job="nova-evac"} == 0
+        expr: up{job="nova-evac"} == 0 unless on (cluster) cluster:nova_evac_unsupervised
         for: 5m
         labels:
           severity: warning
@@ -135,8 +189,22 @@ groups:
   # Metrics from `nova-evac check --output prometheus`, through node_exporter's textfile collector.
   - name: nova-evac-check
     rules:
+      # It leaves out the causes that have an alert above. Their findings outlast them until the next hourly check.
       - alert: NovaEvacWouldFail
-        expr: max by (check) (nova_evac_check_findings{severity="broken"}) > 0
+        expr: |
+          max by (cluster, check) (nova_evac_check_findings{severity="broken"}) > 0
+          unless on (cluster, check) (
+            nova_evac_check_findings{check="stonith"}
+            and on (cluster) present_over_time(ALERTS{alertname="NovaEvacFencingOff"}[75m])
+          )
+          unless on (cluster, check) (
+            nova_evac_check_findings{check="login"}
+            and on (cluster) present_over_time(ALERTS{alertname="NovaEvacLoginRefused"}[75m])
+          )
+          unless on (cluster, check) (
+            nova_evac_check_findings{check=~"quorum|cib|hook|clone"}
+            and on (cluster) present_over_time(ALERTS{alertname=~"NovaEvacNoSupervisor|NovaEvacNoQuorum"}[75m])
+          )
         for: 1m
         labels:
           severity: critical
@@ -145,7 +213,7 @@ groups:
           description: "Run `nova-evac check` on a controller for the cause and the fix."
       # Unlike NovaEvacHostsAtRisk, this also covers Nova's hosts outside the cluster.
       - alert: NovaEvacComputeSilent
-        expr: max(nova_evac_check_findings{check="silent",severity="warning"}) > 0
+        expr: max by (cluster) (nova_evac_check_findings{check="silent",severity="warning"}) > 0
         for: 1m
         labels:
           severity: warning
@@ -153,7 +221,7 @@ groups:
           summary: "nova-compute sends no heartbeats on {{ $value }} hosts that are not being evacuated"
           description: "`nova-evac check` names the hosts. On each, `systemctl status nova-compute` shows whether it is stopped or waits behind the gate."
       - alert: NovaEvacHostUnmanaged
-        expr: max(nova_evac_check_findings{check="unmanaged",severity="warning"}) > 0
+        expr: max by (cluster) (nova_evac_check_findings{check="unmanaged",severity="warning"}) > 0
         for: 2h
         labels:
           severity: warning
@@ -161,7 +229,7 @@ groups:
           summary: "Pacemaker has not managed some compute hosts for hours, and they would not be evacuated"
           description: "`nova-evac check` names the hosts, and the commands that end their maintenance."
       - alert: NovaEvacNoRoom
-        expr: max by (host) (nova_evac_check_host_instances_without_room) > 0
+        expr: max by (cluster, host) (nova_evac_check_host_instances_without_room) > 0
         for: 1m
         labels:
           severity: warning
@@ -169,9 +237,17 @@ groups:
           summary: "if {{ $labels.host }} failed now, other hosts would lack capacity for {{ $value }} of its instances"
           description: "`nova-evac check` shows which resource is short, and `nova-evac plan {{ $labels.host }}` the outcome for each instance."
       - alert: NovaEvacCheckOld
-        expr: time() - max(nova_evac_check_timestamp_seconds) > 6 * 3600
+        expr: time() - max by (cluster) (nova_evac_check_timestamp_seconds) > 6 * 3600
         labels:
           severity: warning
         annotations:
           summary: "nova-evac check has not run for more than six hours on any controller"
           description: "On the controllers, check nova-evac-check.timer, or the cron job that runs `nova-evac check`."
+      - alert: NovaEvacCheckMissing
+        expr: group by (cluster) (up{job="nova-evac"} == 1) unless on (cluster) nova_evac_check_timestamp_seconds
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: "no controller delivers the results of nova-evac check"
+          description: "On the controllers, enable nova-evac-check.timer and node_exporter's textfile collector. Those targets need the same label cluster as the job nova-evac."

@@ -1,7 +1,6 @@
 package metrics
 
 import (
-	"encoding/json"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -379,17 +378,11 @@ func prometheusCase(t *testing.T, s state, metrics, sample string, mustAct bool)
 	if s.likeAnother {
 		return nil
 	}
-	var board struct {
-		Panels []struct{ Targets []struct{ Expr string } }
-	}
-	if err := json.Unmarshal(read(t, dashboard), &board); err != nil {
-		t.Fatal(err)
-	}
 	series, _, _ := strings.Cut(sample, " ")
 	name, _, _ := strings.Cut(series, "{")
 	// A panel shows the sample if its query returns exactly that, with all labels.
 	shows := []string{"(vector(0) > 0)"}
-	for _, panel := range board.Panels {
+	for _, panel := range panelsOf(t, "") {
 		for _, target := range panel.Targets {
 			if regexp.MustCompile(`\b` + name + `\b`).MatchString(target.Expr) {
 				shows = append(shows, "(("+target.Expr+") == "+series+")")

@@ -25,7 +25,8 @@ installed() {
     have=$(dpkg-query -W -f '${db:Status-Status}\n' $PKGS 2>/dev/null | grep -cx installed)
     [ "$have" = "$want" ]
 }
-complete() { installed && [ -x "$CACHE/pacemaker-remoted" ] && [ -s "$CACHE/nova-api-paste.ini" ] && [ -x "$CACHE/promtool" ] && [ -x "$CACHE/sbd" ]; }
+complete() { installed && [ -x "$CACHE/pacemaker-remoted" ] && [ -s "$CACHE/nova-api-paste.ini" ] && [ -x "$CACHE/promtool" ] &&
+    [ -x "$CACHE/prometheus" ] && [ -x "$CACHE/sbd" ]; }
 unpack() {  # unpack PACKAGE FILE NAME: one file of a package that cannot be installed
     [ -s "$CACHE/$3" ] && return
     local d rc; d=$(mktemp -d) && chmod 755 "$d" || return 1
@@ -46,7 +47,9 @@ everything() {
         # nova-common would ask questions; its api-paste.ini is all that is missing.
         unpack nova-common usr/share/nova-common/api-paste.ini nova-api-paste.ini &&
         # It checks the alert rules. Before Debian 13 it lies in the server's package.
-        unpack "$(apt-cache show promtool >/dev/null 2>&1 && echo promtool || echo prometheus)" usr/bin/promtool promtool
+        unpack "$(apt-cache show promtool >/dev/null 2>&1 && echo promtool || echo prometheus)" usr/bin/promtool promtool &&
+        # It answers the dashboard's queries. Installed, it would run as a service.
+        unpack prometheus usr/bin/prometheus prometheus
 }
 
 complete && exit 0
