@@ -37,7 +37,10 @@ func gateCommand() *cli.Command {
 			durationFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
 				"queried; 0 means never"),
 			&cli.BoolFlag{Name: "announce", DisableDefaultText: true,
-				Usage: "only tell the cluster that this host has a gate of this version, for 'nova-evac check'"}),
+				Usage: "only tell the cluster that this host has a gate of this version, for 'nova-evac check'"},
+			&cli.BoolFlag{Name: "await-restart", DisableDefaultText: true,
+				Usage: "wait until a supervisor asks for a restart of nova-compute (exit code 0), " +
+					"or this host has no record (3)"}),
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return misuse("gate: unexpected argument %q: set the host's name with --host NAME", c.Args().First())
@@ -74,6 +77,9 @@ func gateCommand() *cli.Command {
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, limit)
 				defer cancel()
+			}
+			if c.Bool("await-restart") {
+				return awaitRestart(ctx, g)
 			}
 			err = g.Wait(ctx)
 			switch {

@@ -45,7 +45,7 @@ const (
 	exitMisuse = 2
 	// exitNotYet: interrupted (`status --watch` exits with 0). The supervisors continue; if none is running, repeat the
 	// command. `setup --diff`: changes are needed. `status --wait-protected`: a host is still not protected. `gate`:
-	// `--timeout` expired, and nova-compute must not start yet.
+	// `--timeout` expired, and nova-compute must not start yet. `gate --await-restart`: no restart is needed.
 	exitNotYet = 3
 	// exitNoNova: Nova or Keystone is unreachable or fails, or the login is refused.
 	exitNoNova = 4

@@ -71,13 +71,27 @@ func (s *Stamp) write() error {
 	if err != nil {
 		return err
 	}
+	return s.replace(boot)
+}
+
+// TakeRestart implements RestartWatch.Take. It keeps the last request in a file beside the stamp.
+func (s *Stamp) TakeRestart(request string) (bool, error) {
+	last := &Stamp{path: s.path + ".restart"}
+	if content, err := safefile.ReadTrusted(last.path); err == nil && string(content) == request {
+		return false, nil
+	}
+	err := last.replace(request)
+	return err == nil, err
+}
+
+func (s *Stamp) replace(content string) error {
 	if err := safefile.MakeOwned(filepath.Dir(s.path)); err != nil {
 		return err
 	}
 	if err := s.remove(); err != nil {
 		return err
 	}
-	return safefile.WriteNew(s.path, []byte(boot))
+	return safefile.WriteNew(s.path, []byte(content))
 }
 
 func (s *Stamp) remove() error {

@@ -24,6 +24,17 @@ func AnnounceGate(ctx context.Context, version string) error {
 	return GateVersionAttribute.setHere(ctx, version)
 }
 
+// RestartWatchAttribute is set while a compute host would restart its nova-compute at a supervisor's request.
+const RestartWatchAttribute Attribute = "nova-evac-restart-watch"
+
+// AnnounceRestartWatch sets or deletes RestartWatchAttribute on this node.
+func AnnounceRestartWatch(ctx context.Context, runs bool) error {
+	if !runs {
+		return RestartWatchAttribute.setHere(ctx, "")
+	}
+	return RestartWatchAttribute.setHere(ctx, "yes")
+}
+
 // Versions returns the supervisors' versions by node. Commit 2cb2d71 and some later ones set only ClockAttribute,
 // and are all reported as 2cb2d71. be46dcd sets neither attribute and is omitted.
 func Versions(ctx context.Context) (map[string]string, error) {

@@ -77,6 +77,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	if inCluster {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
 		options.GateVersions = cluster.GateVersionAttribute.Values
+		options.RestartWatches = cluster.RestartWatchAttribute.Values
 	}
 	s = supervisor.New(options)
 	events.snapshots.supervisorState = s

@@ -384,8 +384,9 @@ func TestEachBlockerHasACase(t *testing.T) {
 		}
 		return all
 	}
-	decisions := read("decide.go", "release.go", "return_to_service.go", "flapping.go", "hold.go", "vetoes.go")
-	cases := read("decide_test.go")
+	decisions := read("decide.go", "release.go", "return_to_service.go", "flapping.go", "hold.go", "vetoes.go",
+		"compute_restart.go")
+	cases := read("decide_test.go", "compute_restart_test.go")
 	for _, m := range regexp.MustCompile(`(?m)^func (\w+)\(`).FindAllStringSubmatch(read("messages.go"), -1) {
 		returned := regexp.MustCompile(`return .*\b` + m[1] + `\(`).MatchString(decisions)
 		if returned && !strings.Contains(cases, m[1]+"(") {

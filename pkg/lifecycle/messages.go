@@ -165,6 +165,23 @@ func evacuationsRepeated(host string, instances []string) blocker {
 	return m
 }
 
+// restarting reports that the host restarts its nova-compute by itself.
+func restarting(host string) blocker {
+	return record.NoActionNeeded(record.ReasonEvacuationsOpen,
+		host+" restarts its nova-compute, so that Nova closes its evacuations.",
+		"The host returns to service after that.",
+	).Unless(RestartTimeout, "restart nova-compute on the host.")
+}
+
+// notRestarted reports that a veto prevents that restart.
+func notRestarted(r record.Record, veto permit.Vetoes) blocker {
+	b := vetoed(r, veto)
+	b.Reason = record.ReasonEvacuationsOpen
+	b.Problem = "Nova closes the evacuations from " + r.Host + " at the next start of its nova-compute."
+	b.Next = "nova-evac does not restart that, because " + veto.String() + "."
+	return b.WithCommand("restart it, and return the host to service", "nova-evac admit "+r.Host)
+}
+
 func manualAdmit(host string) blocker {
 	return blocker{
 		Reason:  record.ReasonAwaitingAdmit,

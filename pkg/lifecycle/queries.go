@@ -36,6 +36,9 @@ const (
 	QueryBootOverdue         Query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
 	QueryColdStart           Query = "cold start"           // whether a held host can be powered on with all its instances
 	QueryNoBootBlocker       Query = "no-boot blocker"      // why such a host must not be fenced again
+	QueryRestartWatch        Query = "restart watch"        // whether the host would execute a request to restart nova-compute
+	QueryRestartOverdue      Query = "restart overdue"      // whether such a request has long had no effect
+	QueryRestartRecent       Query = "restart recent"       // whether it has had its effect only just now
 )
 
 // Result is the result of a query. Each query sets only some of the fields; see its accessor in this file.
@@ -74,6 +77,9 @@ func (h *State) isSilentAfterAdmit() bool    { return h.resultOf(QueryComputeSil
 func (h *State) isComputeOverdue() bool      { return h.resultOf(QueryComputeOverdue).OK }
 func (h *State) isBootOverdue() bool         { return h.resultOf(QueryBootOverdue).OK }
 func (h *State) canKeepInstances() bool      { return h.resultOf(QueryColdStart).OK }
+func (h *State) hasRestartWatch() bool       { return h.resultOf(QueryRestartWatch).OK }
+func (h *State) isRestartOverdue() bool      { return h.resultOf(QueryRestartOverdue).OK }
+func (h *State) isRestartRecent() bool       { return h.resultOf(QueryRestartRecent).OK }
 
 func (h *State) nameConflict() blocker       { return h.resultOf(QueryNameConflict).Blocker }
 func (h *State) queuedRebuild() blocker      { return h.resultOf(QueryQueuedRebuilds).Blocker }

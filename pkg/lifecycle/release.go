@@ -97,7 +97,8 @@ type stopProof bool
 const (
 	// provenStopped: the host is off, or its gate holds. The step purges its queue a last time.
 	provenStopped stopProof = true
-	// seemsStopped: it only sends no heartbeats. So neither may its queue be purged, nor an instance be evacuated.
+	// seemsStopped: it only sends no heartbeats, or is about to be restarted. So neither may its queue be purged, nor
+	// an instance be evacuated.
 	seemsStopped stopProof = false
 )
 

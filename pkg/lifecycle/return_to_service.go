@@ -43,7 +43,7 @@ func (h *State) planReturn() Step {
 	case h.Failed > 0 && !h.Match.Service.ForcedDown: // the host is in service, with instances that are off
 		return h.planRestart()
 	case len(h.openEvacuations()) > 0:
-		return withoutRequest(h.waitQuietly(h.restartRequest()))
+		return h.planComputeRestart()
 	case h.awaitsInboundEvacuation():
 		return h.waitQuietly(h.inboundEvacuation())
 	case h.Tried.PowerOn.Before(h.FencedAt) && !h.inboundMigration().IsZero(): // otherwise planPowerOn has waited for that

@@ -20,6 +20,9 @@ const (
 	RefenceEarly Action = "fence a host that is on too early"
 	// Refence: it boots after evacuations from it were requested, and no gate holds its nova-compute.
 	Refence Action = "fence a host that boots in mid-evacuation"
+	// RestartCompute: it is back from a fencing, and Nova completes its evacuations only at another start. At most five
+	// times, and only with nova-evac-compute.
+	RestartCompute Action = "restart a host's nova-compute"
 	// StartGuests: it has rebooted without a fencing, and guests that were running are off.
 	StartGuests Action = "start a host's guests"
 	// Reconnect: it has left the cluster cleanly, and its pacemaker_remote answers again.
@@ -46,7 +49,8 @@ var table = map[Action]row{
 		exception: "It prevents split brain: the host's nova-compute would start guests that Nova is rebuilding " +
 			"elsewhere. A hold ends the evacuation, and with it the watch over the host.",
 	},
-	RefenceEarly: {vetoes: handsOff},
+	RefenceEarly:   {vetoes: handsOff},
+	RestartCompute: {vetoes: handsOff},
 	StartGuests: {
 		vetoes:    Maintenance,
 		exception: "It switches no machine, and needs a host that is healthy and monitored.",

@@ -18,6 +18,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 		FenceAfterColdStart: "x x - - x x x x x",
 		Refence:             "x - - - - - - - -",
 		RefenceEarly:        "x x - - x x x x -",
+		RestartCompute:      "x x - - x x x x -",
 		StartGuests:         "- x - - x x - - -",
 		Reconnect:           "- - - - x x x - -",
 	}

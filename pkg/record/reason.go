@@ -101,7 +101,8 @@ const (
 	ReasonPowerOn Reason = "power_on"
 	// ReasonBooting: the host has not joined the cluster yet, or its nova-compute does not run.
 	ReasonBooting Reason = "booting"
-	// ReasonEvacuationsOpen: nova-compute has to be restarted, so that Nova completes the host's evacuations.
+	// ReasonEvacuationsOpen: nova-compute has to be restarted, by the host or by an operator, so that Nova completes
+	// the host's evacuations.
 	ReasonEvacuationsOpen Reason = "evacuations_open"
 	// ReasonAwaitingAdmit: the host returns to service only by `nova-evac admit`.
 	ReasonAwaitingAdmit Reason = "awaiting_admit"

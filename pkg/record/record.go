@@ -155,6 +155,8 @@ type Record struct {
 	// Unreleased is true from the end of the evacuation until a supervisor has found that the host's nova-compute may
 	// start. An older version never does, so its write of the record counts as the release; see HoldsGate.
 	Unreleased bool
+	// Restart is the last request that the host restart its nova-compute.
+	Restart Restart
 	// AbandonedUpTo is the id of the newest of Nova's evacuation records that an operator has declared dead, with
 	// 'nova-evac retry'. Up to this id, an evacuation is over if its instance is in error.
 	AbandonedUpTo int
@@ -232,6 +234,7 @@ func (r Record) Encode() string {
 	if r.Unreleased && !r.Unfinished() {
 		put(unreleasedKey, r.Updated.UTC().Format(timeFormat))
 	}
+	put(restartKey, r.encodeRestart())
 	if r.AbandonedUpTo > 0 {
 		put("abandoned", strconv.Itoa(r.AbandonedUpTo))
 	}
@@ -285,7 +288,7 @@ func Parse(host, value string) (Record, error) {
 	var bad error
 	skipping := false
 	var status storedStatus
-	unreleasedAt, purgeDueAt := "", ""
+	unreleasedAt, purgeDueAt, restart := "", "", ""
 	for rest := strings.TrimSpace(value); rest != ""; {
 		var field string
 		if field, rest = rest, ""; !strings.HasPrefix(field, "waiting_for=") {
@@ -305,6 +308,8 @@ func Parse(host, value string) (Record, error) {
 			unreleasedAt = val
 		} else if key == purgeDueKey {
 			purgeDueAt = val
+		} else if key == restartKey {
+			restart = val
 		} else if err = r.set(key, val); err != nil {
 			err = fmt.Errorf("%s=%s: %w", key, val, err)
 		}
@@ -321,7 +326,7 @@ func Parse(host, value string) (Record, error) {
 	if r.Node == r.Host {
 		r.Node = ""
 	}
-	if bad = cmp.Or(bad, r.check()); bad != nil {
+	if bad = cmp.Or(bad, r.parseRestart(restart), r.check()); bad != nil {
 		return r, fmt.Errorf("%w of host %s: %w", ErrMalformed, host, bad)
 	}
 	return r, nil

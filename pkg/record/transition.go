@@ -265,6 +265,7 @@ func (r Record) Returned(owner string, now time.Time) Record {
 	r, _ = r.WithPowerSeen(PowerOn, now)
 	r = r.WithPhase(Returning)
 	r.Hold, r.Owner, r.Updated, r.Status, r.PurgeDue = "", owner, now, Status{}, false
+	r.Restart.At = time.Time{}
 	return r
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.
@@ -23,6 +24,8 @@ type hostMemory struct {
 	down                 lifecycle.Result
 	downCheckedAt        time.Time
 	startable, restarted string
+	// restartID is the request for a restart of nova-compute that pendingForRestart has timed last.
+	restartID string
 	// followed is the ID of the newest third-party evacuation for which the record was reopened.
 	followed int
 	// queueEmptyAt is the host's newest evacuation at the time its queue was last found free of users' RPC messages.
@@ -36,4 +39,14 @@ func (m *hostMemory) pendingFor(q lifecycle.Query, now time.Time) time.Duration 
 		m.since[q] = now
 	}
 	return now.Sub(m.since[q])
+}
+
+// pendingForRestart is pendingFor that starts over with each request for a restart of nova-compute. One may be made and
+// executed between two polls.
+func (m *hostMemory) pendingForRestart(q lifecycle.Query, r record.Record, now time.Time) time.Duration {
+	if m.restartID != r.RestartID() {
+		m.restartID = r.RestartID()
+		delete(m.since, q)
+	}
+	return m.pendingFor(q, now)
 }

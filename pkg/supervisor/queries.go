@@ -88,6 +88,12 @@ func (w *watch) runQuery(
 		res, err = w.s.coldStart(ctx, h.Record, h.Match.Service)
 	case lifecycle.QueryNoBootBlocker:
 		res.Blocker, err = w.s.noBootBlocker(ctx, h.Record, name, h.View)
+	case lifecycle.QueryRestartWatch:
+		res.OK = w.s.hasRestartWatch(ctx, h.NodeName())
+	case lifecycle.QueryRestartOverdue:
+		res.OK = memory.pendingForRestart(q, h.Record, w.s.Now()) >= lifecycle.RestartTimeout
+	case lifecycle.QueryRestartRecent:
+		res.OK = memory.pendingForRestart(q, h.Record, w.s.Now()) < lifecycle.RestartPause
 	default:
 		err = fmt.Errorf("no handler for the query %q", q)
 	}

@@ -88,6 +88,8 @@ type Options struct {
 	Versions func(ctx context.Context) (map[string]string, error)
 	// GateVersions returns the versions of the gates that have announced themselves, by node. Optional.
 	GateVersions func(ctx context.Context) (map[string]string, error)
+	// RestartWatches returns a value for each node that would restart its nova-compute on request. Optional.
+	RestartWatches func(ctx context.Context) (map[string]string, error)
 	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
 	Machine string
 	// Only restricts the supervisor to the records for which it returns true. Optional.

@@ -103,6 +103,8 @@ var adviceTable = []advice{
 	{"purge a queue", purgeWanted, 0, (*world).admitAsAsked},
 	{"restart nova-compute", regexp.MustCompile(`Restart nova-compute on the host\.`), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) { w.restartCompute(host) }},
+	{"restart nova-compute that has not restarted", regexp.MustCompile(`minutes: restart nova-compute on the host`),
+		15 * time.Minute, func(w *world, _ cib.Stored, host string, _ []string) { w.restartCompute(host) }},
 }
 
 // followAdvice does what the records ask an operator to do.

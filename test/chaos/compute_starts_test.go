@@ -23,7 +23,11 @@ const (
 	byWatchdog  starter = "a watchdog's reset"
 	byOperator  starter = "a manual power-on"
 	byRestart   starter = "a restart"
+	byRequest   starter = "a restart at nova-evac's request"
 )
+
+// isRestart reports whether nova-compute has run before in the host's boot.
+func (s starter) isRestart() bool { return s == byRestart || s == byRequest }
 
 // computeStart is one start of a nova-compute. Its times are by Nova's clock.
 type computeStart struct {
@@ -89,7 +93,7 @@ func (w *world) inBoot(host string, boot int, do func()) bool {
 
 // startCompute is systemd: it waits for the gate, if there is one, and starts nova-compute.
 func (w *world) startCompute(host string, boot int, by starter, poweredOn time.Time) {
-	if w.config.gate && !w.passGate(host, boot, by == byRestart) {
+	if w.config.gate && !w.passGate(host, boot, by.isRestart()) {
 		return
 	}
 	m := w.machines[host]
@@ -105,6 +109,7 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 	w.env.ledger.update(func(l *ledger) { l.starts = append(l.starts, s) })
 	w.log("nova-compute of %s starts, by %v", host, s)
 	_ = w.cloud.ChangeHost(host, novasim.HostChange{Compute: "start"})
+	w.startRestartWatch(host, boot)
 }
 
 // passGate runs the product's gate on a host. It returns false if the host loses its power first. A gate that
@@ -190,7 +195,9 @@ func (g gateRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 }
 
 // startStoppedCompute has an operator start the nova-compute of a host that is on, unless systemd is about to.
-func (w *world) startStoppedCompute(host string) {
+func (w *world) startStoppedCompute(host string) { w.startUnit(host, byRestart) }
+
+func (w *world) startUnit(host string, by starter) {
 	m := w.machines[host]
 	w.mu.Lock()
 	boot, idle := m.bootCount, m.up && !m.starting
@@ -202,7 +209,7 @@ func (w *world) startStoppedCompute(host string) {
 	began := w.cloud.Now()
 	w.boots.Go(func() {
 		w.pause(w.nth("systemd "+host), time.Millisecond, time.Second)
-		w.startCompute(host, boot, byRestart, began)
+		w.startCompute(host, boot, by, began)
 	})
 }
 

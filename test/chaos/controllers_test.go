@@ -128,6 +128,7 @@ func (w *world) start(n *node) {
 	if w.config.broker {
 		o.Broker = p
 	}
+	o.RestartWatches = p.RestartWatches
 	if w.hasDisarming() {
 		o.Disarmings = disarmings{p}
 	}

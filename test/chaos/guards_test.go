@@ -69,6 +69,8 @@ type guards struct {
 	noConfirmation        bool // a supervisor takes a purge beside a consumer for confirmed
 	noGateCheck           bool // a gate that reaches only Nova does not check the instances' actions
 	noRelease             bool // the gate opens when the evacuation has ended, without a supervisor's release
+	noRestartWatch        bool // a host with the gate does not restart its nova-compute on request
+	noRestartNote         bool // a host does not remember which request for a restart it has executed
 	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
 	config      string // no guard: the settings that this run has, as -config takes them
@@ -84,6 +86,8 @@ func (g guards) requiredFaults() string {
 		return heldRequests
 	case g.noGateCheck:
 		return buttonAfterEvacuation
+	case g.noRestartWatch, g.noRestartNote:
+		return deadDestination
 	case g.noPurgeShown:
 		return slowAnswer
 	case g.noLiveMigrationCheck, g.noPostCopy:
@@ -193,6 +197,8 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the size of a guest's packets", guards{noARP: true}, "is not a finding for no_packets", 4},
 		{"the confirmation of a purge", guards{noConfirmation: true, config: "off,broker,gate,nopurge"}, "by a user's queued request", 1},
 		{"the check by a gate that reaches only Nova", guards{noGateCheck: true, config: "off,gate,novagate,norefence,nopurge"}, "is stopped by a message", 1},
+		{"the restart of nova-compute", guards{noRestartWatch: true, config: "off,broker,gate"}, "an operator has to restart", 1},
+		{"the note of an executed restart", guards{noRestartNote: true, config: "off,broker,gate"}, "twice for one request", 1},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
 		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 1},
 	} {

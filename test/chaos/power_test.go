@@ -27,6 +27,8 @@ type machine struct {
 	// it is not.
 	connectedAt, disconnectedAt time.Time
 	gateHolds                   bool      // its gate says that it holds nova-compute back
+	watchedBoot                 int       // one more than the boot in which its restart watch runs; 0: none
+	announcedBoot               int       // the same, once the watch has announced itself
 	starting                    bool      // systemd is going to start nova-compute
 	admitted, forgotten         bool      // an operator has run that command since nova-compute last lost its power
 	died                        bool      // the machine has died, and the cluster has not fenced it yet

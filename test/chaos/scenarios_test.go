@@ -27,6 +27,8 @@ const (
 	buttonAfterEvacuation = "button after the evacuation"
 	// heldRequests: a host is evacuated long before the end of its connection, which holds users' requests.
 	heldRequests = "held requests"
+	// deadDestination: a destination dies in mid-rebuild, so the source needs a second start of its nova-compute.
+	deadDestination = "dead destination"
 	// twoRecords: a host is recorded under two names at once.
 	twoRecords = "two records"
 	// neighbourTakesRest: a neighbour evacuates an instance that stayed on its host, and its destination dies.
@@ -50,6 +52,7 @@ func (g guards) scenario() (scenario, bool) {
 		slowAnswer:            {play: (*world).admitDuringEvacuation},
 		buttonAfterEvacuation: {play: (*world).pressButtonAfterEvacuation},
 		heldRequests:          {outrunBroker, func(w *world) { w.dieWithQueuedStops(w.hosts[0]) }},
+		deadDestination:       {sendOnlyOne, afterFirstDeath((*world).loseDestination)},
 		twoRecords:            {slowDown, (*world).recordTwice},
 		neighbourTakesRest:    {leaveOneBehind, afterFirstDeath((*world).neighbourTakesSkipped)},
 		neighbourOvertakes:    {sendOnlyOne, afterFirstDeath((*world).neighbourTakesArriving)},

@@ -357,6 +357,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/globals.yml",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/kolla-build.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/nova-evac-gate.conf",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/nova-evac-restart.service",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/template-override.j2",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/moving-over.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf",
@@ -416,6 +417,7 @@ var (
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer -> " +
 			"../nova-evac-announce-gate.timer",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-restart@.service",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac-compute/examples/nova-compute-gate.crm",
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evac-gate.7.gz",
 	}
@@ -442,6 +444,8 @@ func contents(t *testing.T, dir string) {
 			"-rw-r--r-- root root /usr/share/doc/nova-evac/copyright",
 		}, {
 			"-rw-r--r-- root root /usr/lib/systemd/system/nova-compute.service.d/nova-evac-gate.conf",
+			"lrwxrwxrwx root root /usr/lib/systemd/system/nova-compute.service.wants/" +
+				"nova-evac-restart@nova-compute.service -> ../nova-evac-restart@.service",
 			"-rw-r--r-- root root /usr/share/doc/nova-evac-compute/copyright",
 		}, {
 			"-rw-r--r-- root root /usr/share/doc/nova-evac-compat/copyright",
@@ -460,6 +464,8 @@ func contents(t *testing.T, dir string) {
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac/LICENSE",
 		}, {
 			"-rw-r--r-- root root /usr/lib/systemd/system/openstack-nova-compute.service.d/nova-evac-gate.conf",
+			"lrwxrwxrwx root root /usr/lib/systemd/system/openstack-nova-compute.service.wants/" +
+				"nova-evac-restart@openstack-nova-compute.service -> ../nova-evac-restart@.service",
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac-compute/LICENSE",
 		}, {
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac-compat/LICENSE",

@@ -4,3 +4,7 @@ set -e
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 systemctl --no-block restart nova-evac-announce-gate.timer 2>/dev/null || :
+# The host may have a record already. nova-compute's next start would come too late for that.
+for watch in /usr/lib/systemd/system/*.service.wants/nova-evac-restart@*.service; do
+    systemctl --no-block start "${watch##*/}" 2>/dev/null || :
+done

@@ -22,6 +22,9 @@ contents:
   - {src: nova-evac-announce-gate.service, dst: /usr/lib/systemd/system/nova-evac-announce-gate.service, file_info: {mode: 0o644}}
   - {src: nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/nova-evac-announce-gate.timer, file_info: {mode: 0o644}}
   - {src: ../nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer, type: symlink, file_info: {mode: 0o777}}
+  - {src: nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-evac-restart@.service, file_info: {mode: 0o644}}
+  - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-compute.service.wants/nova-evac-restart@nova-compute.service, type: symlink, packager: deb, file_info: {mode: 0o777}}
+  - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/openstack-nova-compute.service.wants/nova-evac-restart@openstack-nova-compute.service, type: symlink, packager: rpm, file_info: {mode: 0o777}}
   - {src: "${PAGES}/ocf_openstack_nova-evac-gate.7.gz", dst: /usr/share/man/man7/ocf_openstack_nova-evac-gate.7.gz, expand: true, file_info: {mode: 0o644}}
   - {src: copyright, dst: /usr/share/doc/nova-evac-compute/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compute/LICENSE, packager: rpm, file_info: {mode: 0o644}}

@@ -4,4 +4,5 @@
 set -e
 [ -d /run/systemd/system ] || exit 0
 case ${1:-} in [1-9]*) ;; *) systemctl stop nova-evac-announce-gate.timer 2>/dev/null || :;; esac
+case ${1:-} in [1-9]*) ;; *) systemctl stop 'nova-evac-restart@*.service' 2>/dev/null || :;; esac
 timeout 10 attrd_updater --name nova-evac-gate-version --delete --private >/dev/null 2>&1 || :
