@@ -36,7 +36,8 @@ func (m *Metrics) handler(e Endpoint, s Source, now func() time.Time) http.Handl
 		promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError}))
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
 		if !e.HasPage {
-			http.Error(w, "The metrics are at /metrics. The status page needs a loopback address, or metrics_expose=all.",
+			http.Error(w,
+				"The metrics are at /metrics. The status page needs a loopback address, or metrics_expose=all.",
 				http.StatusNotFound)
 			return
 		}
