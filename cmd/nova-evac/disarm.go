@@ -26,11 +26,7 @@ func disarmCommand() *cli.Command {
 			"evacuated when the window ends, or after 'nova-evac arm'; " +
 			"'nova-evac resume NAME' starts its evacuation\n" +
 			"immediately. Evacuations in progress continue.\n\n" +
-			"This does not keep a host's power on. If a remote node has left the cluster, or is about to,\n" +
-			"first stop its connection: 'crm resource stop NODE' or 'pcs resource disable NODE'. Otherwise\n" +
-			"Pacemaker may fence it, even because of this command. When the node is up again, run\n" +
-			"'crm resource start NODE' or 'pcs resource enable NODE', then 'nova-evac arm NAME'.\n" +
-			"A full member has no connection.",
+			"Pacemaker still fences a host that loses its power. Before you work on a machine, use 'nova-evac maintenance'.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
 			&cli.StringFlag{Name: "until",
 				Usage: "when the window ends: a `TIME` from now, such as 90m or 2h, or a local time, " +
@@ -57,9 +53,15 @@ func disarmCommand() *cli.Command {
 					}
 				}
 			}
-			recorded, err := b.records.Query(c.Context)
+			recorded, windows, err := b.records.All(c.Context)
 			if err != nil {
 				return err
+			}
+			for _, window := range windows {
+				if window.Parks && slices.Contains(names, window.Host) { // the new window would end by itself
+					return fmt.Errorf("disarm: %s is in maintenance, and so disarmed until you run "+
+						"'nova-evac maintenance --end %[1]s'", window.Host)
+				}
 			}
 			for _, name := range names {
 				d.Host = name
@@ -100,7 +102,7 @@ func armCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
-				d, err := findDisarmed(all, name)
+				d, err := findDisarmed(c.Command.Name, all, name)
 				if err != nil {
 					return err
 				}
@@ -192,8 +194,8 @@ func resolveDisarmName(c *cli.Context, members supervisor.Membership, name strin
 	return m.Service.Host, m.ArgumentErr()
 }
 
-// findDisarmed returns the maintenance window that name refers to.
-func findDisarmed(all []record.Disarmed, name string) (record.Disarmed, error) {
+// findDisarmed returns the maintenance window that name refers to. command begins the errors.
+func findDisarmed(command string, all []record.Disarmed, name string) (record.Disarmed, error) {
 	var names []hostname.Names
 	var hosts []string
 	for _, d := range all {
@@ -208,11 +210,12 @@ func findDisarmed(all []record.Disarmed, name string) (record.Disarmed, error) {
 	case len(matches) == 1:
 		return all[matches[0]], nil
 	case len(matches) > 1:
-		return record.Disarmed{}, fmt.Errorf("arm: the name %s matches both %s and %s: use the full name", name,
+		return record.Disarmed{}, fmt.Errorf("%s: the name %s matches both %s and %s: use the full name", command, name,
 			all[matches[0]].Host, all[matches[1]].Host)
 	case wholeCloud:
-		return record.Disarmed{}, fmt.Errorf("arm: %s is disarmed because the whole cloud is: "+
-			"run 'nova-evac arm' to end that window", name)
+		return record.Disarmed{}, fmt.Errorf("%s: %s is disarmed because the whole cloud is: "+
+			"run 'nova-evac arm' to end that window", command, name)
 	}
-	return record.Disarmed{}, fmt.Errorf("arm: %s is not disarmed%s", displayName(name), hostname.Hint(name, hosts))
+	return record.Disarmed{}, fmt.Errorf("%s: %s is not disarmed%s", command, displayName(name),
+		hostname.Hint(name, hosts))
 }

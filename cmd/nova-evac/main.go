@@ -156,13 +156,14 @@ func commands() []*cli.Command {
 	}
 	add("Configuration and readiness", setupCommand(), checkCommand(), planCommand(), rehearseCommand(),
 		testWebhookCommand())
-	add("Maintenance", disarmCommand(), armCommand())
+	add("Maintenance", maintenanceCommand(), disarmCommand(), armCommand())
 	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
 		forgetCommand(), retryCommand(), reportCommand())
 	agent := func(name, usage, arguments string) *cli.Command { // run dispatches these through agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}
-	add("Services and agents (started automatically)", superviseCommand(), gateCommand(),
+	add("Services and agents (started automatically)", superviseCommand(), gateCommand(), departCommand(),
+		keepParkedCommand(),
 		agent("ocf", "the OCF agent ocf:openstack:nova-evacuate", "ACTION"),
 		agent("gate-agent", "the OCF agent ocf:openstack:nova-evac-gate", "ACTION"),
 		agent("fence", "the fence agent fence_nova_evac", "[OPTIONS]"))

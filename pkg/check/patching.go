@@ -11,7 +11,7 @@ const fencesOnRestart = "2.1.5"
 
 // checkPatching reports a cluster in which a restart of pacemaker_remote probably powers a compute host off.
 //
-// It is only a hint, because the check cannot see the compute hosts' version or their needrestart settings. No
+// It is only a hint, because the check cannot see the compute hosts' version or their drop-ins. No
 // precaution would clear a warning, and a permanent exit code 6 would hide the warnings that an operator can fix.
 func (ck *checker) checkPatching(c Cluster, h computeHosts) {
 	version, _, _ := strings.Cut(c.Config.Property("dc-version"), "-") // 2.1.5-a3f44794f94
@@ -20,7 +20,7 @@ func (ck *checker) checkPatching(c Cluster, h computeHosts) {
 	}
 	ck.add(Hint, Patching, "",
 		"The cluster runs Pacemaker "+version+". If a compute host has that version too, restarting its "+
-			"pacemaker_remote powers the host off. Package and library updates can restart it",
-		"exclude it from needrestart (crm-examples/needrestart-pacemaker-remote.conf), and stop a host's "+
-			"connection before you patch it: docs/patching.md")
+			"pacemaker_remote powers the host off, unless the host is parked. Package and library updates can restart it",
+		"install nova-evac-compute on every compute host, or run 'nova-evac maintenance' before you patch one: "+
+			"docs/patching.md")
 }

@@ -35,6 +35,8 @@ type Config struct {
 	IDs map[string]bool
 	// Status is the status section, which shows what runs where. It is nil if only the configuration was read.
 	Status *Element
+	// Quorate is true if the cluster had a DC and quorum.
+	Quorate bool
 	// FenceActions lists the actions of each fence agent, by type. They are not in the CIB, so the caller must query
 	// the agents. CutsPower recognizes some agents without them.
 	FenceActions map[string][]string

@@ -29,7 +29,7 @@ func Parse(cib []byte) (Config, error) {
 	}
 	r := parser{byID: map[string]*Element{}, referenced: map[string]bool{}}
 	r.FeatureSet, r.ValidateWith = root.Attr("crm_feature_set"), root.Attr("validate-with")
-	r.Status = root.Child("status")
+	r.Status, r.Quorate = root.Child("status"), root.Attr("dc-uuid") != "" && IsTrue(root.Attr("have-quorum"))
 	r.IDs = map[string]bool{}
 	configuration.Walk(func(e *Element) {
 		if id := e.Attr("id"); id != "" {
@@ -125,11 +125,17 @@ func (r *parser) primitive(x *Element, clone, group string) Primitive {
 	return p
 }
 
+// ShieldPrefix begins the ID of the operation, or of its set of meta attributes, with which nova-evac has Pacemaker ignore
+// the failed starts of a parked host's connection. A shield is temporary, and Operations omit it.
+const ShieldPrefix = "nova-evac-shield-"
+
+func isShield(x *Element) bool { return strings.HasPrefix(x.Attr("id"), ShieldPrefix) }
+
 func (r *parser) operations(primitive *Element) (operations []Operation) {
 	for _, list := range primitive.Find("operations") {
-		for _, x := range r.resolveRef(list).Find("op") {
+		for _, x := range slices.DeleteFunc(r.resolveRef(list).Find("op"), isShield) {
 			// An operation's options may also be set as meta attributes.
-			meta := r.values(x.Find("meta_attributes"))
+			meta := r.values(slices.DeleteFunc(x.Find("meta_attributes"), isShield))
 			enabled := cmp.Or(meta["enabled"], x.Attr("enabled"))
 			operations = append(operations, Operation{
 				ID:       x.Attr("id"),
@@ -156,15 +162,15 @@ func (r *parser) resolveRef(x *Element) *Element {
 // (Pacemaker, CIB_OPTIONS_FIRST).
 const BootstrapSetID = "cib-bootstrap-options"
 
-// recordsSetID is the ID of the property set that holds nova-evac's records instead of options.
-const recordsSetID = "nova-evac"
+// RecordsSetID is the ID of the property set that holds nova-evac's records instead of options.
+const RecordsSetID = "nova-evac"
 
 // properties parses the cluster options.
 func (r *parser) properties(sets []*Element) map[string]string {
 	var first, others []*Element
 	for _, set := range sets {
 		switch set.Attr("id") {
-		case recordsSetID:
+		case RecordsSetID:
 		case BootstrapSetID:
 			first = append(first, set)
 		default:

@@ -46,6 +46,11 @@ func (c Config) CutsPower(device Primitive) bool {
 	return true
 }
 
+// KnowsPower reports whether a fence device can tell if a machine's power is on. sbd only has a node reset itself.
+func (c Config) KnowsPower(device Primitive) bool {
+	return c.CutsPower(device) && !slices.Contains([]string{"fence_sbd", "external/sbd", "fence_watchdog"}, device.Type)
+}
+
 // MaySpare reports whether fencing a node may succeed while the node keeps running, because one of its levels has a
 // Patience device.
 func (c Config) MaySpare(node string) bool {

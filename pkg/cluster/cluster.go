@@ -40,6 +40,16 @@ type Node struct {
 // Live reports whether the node is online, has finished joining, and is not unclean.
 func (n Node) Live() bool { return n.Online && !n.Unclean && !n.Pending }
 
+// HasLostMember reports whether a full member has to be fenced.
+func (v View) HasLostMember() bool {
+	for _, n := range v.Nodes {
+		if n.Unclean && !n.Remote {
+			return true
+		}
+	}
+	return false
+}
+
 // OwnerState is the liveness of a record's owner according to the cluster.
 type OwnerState int
 

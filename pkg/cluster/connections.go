@@ -18,6 +18,78 @@ type Connection struct {
 	// Began is when the cluster last connected to the node, or the member joined, by the clock of a controller. It is
 	// zero if the CIB's status has no trace of that. A cleanup can make it later.
 	Began time.Time
+
+	// The following fields apply only to a remote node.
+
+	// Parked says whether the node is parked, and why. Shielded is true while Pacemaker ignores failed starts.
+	Parked   Departure
+	Shielded bool
+	// State is what the resource's last actions on the controllers came to.
+	State ConnectionState
+	// StartFailed is true if a controller remembers a failed start. DroppedAt is the time of the last other failure that
+	// one remembers, by its clock: the loss of an established connection.
+	StartFailed bool
+	DroppedAt   time.Time
+	// Fenced is true if the node was fenced since the cluster last connected to it.
+	Fenced bool
+}
+
+// IsParked reports whether the node is parked.
+func (c Connection) IsParked() bool { return c.Parked != NotParked }
+
+// ConnectionState is the state of a connection resource. Pacemaker shows the node as online in the last two.
+type ConnectionState int
+
+const (
+	// Disconnected: the resource runs nowhere.
+	Disconnected ConnectionState = iota
+	// Closed: the same, and a controller has stopped it without any failure.
+	Closed
+	// Connecting: an action is in progress, or has failed and awaits its stop.
+	Connecting
+	// Connected: the resource runs.
+	Connected
+)
+
+// noteResults sets the fields that the CIB's status shows. results are those of that status.
+func (c *Connection) noteResults(status *cibconfig.Element, results map[string]map[string]Result, node string) {
+	for _, byResource := range results {
+		last, known := byResource[node]
+		if !known {
+			continue
+		}
+		c.State = max(c.State, last.connectionState())
+		c.StartFailed = c.StartFailed || last.Failure == "start"
+		if last.Failure != "" && last.Failure != "start" && last.FailedAt.After(c.DroppedAt) {
+			c.DroppedAt = last.FailedAt
+		}
+	}
+	if c.State == Closed && (c.StartFailed || !c.DroppedAt.IsZero()) {
+		c.State = Disconnected
+	}
+	c.Fenced = cmp.Or(stateOf(status, node).Attr("node_fenced"), "0") != "0"
+}
+
+func (r Result) connectionState() ConnectionState {
+	switch {
+	case r.Starting, r.Runs() && r.Code != 0:
+		return Connecting
+	case r.Runs():
+		return Connected
+	case r.Action == "stop":
+		return Closed
+	}
+	return Disconnected
+}
+
+// stateOf returns a node's entry in the CIB's status, or nil.
+func stateOf(status *cibconfig.Element, node string) *cibconfig.Element {
+	for _, state := range status.Find("node_state") {
+		if state.Attr("uname") == node {
+			return state
+		}
+	}
+	return nil
 }
 
 // actionTimes are the times of the resource actions in the CIB's status.
@@ -73,5 +145,7 @@ func connectionOf(c cibconfig.Config, times actionTimes, node string, member boo
 		Unmanaged: !cibconfig.IsTrue(meta("is-managed", "true")) || cibconfig.IsTrue(meta("maintenance", "false")),
 		Banned:    slices.ContainsFunc(c.Locations, func(l cibconfig.Location) bool { return l.ID == banPrefix+node }),
 		Began:     times.monitored[node],
+		Parked:    departureOf(c, node),
+		Shielded:  c.IDs[shieldPrefix+node],
 	}
 }

@@ -34,6 +34,9 @@ type Coverage struct {
 	Started time.Time
 	// HealthAttributes has the names of all #health attributes, each with its permanent values by node.
 	HealthAttributes map[string]map[string]string
+	// Away are the nodes that a supervisor has marked as out of the cluster for a while. The mark outlasts the cluster,
+	// and so shows that a host was off before the rest of its site.
+	Away []string
 }
 
 // Cover describes whether and how the fencing of one node is recorded.
@@ -67,13 +70,17 @@ func CoverageOf(c cibconfig.Config) Coverage {
 		OutlivesQuorum: slices.Contains([]string{"freeze", "ignore"}, c.Property("no-quorum-policy")),
 		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
-	times := actionTimesOf(c.Status)
-	all.Started, all.HealthAttributes = times.first, healthAttributesOf(c)
+	times, results := actionTimesOf(c.Status), Results(c.Status)
+	all.Started, all.Away = times.first, nodesWithID(c, awayPrefix)
+	all.HealthAttributes = healthAttributesOf(c)
 	hooks, members := append(c.Hooks(), c.OfType("fence_evacuate")...), c.Members()
 	for _, node := range c.NodeNames() {
 		cover := coverOf(c, hooks, node)
 		cover.Member = slices.Contains(members, node)
 		cover.Connection = connectionOf(c, times, node, cover.Member)
+		if !cover.Member {
+			cover.Connection.noteResults(c.Status, results, node)
+		}
 		if cover.Hooked || !cover.Member {
 			all.Nodes[node] = cover
 		} else {

@@ -22,8 +22,8 @@ func (r Recovery) Reconnect(ctx context.Context) error {
 	return err
 }
 
-// shutdownsAttribute lists the nodes that a supervisor has seen shut down cleanly. It is private: a write to the CIB
-// would start a transition, and Pacemaker would then fence a host that is only rebooting.
+// shutdownsAttribute lists the nodes that a supervisor has seen shut down cleanly. It is private, so that it starts
+// no transition.
 const shutdownsAttribute Attribute = "nova-evac-shut-down"
 
 // PublishShutdowns tells the other supervisors which nodes have shut down cleanly.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
@@ -19,6 +20,10 @@ type Result struct {
 	// Starting is true while a start is pending. A pending start has no call ID yet, so the other fields may
 	// describe an earlier action.
 	Starting bool
+	// Failure is the last action that has failed, other than a probe, and FailedAt is when. Pacemaker remembers it until
+	// a cleanup, or until failure-timeout.
+	Failure  string
+	FailedAt time.Time
 	// probe is true for a one-off monitor, which Pacemaker uses to detect whether the resource runs on the node.
 	probe bool
 }
@@ -79,6 +84,9 @@ func last(actions []*cibconfig.Element) (r Result) {
 		r.Code, _ = strconv.Atoi(a.Attr("rc-code"))
 		r.Starting = r.Starting || r.Action == "start" && r.Pending()
 		r.probe = r.Action == "monitor" && a.Attr("interval") == "0"
+		if strings.HasSuffix(a.Attr("id"), "_last_failure_0") && !r.probe {
+			r.Failure, r.FailedAt = r.Action, time.Unix(int64(number(a, "last-rc-change")), 0).UTC()
+		}
 	}
 	return r
 }

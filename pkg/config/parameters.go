@@ -370,6 +370,15 @@ func table(c *Config) []Parameter {
 				"time to boot when their power returns.",
 		},
 		{
+			Name: "absence_timeout", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.AbsenceTimeout,
+			Short: "time after which an absent host is fenced although its power may be on; 0 means never",
+			Long: "How many seconds a host may give no sign of life after a clean departure or a cold start, before it " +
+				"is fenced and evacuated. Values below ten minutes count as that. With 0, a host that has left cleanly " +
+				"is fenced only if its power is off. Set it only for an unattended site: it can cut the power during a " +
+				"firmware update.",
+		},
+		{
 			Name: "evacuate_delay", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
 			Placeholder: "seconds", dest: &c.Supervisor.EvacuateDelay,
 			Short: "delay between a fencing and the evacuation",

@@ -78,6 +78,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
 		options.GateVersions = cluster.GateVersionAttribute.Values
 		options.RestartWatches = cluster.RestartWatchAttribute.Values
+		options.Parking = cluster.Parking{}
 	}
 	s = supervisor.New(options)
 	events.snapshots.supervisorState = s
@@ -99,6 +100,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	})
 	if inCluster {
 		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }) })
+		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, func() string { return "yes" }) })
 	}
 	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
 	group.Go(func() error { events.run(ctx); return nil })

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // How long a condition has to last before it is announced.
@@ -120,6 +121,9 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 		}
 		if name == Unfenced && c.Urgency == record.NoAction { // an operator has confirmed the fencing
 			c.after = 2 * waitingAfter
+		}
+		if h.Cause == status.Parked { // that is part of each reboot
+			c.after = timing.NormalBoot
 		}
 		all = append(all, c)
 	}

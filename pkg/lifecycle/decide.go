@@ -70,7 +70,7 @@ func (h *State) next() Step {
 	case h.powerOnFailed():
 		return h.planSecondPowerOn()
 	case h.mayFenceForNoBoot():
-		return h.wait(awaitsBoot(h.Record))
+		return h.wait(awaitsBoot(h.Record, h.BootTimeout()))
 	}
 	return h.planReturn()
 }

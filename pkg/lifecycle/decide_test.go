@@ -122,19 +122,20 @@ func TestDecide(t *testing.T) {
 		// The cluster has fenced the host at a cold start.
 		{"it keeps its instances", "phase=fenced hold=guard", coldStart, map[Query]Result{QueryColdStart: {OK: true, Count: 2}},
 			"phase=returning total=2 skipped=2 cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
-				" waiting_for=" + stored(record.Join(fencedAtColdStart("compute-1"))), Write, blocker{}},
+				" waiting_for=" + stored(record.Join(FencedAtColdStart("compute-1"))), Write, blocker{}},
 		{"it was powered on at an earlier cold start", "phase=fenced hold=guard gen=2 cold=1", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"it had shut down before a cold start", "phase=fenced hold=guard shutdown=yes", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"no host is powered on at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Settings.KeepOff = true },
 			yes(QueryColdStart), "", Write, storm},
 		{"it is in standby at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); standby(h) },
 			yes(QueryColdStart), "", Write, storm},
-		{"no storm holds it at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Guard = found(record.ReasonMaintenance) },
-			yes(QueryColdStart), "", Write, found(record.ReasonMaintenance)},
+		{"it alone is late at a cold start", "phase=fenced hold=guard", func(h *State) { h.FencedAtColdStart = true }, yes(QueryColdStart),
+			"phase=returning cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
+				" waiting_for=" + stored(record.Join(FencedAtColdStart("compute-1"))), Write, blocker{}},
 		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *State) { h.ComputeAlive = false; standby(h) },
 			nil, "", Write, notPoweredOn(empty, permit.Standby)},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(QueryColdStart), "", Write, storm},
-		{"it has not booted after a cold start", on + " cold=1", func(h *State) { h.ComputeAlive = false }, nil, "", Write, awaitsCompute("compute-1")},
+		{"it has not booted after a cold start", on + " cold=1", func(h *State) { h.ComputeAlive = false }, nil, "", Write, awaitsCompute(record.Record{Host: "compute-1", Phase: record.Returning, Gen: 1, ColdStart: 1}, "compute-1")},
 
 		// Nobody evacuates the host.
 		{"its evacuation begins", "phase=fenced", nil, nil, claimed, Begin, blocker{}},
@@ -218,7 +219,7 @@ func TestDecide(t *testing.T) {
 		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Second), nil, "", Write, notMember("compute-1")},
 		{"it is silent, and another supervisor has called an operator", on + " skipped=2 waiting_for=" + stored(record.Join(found(record.ReasonInstancesSkipped))),
 			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Updated = h.Now }, nil, "", Write, blocker{}},
-		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[Query]Result{}), "", Write, awaitsBoot(record.Record{Host: "compute-1"})},
+		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[Query]Result{}), "", Write, awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute)},
 		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(QueryBootOverdue)), "", FenceAgain, blocker{}},
 		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,
 			stranded(map[Query]Result{QueryBootOverdue: {OK: true}, QueryNoBootBlocker: {Blocker: cellDown("compute-1")}}),

@@ -12,11 +12,10 @@ import (
 
 // planHeld returns the next step for a host that the guard holds.
 func (h *State) planHeld() Step {
-	cause := cmp.Or(Maintenance(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard)
-	if !h.mayColdStart(cause) {
-		return h.holdOrRelease(record.HeldByGuard, cause)
+	if !h.mayColdStart() {
+		return h.holdOrRelease(record.HeldByGuard, cmp.Or(Maintenance(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
 	}
-	next := h.ColdStarted(h.keptCount(), record.Join(fencedAtColdStart(h.NodeName())), h.Now)
+	next := h.ColdStarted(h.keptCount(), record.Join(FencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,
 		Log: "the cluster has fenced the host at its own start: it keeps its instances, and is powered on"}
 }

@@ -42,10 +42,13 @@ func manualPowerOn(recorded, node string) blocker {
 	}
 }
 
-// wasShutDown reports that a host stays off, because it had shut down cleanly.
+// wasShutDown reports that a host stays off, because it had shut down cleanly, or has not come back from a cold start.
 func wasShutDown(r record.Record) blocker {
 	b := record.AsConfigured(record.ReasonPowerOn, r.NodeName()+" was shut down cleanly, and is evacuated.",
 		"nova-evac does not power it on, because an operator may be working on it.")
+	if r.Late {
+		b.Problem = r.NodeName() + " has not come back from a cold start, and is evacuated."
+	}
 	if r.Skipped == 0 {
 		return b.WithCommand("power it on", "nova-evac admit "+r.Host)
 	}
@@ -53,7 +56,8 @@ func wasShutDown(r record.Record) blocker {
 		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
 }
 
-func fencedAtColdStart(node string) blocker {
+// FencedAtColdStart reports that the cluster has fenced a host that was late at its start.
+func FencedAtColdStart(node string) blocker {
 	return record.NoActionNeeded(record.ReasonBooting,
 		"The cluster has fenced "+node+" at its own start, probably while it was booting.",
 		"It keeps its instances, and is powered on again.")
@@ -123,9 +127,19 @@ func notMember(node string) blocker {
 }
 
 // awaitsCompute is notMember and NotStarted for a host that was not evacuated.
-func awaitsCompute(host string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
-		"Its guests are started when it is.").Unless(timing.MaxBoot, "check the host's console.")
+func awaitsCompute(r record.Record, host string) blocker {
+	b := record.NoActionNeeded(record.ReasonBooting, "nova-compute is not running on "+host+" yet.",
+		"Its guests are started when it is.")
+	if r.IsColdStart() {
+		return b.Unless(timing.NormalBoot, absentAfterColdStart(r))
+	}
+	return b.Unless(timing.MaxBoot, "check the host's console.")
+}
+
+// absentAfterColdStart is the advice for a host that takes longer than a normal boot.
+func absentAfterColdStart(r record.Record) string {
+	return "check its console, and wait while it boots. If it will not, cut its power and evacuate it: " +
+		"nova-evac host --fence " + r.Host
 }
 
 // NotStarted reports that the host's nova-compute does not run.
@@ -229,11 +243,15 @@ func InstancesWait(r record.Record) record.Message {
 }
 
 // awaitsBoot announces the fencing.
-func awaitsBoot(r record.Record) blocker {
-	return record.NoActionNeeded(record.ReasonBooting,
+func awaitsBoot(r record.Record, timeout time.Duration) blocker {
+	b := record.NoActionNeeded(record.ReasonBooting,
 		fmt.Sprintf("%s was powered on, and does not respond yet.", r.NodeName()),
 		fmt.Sprintf("After %s it is fenced again, and its instances are retried; 'nova-evac hold %s' prevents that.",
-			record.FormatDuration(timing.MaxBoot), r.Host))
+			record.FormatDuration(timeout), r.Host))
+	if r.IsColdStart() {
+		return b.Unless(timing.NormalBoot, absentAfterColdStart(r))
+	}
+	return b
 }
 
 func fencingForNoBoot(node string) blocker {

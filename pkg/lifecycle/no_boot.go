@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file handles a host that was powered on for instances whose evacuation failed, and that does not boot. It is
@@ -27,8 +28,17 @@ func (h *State) showsNoLife() bool {
 // mayFenceForNoBoot reports whether the host is to be fenced again once its boot time is over. Somebody may be working on
 // the machine, so each way in which an operator can say so prevents it.
 func (h *State) mayFenceForNoBoot() bool {
-	return h.showsNoLife() && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
+	hasTimeout := !h.IsColdStart() || h.Settings.AbsenceTimeout > 0
+	return h.showsNoLife() && hasTimeout && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
 		h.vetoes().Allow(h.fencingAction()) && h.strandedCount() > 0
+}
+
+// BootTimeout returns how long the host may show no sign of life before it is fenced again, if it is.
+func (h *State) BootTimeout() time.Duration {
+	if h.IsColdStart() {
+		return max(timing.MaxBoot, h.Settings.AbsenceTimeout)
+	}
+	return timing.MaxBoot
 }
 
 // planNoBoot fences a host whose boot time is over.

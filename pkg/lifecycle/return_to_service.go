@@ -28,7 +28,7 @@ func (h *State) planReturn() Step {
 	case h.Match.Service.Partial:
 		return h.waitQuietly(cellDown(name).Transient())
 	case h.awaitsOwnCompute():
-		return h.wait(awaitsCompute(name))
+		return h.wait(awaitsCompute(h.Record, name))
 	case !h.admitRequested() && h.isNode() && !h.isLive():
 		return h.waitQuietly(notMember(h.NodeName()))
 	case h.admitRequested() && !h.outboundEvacuation().IsZero():

@@ -48,7 +48,7 @@ type State struct {
 	ComputeSilent    bool      // Nova has received no heartbeat from it lately
 	UnreachableSince time.Time // zero if its machine is reachable, or is not being probed
 	FencedAt         time.Time // the earliest moment at which it can have been fenced
-	// FencedAtColdStart is as in losthosts.Account.
+	// FencedAtColdStart is true if the record is Late, or losthosts.ColdStart finds that it should be.
 	FencedAtColdStart bool
 	// OtherVetoes are the vetoes that the fields above do not show.
 	OtherVetoes permit.Vetoes

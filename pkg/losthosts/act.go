@@ -7,7 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -17,6 +20,8 @@ import (
 type Recovery interface {
 	// Reconnect has the cluster connect to the remote nodes that have left cleanly.
 	Reconnect(ctx context.Context) error
+	// PowerStatus asks a node's power devices.
+	PowerStatus(ctx context.Context, node string) (cluster.PowerStatus, error)
 	// PublishShutdowns tells the other supervisors which nodes have shut down cleanly. Shutdowns returns the last list
 	// of each controller.
 	PublishShutdowns(ctx context.Context, nodes []string) error
@@ -55,6 +60,8 @@ const (
 	vetoManualReturn veto = "manual_return is set"
 	vetoOnce         veto = "this boot has had a record already"
 	vetoMigration    veto = "a migration or an evacuation from it is open"
+	vetoPowerOn      veto = "its power is on"
+	vetoPowerUnknown veto = "its fence devices do not report its power as off"
 	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
 )
 
@@ -80,6 +87,9 @@ func (m *Monitor) act(ctx context.Context) error {
 				m.facts.Memory[node].attempt.veto, due[node] = vetoGuard, nothing
 			}
 		}
+	}
+	if err := m.dropUnlessOff(ctx, due); err != nil {
+		return err
 	}
 	if _, err := m.observe(ctx, fresh); err != nil {
 		return err
@@ -110,6 +120,33 @@ func (m *Monitor) act(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
+// dropUnlessOff removes the fencings from due that need a machine to be off, unless its power devices report that.
+func (m *Monitor) dropUnlessOff(ctx context.Context, due map[string]action) error {
+	hosts := slices.DeleteFunc(m.facts.hosts(), func(h host) bool { return due[h.name] != fence || !h.needsPowerOff() })
+	answers := make([]cluster.PowerStatus, len(hosts))
+	var group errgroup.Group
+	group.SetLimit(queryConcurrency)
+	for n, h := range hosts {
+		group.Go(func() (err error) { answers[n], err = m.Recovery.PowerStatus(ctx, h.name); return err })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	for n, h := range hosts {
+		if answers[n] == cluster.ReportedOff {
+			continue
+		}
+		due[h.name], h.attempt.veto, h.attempt.next = nothing, vetoPowerUnknown, m.Now().Add(fenceRetryInterval)
+		if answers[n] == cluster.ReportedOn {
+			h.attempt.veto = vetoPowerOn
+		}
+		if h.absenceTimeout > 0 && h.absenceDeadline().Before(h.attempt.next) {
+			h.attempt.next = h.absenceDeadline()
+		}
+	}
+	return nil
+}
+
 // dueActions returns the actions that this monitor tries now, by node, and schedules their next attempts.
 func (m *Monitor) dueActions() map[string]action {
 	actions, due, now := plan(m.facts), map[string]action{}, m.facts.Now
@@ -138,7 +175,7 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 	}
 	log, node := m.Log.WithField("host", h.novaName()), h.name
 	log.Warnf("the host has been gone for %d minutes with running instances: it is fenced, so that they can be evacuated",
-		int(goneTimeout.Minutes()))
+		int(h.now.Sub(h.series.First).Minutes()))
 	m.fencings.Go(func() {
 		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
 			log.Warnf("fence the host: %v", err)
@@ -169,8 +206,8 @@ func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
 	return nil
 }
 
-// publishShutdowns publishes the nodes that have shut down cleanly, if they have changed. Pacemaker may fence such a
-// host at any moment, and any supervisor may claim its record.
+// publishShutdowns publishes the nodes that have shut down cleanly, if they have changed. Such a host may be fenced at any
+// moment, and any supervisor may claim its record.
 func (m *Monitor) publishShutdowns(ctx context.Context) error {
 	nodes := []string{}
 	for _, h := range m.facts.hosts() {

@@ -1,6 +1,7 @@
 // Package losthosts accounts for every compute host of the cluster. A host is fine only on evidence: Nova has it up,
 // Pacemaker monitors it and would fence and record it, and its last boot left no guest off. Any other host has a record,
-// is in maintenance or out of use, or is named within two minutes, also if the cause is unknown.
+// is in maintenance or out of use, or is named within two minutes, also if the cause is unknown. One that has announced a
+// reboot gets five.
 //
 // Classify is pure, and compares states. A Monitor gathers its input, publishes its result, and carries out the actions
 // of plan.go.
@@ -18,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // gracePeriod is how long evidence may be missing before a host is named. Pacemaker detects and fences a dead host in
@@ -44,6 +46,8 @@ type Facts struct {
 	Memory map[string]*Memory
 	// Acts is true if a monitor recovers hosts. ManualReturn is the parameter of that name.
 	Acts, ManualReturn bool
+	// AbsenceTimeout is the parameter absence_timeout.
+	AbsenceTimeout time.Duration
 	// Final is true if no later poll follows, so that there is no grace period.
 	Final bool
 }
@@ -56,10 +60,10 @@ type Account struct {
 	Named []status.Host
 	// Census accounts for the other hosts.
 	Census status.Census
-	// ShutDown are the nodes that have shut down cleanly, and have been off since.
+	// ShutDown are the nodes that have shut down cleanly and have been off since, are parked, or are marked as away.
 	ShutDown []string
-	// FencedAtColdStart has the nodes that the cluster fenced soon after its start, before it had ever connected to them.
-	FencedAtColdStart map[string]bool
+	// ColdStart knows the hosts that the cluster has not reached since its start.
+	ColdStart ColdStart
 	// Vetoes are the objections that the cluster and Nova show, by node.
 	Vetoes map[string]permit.Vetoes
 	// Plugs are the names under which the nodes are recorded.
@@ -84,8 +88,9 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{},
-		FencedAtColdStart: map[string]bool{}, Vetoes: map[string]permit.Vetoes{}}
+		Vetoes: map[string]permit.Vetoes{}}
 	hosts := f.hosts()
+	a.ColdStart = coldStartOf(f, hosts)
 	named := map[condition][]host{}
 	found := map[condition]bool{}
 	for _, h := range hosts {
@@ -98,10 +103,10 @@ func Classify(f Facts) Account {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}
-		if h.shutDown {
+		if h.shutDown || h.isParked() || h.away {
 			a.ShutDown = append(a.ShutDown, h.name)
 		}
-		a.FencedAtColdStart[h.name], a.Vetoes[h.name] = h.wasFencedAtColdStart(f), h.vetoes
+		a.Vetoes[h.name] = h.vetoes
 		a.Census.Hosts++
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {
@@ -150,6 +155,8 @@ func (h host) classify() condition {
 		return c
 	case (c != protected || h.cover.Gap) && h.isUnused():
 		return unused
+	case h.isParked() && (c == pending || c == notMonitored || c == sharesCause):
+		return parked
 	case h.cover.Gap && !h.disarmed && !c.isNamed():
 		return noHook
 	case c == protected && h.fencingOff:
@@ -246,9 +253,14 @@ func (h host) judgeUninspected() condition {
 	return uninspected
 }
 
-// afterGrace returns c once the host has lacked evidence for the grace period.
+// afterGrace returns c once the host has lacked evidence for the grace period, or for a normal boot if it has announced
+// one.
 func (h host) afterGrace(c condition) condition {
-	if !h.final && h.now.Sub(h.doubtedSince) < gracePeriod {
+	grace := gracePeriod
+	if h.reboots {
+		grace = timing.NormalBoot
+	}
+	if !h.final && h.now.Sub(h.doubtedSince) < grace {
 		return pending
 	}
 	return c

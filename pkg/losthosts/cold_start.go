@@ -1,6 +1,10 @@
 package losthosts
 
-import "time"
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
 
 // This file recognizes the hosts that Pacemaker has fenced at a cold start. It fences every node that it cannot reach
 // within a minute of its start, and compute hosts often boot more slowly than controllers.
@@ -23,13 +27,36 @@ func (h host) provesConnection() bool {
 	return !began.IsZero() || h.node.Live() && (!h.node.Remote || h.isUp() && h.guests.complete)
 }
 
-// wasFencedAtColdStart reports whether the cluster has fenced the host soon after its own start, without ever having been
-// connected to it. Pacemaker erases its traces of a connection, so only a supervisor that has run since then can tell.
-func (h host) wasFencedAtColdStart(f Facts) bool {
-	started := f.Coverage.Started
-	if !h.acts || h.record == nil || h.wasConnected || started.IsZero() {
-		return false
+// provesSpared reports whether the cluster runs, and has not fenced a parked host at its start. Any later fencing is
+// nova-evac's or an operator's.
+func (h host) provesSpared() bool {
+	c := h.cover.Connection
+	return c.IsParked() && h.quorum && h.record == nil && !h.node.Unclean && !c.Banned && !c.Fenced && len(h.fencings) == 0
+}
+
+// ColdStart tells which fencings belong to the cluster's start. The zero value knows of none.
+type ColdStart struct {
+	started time.Time
+	// awaited are the nodes that the cluster has not reached since, and that were not off before the rest of the site.
+	awaited map[string]bool
+}
+
+// coldStartOf returns what the facts show. Pacemaker erases its traces of a connection, so only a supervisor that has
+// run since the cluster's start can tell.
+func coldStartOf(f Facts, hosts []host) ColdStart {
+	c := ColdStart{started: f.Coverage.Started, awaited: map[string]bool{}}
+	if !f.Acts || c.started.IsZero() || f.Began.Sub(c.started) > coldStartTime {
+		return ColdStart{}
 	}
-	fenced := h.record.FirstFenced().Sub(started)
-	return fenced >= -firstActionTime && fenced <= coldStartTime && f.Began.Sub(started) <= coldStartTime
+	for _, h := range hosts {
+		c.awaited[h.name] = !h.wasConnected && !h.away
+	}
+	return c
+}
+
+// HasFenced reports whether the cluster has fenced r's host soon after its own start, without ever having been connected
+// to it.
+func (c ColdStart) HasFenced(r record.Record) bool {
+	fenced := r.FirstFenced().Sub(c.started)
+	return c.awaited[r.NodeName()] && fenced >= -firstActionTime && fenced <= coldStartTime
 }

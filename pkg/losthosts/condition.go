@@ -82,6 +82,8 @@ const (
 	noHook
 	// notMonitored: Nova has the host up, but the cluster would not detect its failure.
 	notMonitored
+	// parked: the cluster does not connect to the host, which has left it cleanly.
+	parked
 	// withoutQuorum: the cluster would not fence the host, because this partition has no quorum.
 	withoutQuorum
 	// computeDown: the machine is on and has not rebooted, and its nova-compute is down.
@@ -132,6 +134,7 @@ var namings = map[condition]naming{
 	unhealthy:                {status.Unhealthy, true},
 	noHook:                   {status.NoHook, false},
 	notMonitored:             {status.NotMonitored, false},
+	parked:                   {status.Parked, false},
 	withoutQuorum:            {status.NoQuorum, false},
 	computeDown:              {status.ComputeDown, false},
 	emptyAndDown:             {status.Lost, false},

@@ -499,7 +499,9 @@ func (m *Monitor) guestState(
 		return started, nil
 	case err != nil, !history.LeftOff(i, actions, outage):
 		return unaffected, nil
-	case recorded != nil && history.HandledSince(actions, *recorded):
+	case recorded == nil:
+	case history.HandledSince(actions, *recorded),
+		history.StartedAsItEnded(actions, *recorded) && !history.StartedAsItEnded(actions, outage):
 		return crashedAgain, nil
 	}
 	return crashed, nil

@@ -37,8 +37,11 @@ type host struct {
 	quorum, fencingOff bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
 	controllerLost            bool
-	acts, manualReturn, final bool // as in Facts
-	// departed are all compute hosts that have left the cluster without a fencing, and that await a transition.
+	acts, manualReturn, final bool          // as in Facts
+	absenceTimeout            time.Duration // as in Facts
+	// away is true if the host has been out of the cluster for a while: see cluster.Coverage.
+	away bool
+	// departed are all compute hosts that have left the cluster without a fencing, and that are not parked.
 	departed []string
 }
 
@@ -63,10 +66,7 @@ func (f Facts) nodes() []host {
 	maps.Copy(covers, f.Coverage.OtherMembers)
 	maps.Copy(covers, f.Coverage.Nodes)
 	byHost := f.Cloud.ByHost(f.Records)
-	controllerLost := !f.View.Quorum
-	for _, n := range f.View.Nodes {
-		controllerLost = controllerLost || n.Unclean && !n.Remote
-	}
+	controllerLost := !f.View.Quorum || f.View.HasLostMember()
 	var all []host
 	for _, node := range slices.Sorted(maps.Keys(covers)) {
 		h := host{
@@ -74,6 +74,7 @@ func (f Facts) nodes() []host {
 			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
 			controllerLost: controllerLost, acts: f.Acts, manualReturn: f.ManualReturn, final: f.Final,
+			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
 		}
 		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
@@ -151,7 +152,17 @@ func (h host) isConnected() bool {
 }
 
 // isMonitored reports whether the cluster would act on the host's failure, unless it is in maintenance mode.
-func (h host) isMonitored() bool { return h.isConnected() && !h.cover.Connection.Unmanaged }
+func (h host) isMonitored() bool {
+	return h.isConnected() && !h.cover.Connection.Unmanaged && !h.isParked()
+}
+
+func (h host) isParked() bool { return h.cover.Connection.IsParked() }
+
+// hasLeftCleanly reports whether the host may be out of the cluster by intent. Pacemaker fences a full member that
+// leaves in any other way.
+func (h host) hasLeftCleanly() bool {
+	return h.isParked() || h.leftCleanly || h.shutDown || h.away || !h.node.Remote
+}
 
 // isHealthy reports whether both Nova and the cluster hear from the host.
 func (h host) isHealthy() bool { return h.isUp() && h.isMonitored() }

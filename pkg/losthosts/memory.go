@@ -55,7 +55,8 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
-	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record.
+	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record, or has
+	// spared it at its start.
 	wasConnected bool
 	absence
 	healthMemory
@@ -77,6 +78,8 @@ type absence struct {
 	// can explain that, and shutDown once the machine has gone off, too.
 	offlineSince          time.Time
 	leftCleanly, shutDown bool
+	// reboots is true if the host has announced a reboot.
+	reboots bool
 }
 
 // loss is when the cluster was first seen without a node. fencingOff is true if fencing has been disabled at any time
@@ -109,7 +112,7 @@ func (h host) noteFencings(all []cluster.Fencing, began time.Time) {
 func (h host) noteLoss() {
 	// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
 	noHeartbeat := h.nova.State == hostname.Unique && h.node.Remote && h.now.Sub(h.lastHeartbeat()) > missedBeats
-	if !h.node.Maintenance && (h.node.Unclean || h.fencingOff && (!h.node.Online || noHeartbeat)) {
+	if !h.node.Maintenance && (h.node.Unclean || h.fencingOff && !h.isParked() && (!h.node.Online || noHeartbeat)) {
 		h.lost = loss{cmp.Or(h.lost.at, h.now), h.lost.fencingOff || h.fencingOff}
 	}
 }
@@ -193,7 +196,7 @@ func (h host) noteLeft(at time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
-	h.wasConnected = h.wasConnected || h.provesConnection()
+	h.wasConnected = h.wasConnected || h.provesConnection() || h.provesSpared()
 	switch {
 	case h.isRecovering():
 		// A host that is in service may reboot again, and its inspection needs to know when it left.
@@ -213,6 +216,7 @@ func (h host) noteAbsence() {
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
 		h.healthyAt = h.now
 		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
+		h.reboots = false
 		if h.guests.complete && len(h.guests.off) == 0 {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}
@@ -238,10 +242,13 @@ func (h host) noteAbsence() {
 func (h host) noteShutdown() {
 	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
 		h.nova.Service.ForcedDown
-	clean := !h.healthyAt.IsZero() && !h.treatedAsFailure && !h.cover.Connection.Banned
+	h.reboots = (h.reboots || h.cover.Connection.Parked == cluster.Rebooting) && !h.node.Unclean && len(h.fencings) == 0
+	clean := (!h.healthyAt.IsZero() || h.isParked()) && !h.treatedAsFailure && !h.cover.Connection.Banned
 	switch {
 	case !clean:
 		h.offlineSince, h.leftCleanly = time.Time{}, false
+	case h.isParked():
+		h.leftCleanly = true
 	case h.node.Online, h.controllerLost:
 		h.offlineSince = time.Time{}
 	default:

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // manyHosts is the number of hosts with one cause from which they share one message.
@@ -129,9 +130,9 @@ func (c condition) message(s subject) record.Message {
 	const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
 	switch c {
 	case shutDown:
-		return with(down, "Shut down with running instances: %s.", s.outlook(" It then stays off."), s.evacuateOrWait())
+		return with(down, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate())
 	case lost:
-		return with(down, "Unreachable, and not fenced: %s.", s.outlook(""), s.evacuateOrWait())
+		return with(down, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate())
 	case rebooted:
 		return s.guestsAreOff()
 	case computeDownAfterBoot:
@@ -150,6 +151,8 @@ func (c condition) message(s subject) record.Message {
 	case notMonitored:
 		return with(warning, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.",
 			s.howToMonitor())
+	case parked:
+		return s.isParked()
 	case withoutQuorum:
 		return with(warning, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
 			"Start the controllers that are down. To list them: crm_mon -1")
@@ -179,37 +182,55 @@ func (c condition) message(s subject) record.Message {
 	return record.Message{}
 }
 
-// outlook says whether nova-evac will fence hosts that are gone. more follows if it will.
-func (s subject) outlook(more string) string {
+// outlook says whether nova-evac will fence hosts that are gone.
+func (s subject) outlook() string {
 	for _, h := range s {
 		if v := cmp.Or(h.fencingVeto(), h.attempt.veto); v != noVeto {
 			return "nova-evac does not fence " + h.novaName() + ", because " + string(v) + "."
 		}
 	}
-	return fmt.Sprintf("A host that is gone for %d minutes is fenced and evacuated, unless too many are down.%s",
-		int(goneTimeout.Minutes()), more)
-}
-
-// evacuateOrWait returns an operator's two choices for hosts that are down. disarm writes to the CIB, and so starts a
-// transition: see wouldBeFencedByTransition. Hence it must not run unless the connections have been stopped.
-func (s subject) evacuateOrWait() string {
-	evacuate := "To evacuate now: nova-evac host --fence " + s.arguments()
-	disarm := "nova-evac disarm " + s.arguments() + " --until 2h --reason REASON"
-	connections := s.connectionsToStop()
-	if len(connections) == 0 {
-		return record.Steps(evacuate, "To wait: "+disarm)
+	condition := "unless too many are down"
+	if s[0].hasLeftCleanly() {
+		condition = "if its power is off"
 	}
-	return record.Steps(evacuate, "To wait: crm resource stop "+argumentsOr("NODE...", connections)+" && "+disarm,
-		"With pcs, use 'pcs resource disable'. Disarming first risks a power cut. "+
-			"After the boot, start each connection and arm the host.")
+	return fmt.Sprintf("After %d minutes it is fenced and evacuated, %s.", int(goneTimeout.Minutes()), condition)
 }
 
-// connectionsToStop returns the hosts' own connections, and those of all other nodes that have left: stopping a
-// connection starts a transition, too. A full member has no connection.
+// waitOrEvacuate returns an operator's choices for hosts that are down, the safest first. disarm starts a transition, in
+// which Pacemaker fences a remote node that has left and is not parked. So those connections are stopped first.
+func (s subject) waitOrEvacuate() string {
+	wait := "nova-evac disarm " + s.arguments() + " --until 2h --reason REASON"
+	if connections := s.connectionsToStop(); len(connections) > 0 {
+		wait = record.Steps("crm resource stop "+argumentsOr("NODE...", connections)+" && "+wait,
+			"With pcs: 'pcs resource disable'. After the boot, start each connection.")
+	}
+	steps := []string{"To wait: " + wait}
+	if s[0].isParked() || !s[0].node.Remote {
+		steps = append(steps, "To power it on: nova-evac admit "+s.arguments())
+	}
+	return record.Steps(append(steps,
+		"To evacuate now, which cuts its power even in a firmware update: nova-evac host --fence "+s.arguments())...)
+}
+
+// isParked reports that hosts are parked, while no instance is known to be down.
+func (s subject) isParked() record.Message {
+	m := record.Message{Reason: record.ReasonUnprotected, Problem: fmt.Sprintf("Parked, and not protected: %s.", s),
+		Next:   "A host that leaves the cluster cleanly is parked until its pacemaker_remote runs again.",
+		Action: "If it is neither rebooting nor shut down, run there: systemctl start pacemaker_remote"}
+	if !slices.ContainsFunc(s, func(h host) bool { return !h.reboots }) {
+		m.Problem = fmt.Sprintf("Rebooting, and parked meanwhile: %s.", s)
+		m.Next = "Its guests are started after the boot. A failure would not be detected until then."
+		m.Action = fmt.Sprintf("If that takes more than %d minutes, check its console.", int(timing.NormalBoot.Minutes()))
+	}
+	return m
+}
+
+// connectionsToStop returns the hosts' own connections, and those of all other nodes that have left, unless they are
+// parked: stopping a connection starts a transition, too. A full member has no connection.
 func (s subject) connectionsToStop() []string {
 	nodes := slices.Clone(s[0].departed)
 	for _, h := range s {
-		if h.node.Remote && !h.cover.Connection.Stopped {
+		if h.node.Remote && !h.cover.Connection.Stopped && !h.isParked() {
 			nodes = append(nodes, h.name)
 		}
 	}
@@ -233,7 +254,7 @@ func (s subject) howToMonitor() string {
 // guestsAreOff reports that hosts have rebooted without a record.
 func (s subject) guestsAreOff() record.Message {
 	off, hosts := 0, "--all"
-	next := "nova-evac starts them once the cluster monitors the host, and no other host is rebooting."
+	next := "nova-evac starts them once the cluster monitors the host."
 	for _, h := range slices.Backward(s) {
 		off += len(h.guests.off)
 		if v := cmp.Or(h.startVeto(), h.attempt.veto); v != noVeto {

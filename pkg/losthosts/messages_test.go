@@ -2,7 +2,6 @@ package losthosts
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -48,6 +47,8 @@ func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
 		{"one whose connection is stopped", left, online, "c1", disarm},
 		{"another one has left, too", left, left, "", "crm resource stop c1 c2 && " + disarm},
 		{"and its connection is stopped", left, left, "c2", "crm resource stop c1 && " + disarm},
+		{"one that is parked", left, online, "parked c1", disarm},
+		{"another one is parked", left, left, "parked c2", "crm resource stop c1 && " + disarm},
 		{"a member", member, online, "", disarm},
 		{"a member, while a remote node has left", member, left, "", "crm resource stop c2 && " + disarm},
 	} {
@@ -55,14 +56,16 @@ func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
 		f.View.Nodes = map[string]cluster.Node{"c1": c.c1, "c2": c.c2}
 		f.Coverage.Nodes = map[string]cluster.Cover{}
 		for node := range f.View.Nodes {
-			f.Coverage.Nodes[node] = cluster.Cover{
-				Plug: node, Hooked: true, Connection: cluster.Connection{Stopped: node == c.stopped},
+			connection := cluster.Connection{Stopped: node == c.stopped}
+			if c.stopped == "parked "+node {
+				connection.Parked = cluster.Left
 			}
+			f.Coverage.Nodes[node] = cluster.Cover{Plug: node, Hooked: true, Connection: connection}
 		}
 		for _, condition := range []condition{shutDown, lost} {
 			text := condition.entries(f.hosts()[:1])[0].WaitingFor
 			wording.Check(t, text)
-			if !slices.Contains(record.Lines(text), "To wait: "+c.want) || strings.Contains(text, "...") {
+			if !strings.HasSuffix(record.Lines(text)[0], "To wait: "+c.want) || strings.Contains(text, "...") {
 				t.Errorf("%s: %s", c.name, text)
 			}
 		}

@@ -96,6 +96,8 @@ type Options struct {
 	Recovery Recovery
 	// ManualReturn is true if an operator has to admit each host.
 	ManualReturn bool
+	// AbsenceTimeout is as in settings.Settings.
+	AbsenceTimeout time.Duration
 	// Observer is optional.
 	Observer Observer
 	// Machine is the name of this machine, whose clock Now reads.
@@ -164,7 +166,7 @@ func New(o Options) *Monitor {
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
-			HealthSettings: o.Health},
+			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout},
 	}
 }
 
@@ -209,13 +211,29 @@ func (m *Monitor) Account() Account {
 	return m.account
 }
 
-// Refresh is like Account, but first waits a moment for a poll if the result is old. Only the controller that holds a
-// remote node's connection gets an alert when that ends.
+// AwaitFirstPoll returns when there is a result, or with the error of ctx.
+func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
+	m.mu.Lock()
+	starting, polled := m.account.Census.Starting, m.polled
+	m.mu.Unlock()
+	if !starting {
+		return nil
+	}
+	select {
+	case <-polled:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Refresh is like Account, but first waits a moment for a poll if the result is old, or a change has followed it.
+// Only the controller that holds a remote node's connection gets an alert when that ends.
 func (m *Monitor) Refresh(ctx context.Context) Account {
 	m.mu.Lock()
 	age, polled := m.Now().Sub(m.polledAt), m.polled
 	m.mu.Unlock()
-	if age > busyInterval {
+	if age > busyInterval || m.coverageStale.Load() {
 		m.coverageStale.Store(true)
 		signal(m.urgent)
 		select {
@@ -308,10 +326,10 @@ func (h host) pollInterval() time.Duration {
 		h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
 	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable,
-		h.wouldBeFencedByTransition():
+		h.awaitsTransition() && h.probe.On(), c == parked && !h.isUp():
 		return urgentInterval
 	case h.isRecovering() && len(h.fencings) == 0 && !h.isInService(),
-		c == unused && (!h.node.Remote || h.cover.Connection.Stopped || h.wasForgotten()):
+		c == unused && (!h.node.Remote || h.isParked() || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
 	case !h.novaAnswered, !h.isConnected(), h.novaKnows() && !h.isUp(), !h.quorum, len(h.fencings) > 0:
 		return watchInterval
@@ -413,7 +431,9 @@ func (m *Monitor) publish(a Account, polledAt time.Time) {
 				now.since, a.Named[n].Since, a.Named[n].Updated = before.since, before.since, before.since
 			}
 		case now.condition == guestsMayBeOff && before.condition.pages(): // it is back, and the next poll knows more
-		case now.condition != confirmedEarly && now.condition != confirmedOff: // an operator can do nothing about these
+		case now.condition == confirmedEarly, now.condition == confirmedOff: // an operator can do nothing about these
+		case now.condition == parked: // that is part of each reboot
+		default:
 			news[h.WaitingFor] = append(news[h.WaitingFor], h)
 		}
 		reported[h.Host] = now

@@ -7,12 +7,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file decides what a monitor does about the hosts without a record. It does no I/O.
 
-// goneTimeout is how long a host may be gone before it counts as failed. A reboot takes less.
-const goneTimeout = 10 * time.Minute
+// goneTimeout is how long a host may be gone before it is fenced.
+const goneTimeout = timing.GoneTime
 
 // action is what a monitor does for a host.
 type action int
@@ -30,7 +31,7 @@ const (
 // plan returns the action that each host needs now, by node.
 func plan(f Facts) map[string]action {
 	hosts, actions := f.hosts(), map[string]action{}
-	if !f.Acts || !f.View.Quorum || slices.ContainsFunc(hosts, host.wouldBeFencedByTransition) {
+	if !f.Acts || !f.View.Quorum {
 		return actions
 	}
 	for _, h := range hosts {
@@ -55,15 +56,8 @@ func (h host) nextAction() action {
 
 // awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.
 func (h host) awaitsTransition() bool {
-	excluded := h.cover.Connection.Banned || !h.vetoes.Allow(permit.Reconnect)
+	excluded := h.cover.Connection.Banned || h.isParked() || !h.vetoes.Allow(permit.Reconnect)
 	return h.node.Remote && !h.node.Online && !h.node.Unclean && !excluded
-}
-
-// wouldBeFencedByTransition reports whether a transition would cost the host its power, although it may be healthy. Each
-// action starts a transition, in which Pacemaker tries every remote node that has left cleanly. It fences those that do
-// not accept the connection within a minute: one that is rebooting, or whose pacemaker_remote is stopped (seen on 3.0.0).
-func (h host) wouldBeFencedByTransition() bool {
-	return h.awaitsTransition() && h.probe != cluster.Connectable && h.probe != cluster.NotProbed && !h.isGone()
 }
 
 // isGone reports whether the machine has not responded for goneTimeout.
@@ -74,10 +68,21 @@ func (h host) isOverdue() bool {
 	return h.isGone() && h.novaKnows() && !h.isUp() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
 }
 
+// needsPowerOff reports whether the host may be fenced only if its power is off already. A machine that has left cleanly
+// and is on is in its firmware, in a long fsck, or being recabled.
+func (h host) needsPowerOff() bool {
+	return h.hasLeftCleanly() && (h.absenceTimeout == 0 || h.now.Before(h.absenceDeadline()))
+}
+
+// absenceDeadline returns when absence_timeout expires for a host that is gone.
+func (h host) absenceDeadline() time.Time {
+	return slices.MaxFunc([]time.Time{h.series.First, h.lastHeartbeat()}, time.Time.Compare).Add(h.absenceTimeout)
+}
+
 // fencingVeto returns why a host that is gone must not be fenced, if there is a reason.
 func (h host) fencingVeto() veto {
 	switch {
-	case !h.acts || h.healthyAt.IsZero():
+	case !h.acts, h.healthyAt.IsZero() && !h.isParked() && !h.away:
 		return vetoNotSeen
 	case !h.vetoes.Allow(permit.FenceGone):
 		return veto(h.vetoes.Against(permit.FenceGone).String())

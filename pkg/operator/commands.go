@@ -83,7 +83,7 @@ func (o Commands) Hold(ctx context.Context, host, reason string) error {
 
 // Resume releases the hold on a host's evacuation, whatever its cause. If the host is powered on, the operator vouches
 // that the remaining instances do not run there. If the cluster no longer knows the owner's node, the operator vouches
-// that the owner is dead. A host that stays off after a clean shutdown is evacuated again, like one that has failed.
+// that the owner is dead. A host that has kept its local disks and is off is evacuated again, like one that has failed.
 func (o Commands) Resume(ctx context.Context, host string) error {
 	var view cluster.View
 	if o.Members != nil {
@@ -95,8 +95,8 @@ func (o Commands) Resume(ctx context.Context, host string) error {
 	return o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		held := r.OnHold() || r.Hold == record.HeldBySource || r.Unfinished() && r.Request != ""
 		lost := r.Owner != "" && o.Members != nil && view.Owner(r.Owner) == cluster.OwnerNodeUnknown
-		if r.ShutDown && r.Phase == record.Evacuated && r.Owner == "" && !held {
-			r.ShutDown, held = false, true
+		if r.KeepsLocalDisks() && r.Phase == record.Evacuated && r.Owner == "" && !held {
+			r.ShutDown, r.Late, held = false, false, true
 			r = r.Reopened(o.Now())
 		}
 		if !held && !lost {

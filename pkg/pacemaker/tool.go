@@ -35,6 +35,17 @@ func Run(ctx context.Context, timeout time.Duration, name string, args ...string
 	return out, code, err
 }
 
+// RunAgent runs a fence agent with its parameters on standard input, and returns its output and its exit code, or -1
+// if there is none. The agent's errors are dropped, because they may quote a password.
+func RunAgent(ctx context.Context, timeout time.Duration, agent, input string) (out []byte, code int) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, agent)
+	cmd.Env, cmd.Stdin, cmd.WaitDelay = Environ(), strings.NewReader(input), time.Second
+	out, _ = cmd.Output()
+	return out, cmd.ProcessState.ExitCode()
+}
+
 // verifyTime bounds a run of crm_verify. For 300 remote nodes a run takes 3 s of CPU (2.1.5).
 const verifyTime = time.Minute
 

@@ -10,8 +10,8 @@ import (
 // inManual has each veto's name in the manual, and what it is.
 var inManual = map[Vetoes][2]string{
 	Held:               {"hold", "`nova-evac hold HOST`, for a fenced host that is not back in service"},
-	Disarmed:           {"disarm", "`nova-evac disarm HOST`, or `disarm` for all hosts"},
-	ShutDown:           {"clean shutdown", "the host had shut down cleanly before it was fenced"},
+	Disarmed:           {"disarm", "`nova-evac maintenance HOST`, `nova-evac disarm HOST`, or `disarm` for all hosts"},
+	ShutDown:           {"clean shutdown", "the host had left cleanly before it was fenced, or has not come back from a cold start"},
 	KeepOff:            {"`power_on=never`", "the parameter of that name"},
 	ClusterMaintenance: {"maintenance mode", "Pacemaker's property `maintenance-mode`"},
 	NodeMaintenance:    {"node maintenance", "the node's attribute `maintenance`"},

@@ -16,7 +16,7 @@ const (
 	Held Vetoes = 1 << iota
 	// Disarmed is a window of 'nova-evac disarm'.
 	Disarmed
-	// ShutDown means that the host had shut down cleanly before it was fenced.
+	// ShutDown means that the host had shut down cleanly before it was fenced, or has not come back from a cold start.
 	ShutDown
 	// KeepOff is power_on=never.
 	KeepOff
@@ -43,7 +43,7 @@ const (
 
 var clauses = map[Vetoes]string{
 	Held:               "an operator holds it",
-	ShutDown:           "it was shut down cleanly",
+	ShutDown:           "it has not failed",
 	KeepOff:            "power_on=never is set",
 	ClusterMaintenance: "the cluster is in maintenance mode",
 	NodeMaintenance:    "it is in maintenance mode",

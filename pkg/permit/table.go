@@ -8,13 +8,15 @@ const (
 	// PowerOn: its evacuation is over, and its nova-compute may start. Once more if it has not responded five minutes
 	// later.
 	PowerOn Action = "power a host on"
-	// ColdStart: the cluster has fenced it at its own start, and a mass failure holds its evacuation.
+	// ColdStart: the cluster has fenced it at its own start, and it was not off before the rest of the site.
 	ColdStart Action = "power a host on at a cold start"
-	// FenceGone: it has running instances, and has given no sign of life for ten minutes.
+	// FenceGone: it has running instances, and has given no sign of life for ten minutes. If it has left the cluster
+	// cleanly, its power devices must report it as off, or `absence_timeout` must have expired.
 	FenceGone Action = "fence a host that is gone"
 	// FenceNoBoot: it was powered on for instances that could move, and gives no sign of life for 15 minutes.
 	FenceNoBoot Action = "fence a host that does not boot"
-	// FenceAfterColdStart: it was powered on at a cold start, and gives no sign of life for 15 minutes.
+	// FenceAfterColdStart: it was powered on at a cold start, and gives no sign of life for 15 minutes and for
+	// `absence_timeout`. Never, unless you set that parameter.
 	FenceAfterColdStart Action = "fence a host that does not boot at a cold start"
 	// RefenceEarly: it boots within 30 seconds of its fencing, before any evacuation from it was requested.
 	RefenceEarly Action = "fence a host that is on too early"
@@ -27,6 +29,9 @@ const (
 	StartGuests Action = "start a host's guests"
 	// Reconnect: it has left the cluster cleanly, and its pacemaker_remote answers again.
 	Reconnect Action = "reconnect a remote node"
+	// Park: it has left the cluster cleanly, and its pacemaker_remote does not answer. It is unparked when that runs
+	// again.
+	Park Action = "park a remote node"
 )
 
 // row is the rule for one action.
@@ -58,5 +63,9 @@ var table = map[Action]row{
 	Reconnect: {
 		vetoes:    ClusterMaintenance | NodeMaintenance | ConnectionStopped,
 		exception: "It switches no machine. The cluster would do the same at its next transition.",
+	},
+	Park: {
+		vetoes:    ConnectionStopped,
+		exception: "It keeps the cluster from fencing the host. The cluster does not try a stopped connection anyway.",
 	},
 }

@@ -21,6 +21,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 		RestartCompute:      "x x - - x x x x -",
 		StartGuests:         "- x - - x x - - -",
 		Reconnect:           "- - - - x x x - -",
+		Park:                "- - - - - - x - -",
 	}
 	if len(want) != len(table) || len(columns) != len(clauses) {
 		t.Fatalf("the table has %d actions and %d vetoes", len(table), len(clauses))

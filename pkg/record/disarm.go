@@ -21,6 +21,8 @@ type Disarmed struct {
 	By string
 	// Reason is the operator's note to other operators.
 	Reason string
+	// Parks is true for the window of 'nova-evac maintenance', which has no end. Its host stays parked meanwhile.
+	Parks bool
 
 	read bool   // parsed from a store
 	raw  string // the stored value, if read is true
@@ -34,6 +36,9 @@ func (d Disarmed) Encode() string {
 	value := "until=" + d.Until.UTC().Format(time.RFC3339) + " at=" + d.At.UTC().Format(time.RFC3339)
 	if d.By != "" {
 		value += " by=" + d.By
+	}
+	if d.Parks {
+		value += " park=yes"
 	}
 	return value + " reason=" + escape(normalize(d.Reason))
 }
@@ -52,6 +57,8 @@ func ParseDisarmed(host, value string) Disarmed {
 			d.At, _ = time.Parse(time.RFC3339, text)
 		case "by":
 			d.By = text
+		case "park":
+			d.Parks = text == "yes"
 		}
 	}
 	if d.At.IsZero() {
@@ -82,6 +89,10 @@ func (d Disarmed) Expired(now time.Time, machine string, seen time.Time) bool {
 
 // Message describes what happens to a host that dies during the window.
 func (d Disarmed) Message() Message {
+	if d.Parks {
+		return AsConfigured(ReasonMaintenance, fmt.Sprintf("Maintenance (%s).", Foreign(d.Reason)),
+			d.Host+" is neither switched nor evacuated.").WithCommand("end that", "nova-evac maintenance --end "+d.Host)
+	}
 	host, command := d.Host, "nova-evac arm "+d.Host
 	if host == AllHosts {
 		host, command = "a compute host", "nova-evac arm"

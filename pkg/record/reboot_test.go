@@ -34,22 +34,27 @@ func TestKeysOfHostsThatDidNotFail(t *testing.T) {
 	shutDown.ShutDown = true
 	poweredOn, _ := shutDown.Finished(now).WithPowerSeen(PowerOn, now)
 	poweredOnEarly, _ := shutDown.WithPowerSeen(PowerOn, now)
-	type next struct{ shutDown, reboot, coldStart bool }
+	late := NewlyFenced("compute-1", "", stamp)
+	late.Late = true
+	back, _ := late.ColdStarted(3, Status{}, now).WithPowerSeen(ComputeRunning, now)
+	type next struct{ shutDown, late, reboot, coldStart bool }
 	for name, c := range map[string]struct {
 		record Record
 		want   next // in the next generation
 	}{
-		"shut down":                        {shutDown, next{shutDown: true}},
-		"shut down, and on too early":      {poweredOnEarly, next{shutDown: true}},
-		"shut down, and on its way back":   {poweredOn, next{}},
-		"rebooted":                         {NewlyRebooted("compute-1", "", Outage{now.Add(-time.Minute), now}, 3, stamp), next{}},
-		"powered on again at a cold start": {NewlyFenced("compute-1", "", stamp).ColdStarted(3, Status{}, now), next{}},
+		"shut down":                      {shutDown, next{shutDown: true}},
+		"shut down, and on too early":    {poweredOnEarly, next{shutDown: true}},
+		"shut down, and on its way back": {poweredOn, next{}},
+		"rebooted":                       {NewlyRebooted("compute-1", "", Outage{now.Add(-time.Minute), now}, 3, stamp), next{}},
+		"late at a cold start":           {late, next{late: true}},
+		"not back from a cold start":     {late.ColdStarted(3, Status{}, now), next{shutDown: true, late: true}},
+		"back from a cold start":         {back, next{}},
 	} {
 		if parsed, err := Parse("compute-1", c.record.Encode()); err != nil || parsed != c.record {
 			t.Errorf("%s: %+v is read as %+v, %v", name, c.record, parsed, err)
 		}
 		r := c.record.NextGeneration("", stamp).Returned("", now)
-		if got := (next{r.ShutDown, r.IsReboot(), r.IsColdStart()}); got != c.want || r.ColdStart != c.record.ColdStart {
+		if got := (next{r.ShutDown, r.Late, r.IsReboot(), r.IsColdStart()}); got != c.want || r.ColdStart != c.record.ColdStart {
 			t.Errorf("%s: after another fencing: %s", name, r.Encode())
 		}
 	}

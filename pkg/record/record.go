@@ -133,8 +133,11 @@ type Record struct {
 	// in which it decided to fence the host again, because that did not boot. Each is 0 if that never happened.
 	PoweredOnIn, NoBoot int
 	// ShutDown is true if the host had shut down cleanly before it was fenced. Somebody may be working on the machine,
-	// and its disks are intact.
+	// and its disks are intact. The same goes for a host that is fenced again after a cold start.
 	ShutDown bool
+	// Late is true if the cluster has fenced the host at its own start, without ever having reached it. It has not
+	// failed, so its disks are intact.
+	Late bool
 	// Outage is set if the host was not fenced, but has rebooted; see IsReboot.
 	Outage Outage
 	// ColdStart is the generation in which nova-evac decided to power the host on instead of evacuating it, because the
@@ -215,6 +218,9 @@ func (r Record) Encode() string {
 	}
 	if r.ShutDown {
 		put("shutdown", "yes")
+	}
+	if r.Late {
+		put("late", "yes")
 	}
 	put("rebooted", r.Outage.encode())
 	if r.ColdStart > 0 {
@@ -369,6 +375,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.NoBoot, err = number(val)
 	case "shutdown":
 		r.ShutDown = val == "yes"
+	case "late":
+		r.Late = val == "yes"
 	case "rebooted":
 		r.Outage, err = parseOutage(val)
 	case "cold":

@@ -84,8 +84,11 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	if r.ID == "" && !since.After(r.Since) { // without an ID, only Since orders generations: see NovaMarker.LaterThan
 		since = r.Since.Add(time.Second)
 	}
+	stayedOff := r.Unfinished() || r.Power == PowerOff
+	neverCameBack := r.IsColdStart() && !r.AwaitsGuests() && r.Power != ComputeRunning
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
-		Updated: now.At, Hold: hold, Status: status, ShutDown: r.ShutDown && (r.Unfinished() || r.Power == PowerOff),
+		Updated: now.At, Hold: hold, Status: status,
+		ShutDown: r.ShutDown && stayedOff || neverCameBack, Late: r.Late && stayedOff || neverCameBack,
 		DeletedOn: r.DeletedOn, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
 		Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
@@ -160,6 +163,9 @@ func (r Record) ColdStarted(instances int, status Status, now time.Time) Record 
 	r.Hold, r.Status, r.Updated = "", status, now
 	return r
 }
+
+// KeepsLocalDisks reports whether the host has not failed, so that no instance may lose a local disk.
+func (r Record) KeepsLocalDisks() bool { return r.ShutDown || r.Late }
 
 // IsColdStart reports whether the record is a result of ColdStarted, and nothing has been evacuated since.
 func (r Record) IsColdStart() bool { return r.ColdStart == r.Gen && r.Phase == Returning }

@@ -25,6 +25,9 @@ type Settings struct {
 	KeepOff bool
 	// Refence fences a host once more if it is powered on before its instances have moved.
 	Refence bool
+	// AbsenceTimeout is how long a host that has not failed may give no sign of life before it is fenced, whatever its
+	// power devices report. Zero means indefinitely.
+	AbsenceTimeout time.Duration
 	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
 	Reserve string
 	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.

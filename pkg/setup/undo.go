@@ -23,7 +23,8 @@ func (e *UndoFileError) Error() string { return e.Path + ": " + e.Err.Error() }
 func (e *UndoFileError) Unwrap() error { return e.Err }
 
 // PrepareUndo reads a file that Apply saved, and returns the verified patch that reverts the setup. It writes
-// nothing. It fails while a host has a record, or if the cluster has changed in a place that the patch touches.
+// nothing. It fails while a host has a record or is parked, or if the cluster has changed in a place that the patch
+// touches.
 func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 	saved, err := safefile.ReadTrusted(file)
 	if err != nil {
@@ -41,6 +42,10 @@ func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 		return Patch{}, fmt.Errorf("host %s is still being evacuated, and the evacuation cannot finish without "+
 			"nova-evac. Wait until 'nova-evac status' lists no host, or run 'nova-evac admit' or 'nova-evac forget'",
 			records[0].Host)
+	}
+	if config, _ := cibconfig.Parse(text); len(cluster.ParkedNodes(config)) > 0 { // Undo reports an error of Parse
+		return Patch{}, fmt.Errorf("host %s is parked, and only a supervisor would unpark it. End its maintenance, "+
+			"or wait until its pacemaker_remote runs", cluster.ParkedNodes(config)[0])
 	}
 	patch, err := Undo(saved, text)
 	if errors.Is(err, ErrChanged) {

@@ -13,7 +13,8 @@ type Census struct {
 	// Names and ProtectedNames list the hosts that those two count.
 	Names          []string `json:"names,omitempty"`
 	ProtectedNames []string `json:"protected_names,omitempty"`
-	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes.
+	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
+	// after it has announced a reboot.
 	Pending []string `json:"pending,omitempty"`
 	// Maintenance are the hosts that are down or not monitored during a maintenance.
 	Maintenance []string `json:"maintenance,omitempty"`

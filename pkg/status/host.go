@@ -80,6 +80,8 @@ const (
 	Lost Cause = "lost"
 	// NotMonitored: Nova has the host up, but Pacemaker would not detect its failure.
 	NotMonitored Cause = "not_monitored"
+	// Parked: the host has left the cluster cleanly, and Pacemaker is kept from connecting to it.
+	Parked Cause = "parked"
 	// ComputeDown: the machine is on, and Nova has its nova-compute as down.
 	ComputeDown Cause = "compute_down"
 	// Unhealthy: a node attribute reports a fault of the host, such as a lost storage network.

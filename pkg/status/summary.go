@@ -2,6 +2,7 @@ package status
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -49,7 +50,7 @@ func sumOf(hosts []Host, pace Pace, now time.Time) sum {
 		if h.Phase == Unprotected {
 			s.atRisk = append(s.atRisk, name)
 			// Without nova-compute, a reboot that this controller has missed leaves no trace.
-			s.unknown = s.unknown || h.Cause == NovaUnavailable || h.Cause == Unknown || h.Cause == ComputeDown
+			s.unknown = s.unknown || slices.Contains([]Cause{NovaUnavailable, Unknown, ComputeDown, Parked}, h.Cause)
 			continue
 		}
 		if h.Phase == Verifying {

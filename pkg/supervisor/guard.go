@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -40,6 +41,8 @@ type guardResult struct {
 	others undetectedFailures
 	// shutDown are the nodes that some supervisor has seen shut down cleanly.
 	shutDown []string
+	// coldStart knows the hosts that the cluster has not reached since its start.
+	coldStart losthosts.ColdStart
 	// at is when the evaluation finished.
 	at time.Time
 }
@@ -57,7 +60,11 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 	if s.Disarmings != nil {
 		group.Go(func() (err error) { g.disarmed, err = s.Disarmings.Disarmed(ctx); return err })
 	}
-	group.Go(func() error { g.shutDown = s.shutdowns(ctx); return nil })
+	group.Go(func() error {
+		err := s.awaitAccount(ctx)
+		g.shutDown, g.coldStart = s.shutdowns(ctx), s.account().ColdStart
+		return err
+	})
 	group.Go(func() error {
 		now, err := s.snapshot(ctx, guardViewMaxAge)
 		if err != nil {
@@ -193,8 +200,12 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 		delay := time.Second
 		begins := fenced.Add(g.others.minDelay)
 		blocked := g.blockerFor(e.stored().Record, host)
+		late := false
 		if err == nil {
-			err = e.noteShutdown(g.shutDown)
+			late, err = e.noteIntact(g)
+		}
+		if late {
+			blocked = cmp.Or(blocked, lifecycle.FencedAtColdStart(e.node()))
 		}
 		if err == nil && !blocked.IsZero() {
 			if err = e.hold(record.HeldByGuard, blocked); err == nil {

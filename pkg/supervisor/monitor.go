@@ -6,10 +6,12 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// This file connects a supervisor to the losthosts.Monitor, which accounts for the hosts that have no record.
+// This file connects a supervisor to the losthosts.Monitor, which accounts for the hosts that have no record, and to
+// the parking.Keeper.
 
 // newMonitor returns nil if the supervisor has no cluster, or handles only some records.
 func (s *Supervisor) newMonitor() *losthosts.Monitor {
@@ -20,7 +22,17 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
 		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn,
 		Attribute: s.Attribute, Health: s.Health,
-		Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
+		AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
+	})
+}
+
+func (s *Supervisor) newKeeper() *parking.Keeper {
+	if s.monitor == nil || s.Parking == nil {
+		return nil
+	}
+	return parking.NewKeeper(parking.Options{
+		State: sharedState{s}, Cluster: s.Parking, Disarmings: s.Disarmings, Coverage: s.Coverage, Fencings: s.Fencings,
+		Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -49,6 +61,9 @@ func (s *Supervisor) changed() {
 	if s.monitor != nil {
 		s.monitor.OnChange()
 	}
+	if s.keeper != nil {
+		s.keeper.OnChange()
+	}
 }
 
 // account returns the monitor's latest result, which is empty if there is no monitor.
@@ -57,6 +72,14 @@ func (s *Supervisor) account() losthosts.Account {
 		return losthosts.Account{}
 	}
 	return s.monitor.Account()
+}
+
+// awaitAccount waits for the monitor's first result. Only that tells a host that has failed from one that has not.
+func (s *Supervisor) awaitAccount(ctx context.Context) error {
+	if s.monitor == nil {
+		return nil
+	}
+	return s.monitor.AwaitFirstPoll(ctx)
 }
 
 // currentCensus has the monitor renew its result if that is old. It returns nil if there is no monitor.

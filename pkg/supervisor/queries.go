@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // runQuery runs q for a host and returns its result. Some queries also update the host's memory.
@@ -83,7 +82,7 @@ func (w *watch) runQuery(
 	case lifecycle.QueryStranded:
 		res, err = w.stranded(ctx, h)
 	case lifecycle.QueryBootOverdue:
-		res.OK = memory.pendingFor(q, w.s.Now()) >= timing.MaxBoot
+		res.OK = memory.pendingFor(q, w.s.Now()) >= h.BootTimeout()
 	case lifecycle.QueryColdStart:
 		res, err = w.s.coldStart(ctx, h.Record, h.Match.Service)
 	case lifecycle.QueryNoBootBlocker:

@@ -27,6 +27,9 @@ type recoveringSite struct {
 	transitions int
 	shutdowns   map[string][]string
 	older       bool // ctl3 runs an older version
+	// noPowerStatus is true if the fence devices cannot tell whether a machine is on.
+	noPowerStatus  bool
+	absenceTimeout time.Duration
 }
 
 // recovery is the losthosts.Recovery of one controller.
@@ -45,6 +48,19 @@ func (r recovery) Reconnect(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (r recovery) PowerStatus(_ context.Context, node string) (status cluster.PowerStatus, _ error) {
+	status = cluster.ReportedOff
+	if slices.ContainsFunc(r.s.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == node && h.Power == "on" }) {
+		status = cluster.ReportedOn
+	}
+	r.s.set(func() {
+		if r.s.noPowerStatus {
+			status = cluster.PowerUnknown
+		}
+	})
+	return status, nil
 }
 
 func (r recovery) PublishShutdowns(_ context.Context, nodes []string) error {
@@ -79,7 +95,7 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 		s.guard = settings.Guard{Share: 50}
 		s.options = func(o *supervisor.Options) {
 			options(o)
-			o.Recovery, o.Versions = recovery{s, o.Owner}, s.versions
+			o.Recovery, o.Versions, o.AbsenceTimeout = recovery{s, o.Owner}, s.versions, s.absenceTimeout
 		}
 		test(s)
 	}, configure...)
@@ -144,11 +160,7 @@ func TestReconnectVetoes(t *testing.T) {
 		"maintenance mode":        inMaintenanceMode,
 		"no quorum":               withoutQuorum,
 		"an older supervisor":     withOlderSupervisor,
-		"another host reboots":    func(s *recoveringSite) { s.shutDown("compute-2") },
-		"pacemaker_remote is stopped on another host": func(s *recoveringSite) {
-			s.setProbeResult("compute-2", cluster.Reachable)
-			s.setNode("compute-2", cluster.Node{Remote: true})
-		},
+		"it is parked":            func(s *recoveringSite) { s.park("compute-1", cluster.Left) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
@@ -538,13 +550,12 @@ func TestGuestsAreStartedTierByTier(t *testing.T) {
 
 func TestGuestStartVetoes(t *testing.T) {
 	for name, veto := range map[string]func(*recoveringSite){
-		"Nova has no uptime":      func(s *recoveringSite) { s.noUptime.Store(true); s.reboot("compute-1", time.Minute) },
-		"the boot is not recent":  func(s *recoveringSite) { s.reboot("compute-1", time.Minute); time.Sleep(61 * time.Minute) },
-		"it is disarmed":          func(s *recoveringSite) { disarm(s); s.reboot("compute-1", time.Minute) },
-		"maintenance mode":        func(s *recoveringSite) { inMaintenanceMode(s); s.reboot("compute-1", time.Minute) },
-		"manual_return":           func(s *recoveringSite) { s.manualReturn = true; s.reboot("compute-1", time.Minute) },
-		"an older supervisor":     func(s *recoveringSite) { withOlderSupervisor(s); s.reboot("compute-1", time.Minute) },
-		"another host is booting": func(s *recoveringSite) { s.reboot("compute-1", time.Minute); s.shutDown("compute-2") },
+		"Nova has no uptime":     func(s *recoveringSite) { s.noUptime.Store(true); s.reboot("compute-1", time.Minute) },
+		"the boot is not recent": func(s *recoveringSite) { s.reboot("compute-1", time.Minute); time.Sleep(61 * time.Minute) },
+		"it is disarmed":         func(s *recoveringSite) { disarm(s); s.reboot("compute-1", time.Minute) },
+		"maintenance mode":       func(s *recoveringSite) { inMaintenanceMode(s); s.reboot("compute-1", time.Minute) },
+		"manual_return":          func(s *recoveringSite) { s.manualReturn = true; s.reboot("compute-1", time.Minute) },
+		"an older supervisor":    func(s *recoveringSite) { withOlderSupervisor(s); s.reboot("compute-1", time.Minute) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
@@ -612,7 +623,7 @@ func (s *recoveringSite) fenceAll() {
 	}
 }
 
-func slowBoot(c *novasim.Config) { c.BootTime = 5 * time.Minute }
+func slowBoot(c *novasim.Config) { c.BootTime = 4 * time.Minute }
 
 func TestColdStart(t *testing.T) {
 	for name, start := range map[string]func(*recoveringSite){
@@ -724,7 +735,7 @@ func TestColdStartVetoes(t *testing.T) {
 	}
 }
 
-func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
+func TestAbsenceTimeoutAfterAColdStart(t *testing.T) {
 	burn := func(s *recoveringSite, host string) { s.changeHost(host, novasim.HostChange{Burnt: new(true)}) }
 	for name, c := range map[string]struct {
 		event  func(*recoveringSite)
@@ -738,6 +749,7 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
+				s.absenceTimeout = goneTimeout
 				s.blackout()
 				burn(s, "compute-1")
 				s.supervise()
@@ -749,9 +761,8 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 					s.Errorf("%d evacuations while it may be booting", s.accepted())
 				}
 				if c.fenced {
-					if r := s.awaitEvacuated(6); r.Gen != 2 {
-						s.Errorf("%+v", r)
-					}
+					s.expectStaysOff()
+					s.expectPower(computes, []string{"compute-1"})
 					return
 				}
 				time.Sleep(20 * time.Minute)
@@ -760,7 +771,7 @@ func TestHostThatDoesNotComeBackFromAColdStart(t *testing.T) {
 				if strings.HasPrefix(headline, "YOU HAVE TO ACT for compute-1") == (name == "it is disarmed") || s.accepted() > 0 {
 					s.Errorf("%s; %d evacuations", headline, s.accepted())
 				}
-			}, slowBoot)
+			}, slowBoot, onVolumes)
 		})
 	}
 }

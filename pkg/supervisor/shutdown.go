@@ -9,8 +9,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// This file handles a host that had shut down cleanly before it was fenced. Somebody may have the machine open, so it is
-// not powered on. Its disks are intact, so no instance loses one.
+// This file handles a host that was fenced although it had not failed. Its disks are intact, so no instance loses one.
+// If it had shut down, somebody may have the machine open, and it is not powered on. If it was late at a cold start, it
+// is.
 
 // shutdowns returns the nodes that a running supervisor has seen shut down cleanly. If the others' lists cannot be read,
 // it relies on its own monitor: an evacuation must not wait for this.
@@ -31,25 +32,30 @@ func (s *Supervisor) shutdowns(ctx context.Context) []string {
 	return nodes
 }
 
-// noteShutdown writes to the record that the host has shut down cleanly, if it is one of nodes.
-func (e *evacuator) noteShutdown(nodes []string) error {
-	if e.claimed.ShutDown || !slices.Contains(nodes, e.node()) {
-		return nil
+// noteIntact writes to the record that the host has not failed, if g shows that. late is true if the host has only now
+// been found late, so that the watch has yet to decide whether it is powered on instead of being evacuated.
+func (e *evacuator) noteIntact(g guardResult) (late bool, err error) {
+	late = g.coldStart.HasFenced(e.stored().Record)
+	if e.claimed.KeepsLocalDisks() || !late && !slices.Contains(g.shutDown, e.node()) {
+		return false, nil
 	}
-	if err := e.update(sameGeneration, func(r *record.Record) { r.ShutDown = true }); err != nil {
-		return err
+	note := func(r *record.Record) { r.ShutDown, r.Late = !late, late }
+	if err := e.update(sameGeneration, note); err != nil {
+		return false, err
 	}
-	e.log.Info("the host had shut down cleanly: it stays off, and keeps the instances that would lose a disk")
+	if !late {
+		e.log.Info("the host had left the cluster cleanly: it stays off, and keeps the instances that would lose a disk")
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.claimed.ShutDown = true
-	return nil
+	note(&e.claimed)
+	return late, nil
 }
 
 // policyFor returns the policy for the evacuation of r's host.
 func (s *Supervisor) policyFor(r record.Record) evacuate.Policy {
 	policy := s.Policy
-	if r.ShutDown {
+	if r.KeepsLocalDisks() {
 		policy.Rules.LocalDisks = rules.Leave
 	}
 	return policy

@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/remaining"
 	"github.com/nova-evac/nova-evac/pkg/settings"
@@ -107,6 +108,8 @@ type Options struct {
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
 	// Recovery lets the supervisor recover hosts that the cluster does not fence. Optional.
 	Recovery losthosts.Recovery
+	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.
+	Parking parking.Cluster
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -160,6 +163,8 @@ type Supervisor struct {
 	aliveComputes atomic.Pointer[map[string]bool]
 	// monitor accounts for all compute hosts. It is nil without a cluster, and in a shell.
 	monitor *losthosts.Monitor
+	// keeper parks and unparks hosts. It is nil without a monitor, or without Parking.
+	keeper *parking.Keeper
 	// verifications are the latest results of the verifier.
 	verifications atomic.Pointer[[]verify.Verification]
 
@@ -197,6 +202,7 @@ func New(o Options) *Supervisor {
 	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
 	s.Nova = sharedNova{o.Nova, share(s, s.notifyingMonitor(o.Nova.Services))}
 	s.monitor = s.newMonitor()
+	s.keeper = s.newKeeper()
 	s.beat()
 	return s
 }
@@ -215,6 +221,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.monitor != nil {
 		watching.Go(func() { s.monitor.Run(ctx) })
+	}
+	if s.keeper != nil {
+		watching.Go(func() { s.keeper.Run(ctx) })
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })

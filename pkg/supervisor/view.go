@@ -49,7 +49,7 @@ func (v *viewCache) validFor(maxAge time.Duration, now time.Time) time.Duration 
 		return 0
 	case v.queriedAt.Sub(v.event) < timing.AlertSettling:
 		maxAge = min(maxAge, max(settlingTick, viewLoadFactor*v.took))
-	case !v.alertsWork, fencesMember(v.view):
+	case !v.alertsWork, v.view.HasLostMember():
 		maxAge = min(maxAge, max(noAlertsPollInterval, viewLoadFactor*v.took))
 	}
 	return maxAge - now.Sub(v.queriedAt)
@@ -67,16 +67,6 @@ func (v *viewCache) lostNodes() map[string]time.Time {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	return v.lostAt
-}
-
-// fencesMember reports whether a full member has to be fenced.
-func fencesMember(view cluster.View) bool {
-	for _, n := range view.Nodes {
-		if n.Unclean && !n.Remote {
-			return true
-		}
-	}
-	return false
 }
 
 // receivesAlerts reports whether the cluster's alerts reach this process.

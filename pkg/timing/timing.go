@@ -42,6 +42,10 @@ const (
 const (
 	// MinBoot is the minimum time from powering a compute host on until its nova-compute starts guests.
 	MinBoot = 30 * time.Second
+	// NormalBoot is how long a reboot or a boot usually takes at most. A host that takes longer needs a look.
+	NormalBoot = 5 * time.Minute
+	// GoneTime is how long a host is away before that is no longer taken for a reboot.
+	GoneTime = 2 * NormalBoot
 	// MaxBoot is the maximum time that a host needs to boot and start its services.
 	MaxBoot = 15 * time.Minute
 	// StaleService is how long before a fencing a nova-compute must have sent its last heartbeat for its service to count

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -23,6 +24,11 @@ func (p *process) Uptime(ctx context.Context, host string) (uptime time.Duration
 
 // Reconnect has nothing to do: this cluster connects to every host that is not banned.
 func (p *process) Reconnect(context.Context) error { return p.awaitRunnable() }
+
+// PowerStatus knows nothing, so that only a host that has failed is fenced for being gone.
+func (p *process) PowerStatus(context.Context, string) (cluster.PowerStatus, error) {
+	return cluster.PowerUnknown, p.awaitRunnable()
+}
 
 func (p *process) PublishShutdowns(_ context.Context, nodes []string) error {
 	err := p.awaitRunnable()

@@ -50,6 +50,7 @@ type siteHost struct {
 	// shutDownAt is when an operator shut the host down, and obvious is true once no supervisor can have missed that.
 	shutDownAt      time.Time
 	shutdownIsKnown bool
+	departure
 }
 
 func (h *siteHost) setLink(l link) { h.link, h.linkSince = l, time.Now() }
@@ -60,9 +61,12 @@ func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.da
 // site is one run of TestChaosOutages. It uses a world for its chance, its clocks, its trace, its cloud and its CIB.
 type site struct {
 	*world
-	blind, noProbes, noAuto, noVetoes bool // guards that are off: see TestOutagesFindTheViolation
-	noUptime                          bool
-	gated                             bool
+	blind, noProbes, noAuto, noVetoes          bool // guards that are off: see TestOutagesFindTheViolation
+	noParking, noShield, noAway, noPowerStatus bool
+	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
+	packaged, keepsParked bool
+	noUptime              bool
+	gated                 bool
 
 	libvirtFirst bool // libvirtd stops before nova-compute, as where both are containers
 
@@ -75,6 +79,7 @@ type site struct {
 	startedAt   time.Time
 	// changedAt is the time of the last transition, and lastFaultAt that of the last fault of a supervisor or of Nova.
 	changedAt, lastFaultAt time.Time
+	lastCrashAt            time.Time // of a supervisor
 	novaDownUntil          time.Time
 	brokerDownUntil        time.Time
 	fencings               []cluster.Fencing
@@ -89,6 +94,7 @@ type site struct {
 	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
 	// the supervisors. They may stay stopped: see stays-stopped in docs/reference/known-problems.md.
 	abandoned      sync.Map
+	mayLoseDisk    sync.Map // see noteFailure
 	siteViolations []string
 	faults         map[string]int
 }
@@ -110,10 +116,10 @@ func (s *site) compute(name string) *siteHost {
 func (s *site) transition() {
 	s.changedAt = time.Now()
 	for _, h := range s.computes {
-		excluded := h.banned || s.has(stoppedConnection, h.name) || s.has(maintenanceMode, h.name)
+		excluded := h.banned || h.parked != cluster.NotParked || s.has(stoppedConnection, h.name) || s.has(maintenanceMode, h.name)
 		if !h.member && h.link == offline && !excluded {
 			h.setLink(connecting)
-			h.giveUpAt = time.Now().Add(connectTime)
+			h.giveUpAt, h.closed = time.Now().Add(connectTime), false
 		}
 	}
 }
@@ -144,6 +150,7 @@ func (s *site) runCluster() {
 		})
 		for _, name := range due {
 			s.log("the cluster fences %s", name)
+			s.checkFencingByCluster(name)
 			s.fenceHost(name)
 		}
 	}
@@ -161,6 +168,8 @@ func (s *site) monitor(h *siteHost) (fenced bool) {
 		if h.link != offline {
 			h.setLink(offline)
 		}
+	case h.parked != cluster.NotParked:
+		s.monitorParked(h)
 	case h.link == connected && (!h.power || h.poweredAt.After(h.linkSince)):
 		if time.Since(h.poweredAt) >= detectTime {
 			h.setLink(unclean)
@@ -168,7 +177,7 @@ func (s *site) monitor(h *siteHost) (fenced bool) {
 		}
 	case h.daemonRuns() && (h.link == connecting || h.link == offline && h.member):
 		h.setLink(connected)
-		h.connectedAt = time.Now()
+		h.connectedAt, h.fenced, h.leftAt = time.Now(), false, time.Time{}
 		s.alertOf(h)
 	case h.link == connecting && !h.giveUpAt.IsZero() && time.Now().After(h.giveUpAt):
 		h.setLink(unclean)
@@ -177,17 +186,18 @@ func (s *site) monitor(h *siteHost) (fenced bool) {
 }
 
 // alertOf sends the alert of a node: to all controllers for a member, and otherwise to the one that holds its
-// connection. The caller has locked the site.
-func (s *site) alertOf(h *siteHost) {
+// connection. It reports whether a supervisor gets it. The caller has locked the site.
+func (s *site) alertOf(h *siteHost) bool {
 	holder := siteControllers[int(s.chance("holder "+h.name)*controllers)]
-	s.sendAlert(func(controller string) bool { return h.member || controller == holder }, false)
+	return s.sendAlert(func(controller string) bool { return h.member || controller == holder }, false)
 }
 
 // sendAlert sends an alert, which is lost now and then. The caller has locked the site.
-func (s *site) sendAlert(to func(controller string) bool, fencing bool) {
+func (s *site) sendAlert(to func(controller string) bool, fencing bool) (delivered bool) {
 	for _, controller := range slices.Sorted(maps.Keys(s.running)) {
 		p := s.running[controller]
 		if id := p.drawName("alert"); to(controller) && s.chance(id) >= 0.05 {
+			delivered = true
 			s.boots.Go(func() {
 				s.pause(id, time.Millisecond, 100*time.Millisecond)
 				p.supervisor.OnClusterEvent(true)
@@ -197,6 +207,7 @@ func (s *site) sendAlert(to func(controller string) bool, fencing bool) {
 			})
 		}
 	}
+	return delivered
 }
 
 // setPower switches a host. It boots for firmware, and a little longer until its daemons run. The caller has locked the site.
@@ -209,7 +220,7 @@ func (s *site) setPower(h *siteHost, on bool, firmware time.Duration) {
 	change := novasim.HostChange{Power: "off"}
 	if on {
 		change = novasim.HostChange{Power: "on", Compute: "held"}
-		h.shutDownAt, h.shutdownIsKnown = time.Time{}, false
+		h.shutDownAt, h.shutdownIsKnown, h.wasOffBeforeSite = time.Time{}, false, false
 	}
 	_ = s.cloud.ChangeHost(h.name, change)
 }
@@ -238,6 +249,7 @@ func (s *site) fenceHost(name string) {
 		s.setPower(h, false, 0)
 		h.setLink(offline)
 		h.banned, novaRuns = !h.member, s.novaRuns()
+		h.fenced, h.closed, h.leftAt = true, false, time.Time{}
 	})
 	stored, _, err := cib.NoteFenced(ctx, s.records, name, "", record.Stamp{At: s.clock(at)(), By: at})
 	if err != nil {

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -48,6 +47,9 @@ func (s *site) start(node string) {
 		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p,
 		Now: s.clock(node), Machine: node, Log: logrus.NewEntry(logger),
 	}
+	if !s.noParking {
+		o.Parking = p
+	}
 	if s.blind {
 		o.Coverage = nil
 	}
@@ -73,7 +75,7 @@ func (s *site) start(node string) {
 func (s *site) kill(node string) {
 	var p *siteProcess
 	s.locked(func() {
-		p, s.lastFaultAt = s.running[node], time.Now()
+		p, s.lastFaultAt, s.lastCrashAt = s.running[node], time.Now(), time.Now()
 		delete(s.running, node)
 		for _, h := range s.computes {
 			h.shutdownIsKnown = false
@@ -219,8 +221,12 @@ func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
 	err := p.inCluster("coverage", func(s *site) {
 		c.Started = slices.MinFunc([]time.Time{by("ctl1", s.startedAt), by("ctl2", s.startedAt), by("ctl3", s.startedAt)}, time.Time.Compare)
 		for _, h := range s.computes {
-			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true,
-				Connection: cluster.Connection{Banned: h.banned, Stopped: s.shows(stoppedConnection, h.name), Began: by("ctl2", h.connectedAt)}}
+			connection := h.connection()
+			connection.Stopped, connection.Began = s.shows(stoppedConnection, h.name), by("ctl2", h.connectedAt)
+			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true, Connection: connection}
+			if h.away {
+				c.Away = append(c.Away, h.name)
+			}
 		}
 	})
 	return c, err
@@ -252,7 +258,7 @@ func (p *siteProcess) Gate(_ context.Context, node string) (gate cluster.GateSta
 func (p *siteProcess) On(ctx context.Context, node string) error {
 	r, obvious := p.s.recordOfHost(node), false
 	if err := p.inCluster("on "+node, func(s *site) {
-		obvious = s.compute(node).shutdownIsKnown
+		obvious = s.compute(node).shutdownIsKnown || s.compute(node).wasOffBeforeSite
 		s.setPower(s.compute(node), true, s.firmware(p.drawName(node)))
 	}); err != nil {
 		return err
@@ -275,7 +281,8 @@ func (p *siteProcess) Off(_ context.Context, node string) error {
 	r, healthy := p.s.recordOfHost(node), false
 	if err := p.inCluster("off "+node, func(s *site) {
 		h := s.compute(node)
-		healthy = h.power && time.Since(h.kernelAt) > fenceRace
+		inFirmware := !h.leftAt.IsZero() && time.Since(h.poweredAt) > fenceRace
+		healthy = h.power && (inFirmware || time.Since(h.kernelAt) > fenceRace)
 	}); err != nil {
 		return err
 	}
@@ -296,8 +303,7 @@ func (p *siteProcess) ban(node string, banned bool) error {
 	return p.inCluster("ban "+node, func(s *site) {
 		if h := s.compute(node); !h.member && h.banned != banned {
 			h.banned = banned
-			s.transition()
-			s.sendAlert(func(string) bool { return true }, false) // in truth, the CIB's file changes
+			s.configurationChanged()
 		}
 	})
 }
@@ -313,22 +319,8 @@ func (p *siteProcess) BannedRemotes(context.Context) (nodes []string, err error)
 	return nodes, err
 }
 
-// Reconnect must not have the cluster try a host that is rebooting.
 func (p *siteProcess) Reconnect(context.Context) error {
-	var rebooting string
-	err := p.inCluster("reconnect", func(s *site) {
-		for _, h := range s.computes {
-			left := !h.member && !h.banned && !s.has(stoppedConnection, h.name) && h.link == offline && time.Since(h.linkSince) > time.Second
-			if left && h.power && !h.daemonRuns() && time.Since(h.linkSince) < 10*time.Minute {
-				rebooting = cmp.Or(rebooting, h.name)
-			}
-		}
-		s.transition()
-	})
-	if rebooting != "" {
-		p.s.violate("%s starts a transition while %s reboots", p.node, rebooting)
-	}
-	return err
+	return p.inCluster("reconnect", (*site).transition)
 }
 
 func (p *siteProcess) PublishShutdowns(_ context.Context, nodes []string) error {

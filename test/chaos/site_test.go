@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -43,6 +45,8 @@ var siteFaults = []struct {
 	{"a host shuts down", (*site).shutDown},
 	{"a host reboots", (*site).reboot},
 	{"a host reboots", (*site).reboot},
+	{"a host updates its firmware", (*site).updateFirmware},
+	{"a shutdown stalls", (*site).stallShutdown},
 	{"pacemaker_remote restarts", (*site).restartDaemon},
 	{"a host crashes", (*site).crash},
 	{"a host crashes, and Pacemaker keeps connecting", (*site).crashUnnoticed},
@@ -91,6 +95,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		s.checkNoOperatorIsMissed()
 		s.haltGuests()
 		s.operateUntilRecovered()
+		s.checkDisks()
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
@@ -115,6 +120,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}, vetoes: map[siteVeto]time.Time{}}
 	cfg := novasim.Config{Seed: seed, Now: w.clock(novaClock), RebuildTime: 10 * time.Second, ResumeGuests: w.chance("resume") < 0.3}
 	s.startedAt, s.libvirtFirst = w.began.Add(-24*time.Hour), w.chance("libvirt first") < 0.3
+	s.packaged, s.keepsParked = w.chance("packaged") < 0.6, w.chance("keep-parked") < 0.7
 	for n := range 4 + int(w.chance("hosts")*2) {
 		h := &siteHost{name: fmt.Sprint("compute-", n+1), member: n == 0 && w.chance("member") < 0.5, power: true, computeStarted: true,
 			link: connected, linkSince: w.began, connectedAt: s.startedAt}
@@ -125,6 +131,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 	}
 	s.addGuestTroubles(&cfg)
 	w.cloud = novasim.New(cfg)
+	s.keepDisksLocal()
 	for _, i := range w.cloud.State().Instances {
 		if strings.HasPrefix(i.Name, "halts") {
 			_ = w.cloud.ShutDown(i.ID)
@@ -181,13 +188,12 @@ func (s *site) startCluster(about string) {
 }
 
 // leave has a host that is in service leave the cluster cleanly, and reports whether it was.
-func (s *site) leave(h *siteHost, then func()) (left bool) {
+func (s *site) leave(h *siteHost, why cluster.Departure, then func()) (left bool) {
 	r := s.recordOfHost(h.name)
 	recorded := r.Gen > 0 && !r.AwaitsGuests()
 	s.locked(func() {
 		if left = h.link == connected && h.power && h.computeStarted && !recorded && !s.clusterDown; left {
-			h.setLink(offline)
-			s.alertOf(h)
+			s.depart(h, why)
 			then()
 		}
 	})
@@ -195,7 +201,7 @@ func (s *site) leave(h *siteHost, then func()) (left bool) {
 }
 
 func (s *site) shutDown(_ string, h *siteHost) {
-	s.leave(h, func() {
+	s.leave(h, cluster.Left, func() {
 		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		h.shutDownAt = time.Now()
@@ -210,7 +216,7 @@ func (s *site) reboot(about string, h *siteHost) {
 }
 
 func (s *site) rebootOnce(about string, h *siteHost) bool {
-	return s.leave(h, func() {
+	return s.leave(h, cluster.Rebooting, func() {
 		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		s.setPower(h, true, s.firmware(about))
@@ -218,17 +224,26 @@ func (s *site) rebootOnce(about string, h *siteHost) bool {
 }
 
 func (s *site) restartDaemon(about string, h *siteHost) {
-	s.leave(h, func() { h.daemonAt = time.Now().Add(time.Duration(s.chance(about) * float64(20*time.Second))) })
+	s.leave(h, cluster.Left, func() { h.daemonAt = time.Now().Add(time.Duration(s.chance(about) * float64(20*time.Second))) })
 }
 
-func (s *site) crash(_ string, h *siteHost) { s.locked(func() { s.setPower(h, false, 0) }) }
-
-// crashUnnoticed is the death of a remote node whose failed connections expire before Pacemaker has tried all controllers.
-func (s *site) crashUnnoticed(_ string, h *siteHost) {
+func (s *site) crash(_ string, h *siteHost) {
+	s.noteFailure(h.name)
 	s.locked(func() {
-		if s.setPower(h, false, 0); !h.member && h.link == connected {
+		s.setPower(h, false, 0)
+		h.leftAt = time.Time{}
+	})
+}
+
+// crashUnnoticed is the death of a remote node together with the controller that held its connection. Its failed
+// connections expire before Pacemaker has tried all others.
+func (s *site) crashUnnoticed(about string, h *siteHost) {
+	s.crash(about, h)
+	s.locked(func() {
+		if !h.member && h.link == connected {
 			h.setLink(connecting)
 			h.giveUpAt = time.Time{}
+			s.fencings = slices.Insert(s.fencings, 0, cluster.Fencing{Target: "ctl4", Completed: time.Now()})
 		}
 	})
 }
@@ -246,6 +261,12 @@ func (s *site) blackout(about string, _ *siteHost) {
 			if h.power {
 				were = append(were, h)
 			}
+			isLongOff := !h.shutDownAt.IsZero() && time.Since(h.shutDownAt) > timing.GoneTime+6*time.Minute
+			h.wasOffBeforeSite = h.wasOffBeforeSite || isLongOff && s.lastCrashAt.Before(h.shutDownAt.Add(-time.Minute))
+			if s.packaged && s.chance("UPS "+about) < 0.5 && h.link == connected && h.power && !h.member {
+				h.parked = cluster.Left
+			}
+			h.closed, h.fenced, h.leftAt = false, false, time.Time{}
 			s.abandonStopped(h.name)
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
@@ -277,11 +298,11 @@ func (s *site) blackout(about string, _ *siteHost) {
 		s.novaDownUntil = time.Now().Add(time.Duration(s.chance("nova "+about) * float64(3*time.Minute)))
 		s.brokerDownUntil = s.novaDownUntil
 		for _, h := range s.computes {
-			if !h.banned {
+			if !h.banned && h.parked == cluster.NotParked {
 				h.setLink(connecting)
 				h.giveUpAt = time.Now().Add(coldConnectTime)
 			}
-			if h.member && !h.daemonRuns() {
+			if h.member && !h.daemonRuns() || h.parked != cluster.NotParked && !s.keepsParked {
 				h.setLink(unclean)
 			}
 		}
@@ -455,6 +476,7 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off":
 			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.drawName(h.Host))) })
 		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
+			s.noteFailure(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 			s.fenceHost(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 		case h.Reason == record.ReasonEvacuationsOpen:
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "kill"})
@@ -535,6 +557,10 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		{"the account of all hosts", func(s *site) { s.blind = true }, "is down, and status", 2},
 		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 25},
 		{"the vetoes that the cluster shows", func(s *site) { s.noVetoes = true }, "despite a veto", 1},
+		{"parking by the supervisors", func(s *site) { s.noParking, s.packaged = true, false }, "which has left cleanly", 1},
+		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 1},
+		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 1},
+		{"the mark of a host that is away", func(s *site) { s.noAway, s.keepsParked = true, false }, "had shut down", 1},
 		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -88,8 +88,7 @@ func (s *site) setVeto(v siteVeto, on bool) (err error) {
 		if on && err == nil {
 			s.vetoes[v] = time.Now()
 		}
-		s.transition()
-		s.sendAlert(func(string) bool { return true }, false) // in truth, the CIB's file changes
+		s.configurationChanged()
 	})
 	return err
 }

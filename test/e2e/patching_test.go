@@ -55,7 +55,7 @@ func TestPatching(t *testing.T) {
 
 	run("ctl1", steps[0])
 	run("compute-1", steps[1])
-	if out := run("ctl1", steps[2]); !strings.Contains(out, "resource compute-1 is running on") {
+	if out := run("ctl1", steps[2]); !strings.Contains(out, "compute-1: the maintenance is over\n") {
 		t.Errorf("the cluster is not connected to the host: %s", out)
 	}
 	if cuts, err := c.PowerCuts("compute-1"); err != nil || cuts > 0 {

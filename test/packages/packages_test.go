@@ -346,6 +346,9 @@ var (
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_patience -> nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.timer",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-keep-parked.service",
+		"lrwxrwxrwx root root /usr/lib/systemd/system/pacemaker.service.wants/nova-evac-keep-parked.service -> " +
+			"../nova-evac-keep-parked.service",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/automatic-actions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/check.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/configuring.md",
@@ -365,6 +368,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-compute-gate.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-evac.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-evac.pcs.sh",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/pacemaker-remote-depart.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/patience.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/patience.pcs.sh",
 		"-rwxr-xr-x root root /usr/share/doc/nova-evac/examples/purge-queue.sh",
@@ -415,6 +419,7 @@ var (
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evac-gate -> ../../../../sbin/nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
+		"-rw-r--r-- root root /usr/lib/systemd/system/pacemaker_remote.service.d/nova-evac-depart.conf",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer -> " +
 			"../nova-evac-announce-gate.timer",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-restart@.service",

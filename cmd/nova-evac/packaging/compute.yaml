@@ -11,9 +11,9 @@ license: Apache-2.0
 description: |-
   evacuate the instances of fenced OpenStack compute hosts: the gate
   Keeps nova-compute on a fenced host from starting until its instances have
-  moved. Contains a systemd drop-in and the resource agent
-  ocf:openstack:nova-evac-gate. Only hosts that power on before their
-  evacuation has finished need it.
+  moved, and keeps Pacemaker from fencing a host that reboots or shuts down.
+  Contains systemd drop-ins and the resource agent
+  ocf:openstack:nova-evac-gate. Install it on all compute hosts.
 umask: 0o022
 contents:
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evac-gate, type: symlink, file_info: {mode: 0o777}}
@@ -25,6 +25,7 @@ contents:
   - {src: nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-evac-restart@.service, file_info: {mode: 0o644}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-compute.service.wants/nova-evac-restart@nova-compute.service, type: symlink, packager: deb, file_info: {mode: 0o777}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/openstack-nova-compute.service.wants/nova-evac-restart@openstack-nova-compute.service, type: symlink, packager: rpm, file_info: {mode: 0o777}}
+  - {src: ../../../crm-examples/pacemaker-remote-depart.conf, dst: /usr/lib/systemd/system/pacemaker_remote.service.d/nova-evac-depart.conf, file_info: {mode: 0o644}}
   - {src: "${PAGES}/ocf_openstack_nova-evac-gate.7.gz", dst: /usr/share/man/man7/ocf_openstack_nova-evac-gate.7.gz, expand: true, file_info: {mode: 0o644}}
   - {src: copyright, dst: /usr/share/doc/nova-evac-compute/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compute/LICENSE, packager: rpm, file_info: {mode: 0o644}}

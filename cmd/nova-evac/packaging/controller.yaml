@@ -22,6 +22,8 @@ contents:
   - {src: logrotate, dst: /etc/logrotate.d/nova-evac, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: needrestart.conf, dst: /etc/needrestart/conf.d/nova-evac.conf, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: "nova-evac-check.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0o644}}
+  - {src: nova-evac-keep-parked.service, dst: /usr/lib/systemd/system/nova-evac-keep-parked.service, file_info: {mode: 0o644}}
+  - {src: ../nova-evac-keep-parked.service, dst: /usr/lib/systemd/system/pacemaker.service.wants/nova-evac-keep-parked.service, type: symlink, file_info: {mode: 0o777}}
   # for the passwords' files that the configuration names
   - {dst: /etc/nova-evac, type: dir, file_info: {mode: 0o700}}
   - {src: "${PAGES}/fence_nova_evac.8.gz", dst: /usr/share/man/man8/fence_nova_evac.8.gz, expand: true, file_info: {mode: 0o644}}
@@ -41,6 +43,7 @@ contents:
   - {src: ../../../crm-examples/purge-queue.sh, dst: /usr/share/doc/nova-evac/examples/purge-queue.sh, file_info: {mode: 0o755}}
   - {src: ../../../crm-examples/moving-over.crm, dst: /usr/share/doc/nova-evac/examples/moving-over.crm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/needrestart-pacemaker-remote.conf, dst: /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf, file_info: {mode: 0o644}}
+  - {src: ../../../crm-examples/pacemaker-remote-depart.conf, dst: /usr/share/doc/nova-evac/examples/pacemaker-remote-depart.conf, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/storage-network.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/kolla/*", dst: /usr/share/doc/nova-evac/examples/kolla/, file_info: {mode: 0o644}}

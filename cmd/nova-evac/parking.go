@@ -1,0 +1,76 @@
+package main
+
+import (
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/parking"
+)
+
+// This file has the commands that systemd runs for parking.
+
+func departCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "depart",
+		Usage: "park this host (run it just before pacemaker_remote stops)",
+		Description: "Bans the cluster's connection to this host, and waits up to 90 seconds until that is closed. " +
+			"Pacemaker then does\nnot fence the host while it is away. A supervisor unparks it when " +
+			"pacemaker_remote runs again.",
+		Action: func(c *cli.Context) error {
+			if c.Args().Present() {
+				return misuse("depart: unexpected argument %q: it parks only this host", c.Args().First())
+			}
+			jobs, _, _ := pacemaker.Run(c.Context, 0, "systemctl", "list-jobs", "--no-legend") // without it, no reboot is announced
+			host := struct {
+				cluster.Pacemaker
+				cluster.Parking
+			}{}
+			node, err := parking.Depart(c.Context, host, parking.DepartureOf(string(jobs)), rand.Text())
+			switch {
+			case errors.Is(err, parking.ErrNotConnected):
+				fmt.Fprintf(c.App.Writer, "nothing to do: %v\n", err)
+			case err != nil:
+				return fmt.Errorf("depart: this host may not be parked: %w", err)
+			default:
+				fmt.Fprintf(c.App.Writer, "%s: parked\n", node)
+			}
+			return nil
+		},
+	}
+}
+
+// keepParkedInterval is short, because a controller that joins a waiting DC may complete its quorum within seconds.
+const keepParkedInterval = 500 * time.Millisecond
+
+func keepParkedCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "keep-parked",
+		Usage: "keep a cluster that starts from fencing parked hosts (run it with pacemaker)",
+		Description: "Enters the parked hosts in the cluster's status, and exits when the cluster has quorum. " +
+			"Run it on every\ncontroller, as soon as Pacemaker starts there.",
+		Action: func(c *cli.Context) error {
+			if c.Args().Present() {
+				return misuse("keep-parked: unexpected argument %q", c.Args().First())
+			}
+			reported := false
+			for range loop.Every(c.Context, keepParkedInterval, loop.Immediately) {
+				settled, err := cluster.Parking{}.KeepParked(c.Context)
+				if settled {
+					break
+				}
+				if err != nil && !pacemaker.Away(err) && !reported && c.Context.Err() == nil {
+					fmt.Fprintf(c.App.ErrWriter, "nova-evac keep-parked: %v; retrying\n", err)
+					reported = true
+				}
+			}
+			return nil // also if Pacemaker is stopped first
+		},
+	}
+}

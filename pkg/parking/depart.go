@@ -1,0 +1,107 @@
+package parking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+)
+
+// This file is the part of a compute host: it parks itself just before its pacemaker_remote stops.
+
+const (
+	// DepartTimeout is the longest that Depart holds a shutdown up. The cluster acts on the ban only after its current
+	// transition, in which a start or a fencing may take a minute. pacemaker_remote before 2.1.6 exits without waiting
+	// for the cluster, which then fences the host.
+	DepartTimeout = 90 * time.Second
+	// disconnectPoll is the interval at which Depart checks the connection, and disconnectQueryTime limits each check:
+	// a query that is in progress when the connection ends gets no reply.
+	disconnectPoll, disconnectQueryTime = 200 * time.Millisecond, 2 * time.Second
+)
+
+// Host is what a remote node can do to park itself. cluster.Parking has the contracts.
+type Host interface {
+	View(ctx context.Context) (cluster.View, error)
+	CanUnpark(ctx context.Context, view cluster.View) (bool, error)
+	OwnNode(ctx context.Context, token string) (string, error)
+	Announce(ctx context.Context, node string, why cluster.Departure) (refused bool, err error)
+	IsDisconnected(ctx context.Context) bool
+}
+
+// ErrNotConnected means that the cluster has no connection to this host, so that there is nothing to announce.
+var ErrNotConnected = errors.New("the cluster is not connected to this host")
+
+// Depart parks this host, and returns its node's name when the cluster has disconnected. token is unique to the call.
+// After an error, a supervisor may still park the host.
+func Depart(ctx context.Context, h Host, why cluster.Departure, token string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, DepartTimeout)
+	defer cancel()
+	if h.IsDisconnected(ctx) {
+		return "", ErrNotConnected
+	}
+	node, err := h.OwnNode(ctx, token)
+	if err != nil {
+		return "", fmt.Errorf("find this host's name in the cluster: %w", err)
+	}
+	view, err := h.View(ctx)
+	if err != nil {
+		return node, err
+	}
+	if !view.Nodes[node].Remote {
+		return node, fmt.Errorf("%s is a full member of the cluster, and needs no parking", node)
+	}
+	if err := checkCluster(ctx, h.CanUnpark, view); err != nil {
+		return node, err
+	}
+	// In maintenance mode the cluster keeps the connection, and takes its end for a clean stop.
+	staysConnected := view.Maintenance || view.Nodes[node].Maintenance
+	refusals := make(chan error, 1)
+	go func() {
+		if refused, err := h.Announce(ctx, node, why); refused || staysConnected {
+			refusals <- err
+		}
+	}()
+	for range loop.Every(ctx, disconnectPoll, loop.AfterInterval) {
+		select {
+		case err := <-refusals:
+			return node, err
+		default:
+		}
+		query, cancel := context.WithTimeout(ctx, disconnectQueryTime)
+		disconnected := h.IsDisconnected(query)
+		cancel()
+		if disconnected {
+			return node, nil
+		}
+	}
+	return node, fmt.Errorf("the cluster has not disconnected from %s within %v", node, DepartTimeout)
+}
+
+// checkCluster returns an error unless a host may be parked in a cluster.
+func checkCluster(
+	ctx context.Context, canUnpark func(context.Context, cluster.View) (bool, error), view cluster.View,
+) error {
+	if !view.Quorum {
+		return errors.New("the cluster has no quorum")
+	}
+	able, err := canUnpark(ctx, view)
+	if err == nil && !able {
+		err = errors.New("no supervisor runs, or one is too old to unpark a host")
+	}
+	return err
+}
+
+// DepartureOf returns why a host leaves, given the output of 'systemctl list-jobs'.
+func DepartureOf(jobs string) cluster.Departure {
+	for field := range strings.FieldsSeq(jobs) {
+		switch field {
+		case "reboot.target", "kexec.target", "soft-reboot.target":
+			return cluster.Rebooting
+		}
+	}
+	return cluster.Left
+}

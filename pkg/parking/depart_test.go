@@ -1,0 +1,90 @@
+package parking
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+// departing is a fake as its remote node sees it.
+type departing struct {
+	*fake
+	// disconnectsAfter is how long after the ban the cluster disconnects. hangs is true if the write gets no reply.
+	disconnectsAfter time.Duration
+	hangs, refuses   bool
+	bannedAt         time.Time
+}
+
+func (d *departing) OwnNode(context.Context, string) (string, error) { return host, nil }
+
+func (d *departing) Announce(ctx context.Context, _ string, why cluster.Departure) (refused bool, err error) {
+	if d.refuses {
+		return true, errors.New("permission denied")
+	}
+	d.locked(func() { d.writes, d.bannedAt = append(d.writes, string(why)), time.Now() })
+	if d.hangs {
+		<-ctx.Done()
+	}
+	return false, ctx.Err()
+}
+
+func (d *departing) IsDisconnected(context.Context) (is bool) {
+	d.locked(func() {
+		is = d.connection.State != cluster.Connected || !d.bannedAt.IsZero() && time.Since(d.bannedAt) >= d.disconnectsAfter
+	})
+	return is
+}
+
+func TestDepart(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*departing)
+		bans   bool
+		takes  time.Duration
+		err    string
+	}{
+		"the cluster disconnects":    {func(*departing) {}, true, 2 * time.Second, ""},
+		"a transition comes first":   {func(d *departing) { d.disconnectsAfter = time.Minute }, true, time.Minute, ""},
+		"the write gets no reply":    {func(d *departing) { d.hangs = true }, true, 2 * time.Second, ""},
+		"it never disconnects":       {func(d *departing) { d.disconnectsAfter = time.Hour }, true, DepartTimeout, "has not disconnected"},
+		"maintenance mode":           {func(d *departing) { d.view.Maintenance, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
+		"the write is refused":       {func(d *departing) { d.refuses = true }, false, 0, "permission denied"},
+		"it is not connected":        {func(d *departing) { d.setState(cluster.Closed) }, false, 0, "not connected"},
+		"there is no quorum":         {func(d *departing) { d.view.Quorum = false }, false, 0, "no quorum"},
+		"a supervisor cannot unpark": {func(d *departing) { d.older = true }, false, 0, "too old"},
+		"it is a full member":        {func(d *departing) { d.view.Nodes[host] = cluster.Node{Online: true} }, false, 0, "full member"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				d, began := &departing{fake: f, disconnectsAfter: 2 * time.Second}, time.Now()
+				c.change(d)
+				_, err := Depart(f.Context(), d, cluster.Rebooting, "token")
+				if (err == nil) != (c.err == "") || err != nil && !strings.Contains(err.Error(), c.err) {
+					t.Errorf("got %v, want %q", err, c.err)
+				}
+				if took := time.Since(began); took < c.takes || took > c.takes+time.Second {
+					t.Errorf("it took %v, not %v", took, c.takes)
+				}
+				f.expectWrites(0, map[bool][]string{true: {"reboot"}}[c.bans]...)
+			})
+		})
+	}
+}
+
+func TestDepartureOf(t *testing.T) {
+	const stop = "731 pacemaker_remote.service stop  running\n"
+	for jobs, want := range map[string]cluster.Departure{
+		stop + "620 reboot.target start waiting\n":       cluster.Rebooting,
+		stop + "620 kexec.target start waiting\n":        cluster.Rebooting,
+		stop + "620 poweroff.target start waiting\n":     cluster.Left,
+		"731 pacemaker_remote.service restart running\n": cluster.Left,
+		"": cluster.Left,
+	} {
+		if got := DepartureOf(jobs); got != want {
+			t.Errorf("%q: got %q", jobs, got)
+		}
+	}
+}

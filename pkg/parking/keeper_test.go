@@ -1,0 +1,173 @@
+package parking
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/test/inequality"
+)
+
+// soon is how long a Keeper may take to act on an alert.
+const soon = reactionTime + pollInterval
+
+func TestTiming(t *testing.T) {
+	inequality.Less(t, 2*soon, timing.OperationTimeout, "a host would not be parked before its first start has failed")
+	inequality.Less(t, DepartTimeout, noDepartureTime, "a pacemaker_remote that is about to stop would be connected to")
+}
+
+func TestWhichHostsAreParked(t *testing.T) {
+	controllerFenced := func(f *fake) { f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}} }
+	for name, c := range map[string]struct {
+		state  cluster.ConnectionState
+		also   func(*fake)
+		parked bool
+	}{
+		"it has left":                          {cluster.Closed, nil, true},
+		"Pacemaker is reconnecting already":    {cluster.Connecting, nil, true},
+		"a start has failed":                   {cluster.Disconnected, func(f *fake) { f.connection.StartFailed = true }, true},
+		"only its pacemaker_remote is stopped": {cluster.Closed, func(f *fake) { f.probe = cluster.Reachable }, true},
+		"it has left, and a controller fails":  {cluster.Closed, controllerFenced, true},
+		"a controller was fenced long ago": {cluster.Connecting, func(f *fake) {
+			f.fencings = []cluster.Fencing{{Target: host, Completed: time.Now()}, {Target: "ctl1", Completed: time.Now().Add(-time.Hour)}}
+		}, true},
+
+		"it is connected, and a probe is lost": {cluster.Connected, nil, false},
+		"its pacemaker_remote runs again":      {cluster.Closed, func(f *fake) { f.probe = cluster.Connectable }, false},
+		"it cannot be probed":                  {cluster.Closed, func(f *fake) { f.probe = cluster.NotProbed }, false},
+		"it has died with its controller":      {cluster.Connecting, controllerFenced, false},
+		"its controller has yet to be fenced":  {cluster.Connecting, func(f *fake) { f.view.Nodes["ctl1"] = cluster.Node{Unclean: true} }, false},
+		"its monitor has failed":               {cluster.Disconnected, func(f *fake) { f.connection.DroppedAt = time.Now() }, false},
+		"it is to be fenced":                   {cluster.Closed, func(f *fake) { f.view.Nodes[host] = cluster.Node{Remote: true, Unclean: true} }, false},
+		"it was fenced":                        {cluster.Closed, func(f *fake) { f.connection.Fenced = true }, false},
+		"it is being fenced by an operator":    {cluster.Closed, func(f *fake) { f.connection.Banned = true }, false},
+		"its connection is stopped":            {cluster.Closed, func(f *fake) { f.connection.Stopped = true }, false},
+		"fencing is disabled":                  {cluster.Closed, func(f *fake) { f.fencingOff = true }, false},
+		"there is no quorum":                   {cluster.Closed, func(f *fake) { f.view.Quorum = false }, false},
+		"a supervisor could not unpark it":     {cluster.Closed, func(f *fake) { f.older = true }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.keep()
+				f.set(func() {
+					f.probe = cluster.Unreachable
+					if f.setState(c.state); c.also != nil {
+						c.also(f)
+					}
+				})
+				if c.parked {
+					f.expectWrites(soon, "park")
+				}
+				f.expectWrites(5 * time.Minute)
+			})
+		})
+	}
+}
+
+// At a cold start, Pacemaker has to fence the hosts that it cannot reach.
+func TestHostThatWasNeverConnectedIsNotParked(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.probe = cluster.Unreachable
+		f.setState(cluster.Connecting)
+		f.keep()
+		f.expectWrites(time.Hour)
+	})
+}
+
+func TestHostIsParkedWhenItsConnectionIsStartedTooEarly(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.keep()
+		f.set(func() { f.connection.Stopped, f.probe = true, cluster.Unreachable; f.setState(cluster.Closed) })
+		f.expectWrites(time.Hour)
+		f.set(func() { f.connection.Stopped = false; f.setState(cluster.Connecting) })
+		f.expectWrites(soon, "park")
+	})
+}
+
+func TestWhenAHostIsUnparked(t *testing.T) {
+	const never = 0
+	for name, c := range map[string]struct {
+		connection cluster.Connection
+		// before are the probes' results until the port is open for good.
+		before []cluster.ProbeResult
+		after  time.Duration
+	}{
+		"its port was closed":             {cluster.Connection{State: cluster.Closed}, []cluster.ProbeResult{cluster.Reachable}, soon},
+		"its machine was off":             {cluster.Connection{State: cluster.Closed}, []cluster.ProbeResult{cluster.Unreachable, cluster.Unreachable, cluster.Unreachable}, soon},
+		"one probe was lost":              {cluster.Connection{State: cluster.Closed}, []cluster.ProbeResult{cluster.Unreachable}, noDepartureTime},
+		"its port stays open":             {cluster.Connection{State: cluster.Closed}, nil, noDepartureTime},
+		"it stays connected":              {cluster.Connection{State: cluster.Connected}, nil, noDepartureTime},
+		"the cluster restarted":           {cluster.Connection{State: cluster.Disconnected}, nil, soon},
+		"a supervisor parked it":          {cluster.Connection{State: cluster.Closed, Shielded: true}, nil, soon},
+		"a shielded start is in progress": {cluster.Connection{State: cluster.Connecting, Shielded: true}, []cluster.ProbeResult{cluster.Reachable}, never},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.keep()
+				f.set(func() {
+					f.connection = c.connection
+					f.connection.Parked = cluster.Rebooting
+					f.setState(c.connection.State)
+				})
+				for _, result := range c.before {
+					f.locked(func() { f.probe = result })
+					time.Sleep(pollInterval)
+				}
+				f.locked(func() { f.probe = cluster.Connectable })
+				if c.after == never {
+					f.expectWrites(5 * time.Minute)
+					return
+				}
+				f.expectWrites(c.after - soon)
+				f.expectWrites(2*soon+pollInterval, "unpark")
+			})
+		})
+	}
+}
+
+func TestNoShieldStaysBehind(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.connection.Shielded = true // somebody has deleted the constraint
+		f.keep()
+		f.expectWrites(0, "unpark")
+	})
+}
+
+func TestHostInMaintenanceStaysParked(t *testing.T) {
+	simulate(t, func(f *fake) {
+		window := record.Disarmed{Host: host, Parks: true}
+		_ = f.cib.Disarm(f.Context(), window)
+		f.keep()
+		f.set(func() { f.setState(cluster.Closed) })
+		f.expectWrites(time.Hour, "park", "away "+host)
+		_ = f.cib.Arm(f.Context(), window)
+		f.keeper.OnChange()
+		f.expectWrites(2*soon, "unpark", "back "+host)
+	})
+}
+
+func TestMemberIsMarkedAsAway(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.away = []string{"removed"}
+		f.keep()
+		f.set(func() { f.view.Nodes[member] = cluster.Node{} })
+		f.expectWrites(timing.GoneTime-time.Second, "back removed")
+		f.expectWrites(2*soon, "away "+member)
+		f.set(func() { f.view.Nodes[member] = cluster.Node{Online: true} })
+		f.expectWrites(soon, "back "+member)
+	})
+}
+
+func TestIdleKeeperIsCheap(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.keep()
+		time.Sleep(time.Hour)
+		f.locked(func() {
+			if f.reads > 15 || f.probes > 0 {
+				t.Errorf("%d reads of the CIB and %d probes in an hour", f.reads, f.probes)
+			}
+		})
+	})
+}

@@ -1,0 +1,179 @@
+// Package parking keeps Pacemaker from fencing a remote node that has left the cluster cleanly.
+//
+// Pacemaker tries to reconnect such a node at every transition, and fences it when that fails: in its firmware, or
+// while somebody works on it. A constraint therefore bans the connection until pacemaker_remote runs again. The host is
+// then parked. It parks itself if it has the compute package (Depart), and otherwise a supervisor does (Keeper).
+//
+// Pacemaker does not watch a parked host. Package losthosts names it, and decides whether it is fenced.
+package parking
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+)
+
+// This file decides what a supervisor does for one node. It does no I/O.
+
+// noDepartureTime is how long after its ban a pacemaker_remote that is being stopped may still listen. systemd ends it as
+// soon as Depart returns.
+const noDepartureTime = DepartTimeout + 15*time.Second
+
+// step is what a node needs next.
+type step int
+
+const (
+	nothing step = iota
+	park
+	// unpark also removes a shield whose ban is gone.
+	unpark
+	markAway
+	unmarkAway
+)
+
+// node is all that is known about one compute host at one poll.
+type node struct {
+	*memory
+	name       string
+	state      cluster.Node
+	connection cluster.Connection
+	vetoes     permit.Vetoes
+	// inMaintenance is true between 'nova-evac maintenance begin' and its end. markedAway is as in cluster.Coverage.
+	inMaintenance, markedAway bool
+	// fencingOff is true if Pacemaker fences nobody. controllerLost is true while it has to fence a full member.
+	fencingOff, controllerLost bool
+	// controllerFencedAt is when it last fenced one.
+	controllerFencedAt time.Time
+	now                time.Time
+}
+
+// memory is what a Keeper has observed of one node.
+type memory struct {
+	// intactAt is the last poll at which the node was connected or parked. It is zero if there was none, or if the node
+	// has failed since. droppedAt is the connection's DroppedAt at that poll.
+	intactAt, droppedAt time.Time
+	// outSince is since when the node has been parked, or a full member has been offline.
+	outSince time.Time
+
+	// probe is the latest result. listensSince is since when a parked host has accepted connections.
+	probe        cluster.ProbeResult
+	series       cluster.ProbeSeries
+	listensSince time.Time
+	// hasStopped is true if the pacemaker_remote of a parked host was seen not to run.
+	hasStopped bool
+}
+
+func (n node) isIn() bool {
+	return n.state.Live() && (!n.state.Remote || n.connection.State == cluster.Connected && !n.connection.IsParked())
+}
+
+// hasFailed reports whether Pacemaker treats the node as failed, or has done so since it was last connected.
+func (n node) hasFailed() bool {
+	c := n.connection
+	return n.state.Unclean || c.Banned || c.Fenced || c.DroppedAt.After(n.droppedAt)
+}
+
+// noteState updates the memory after the cluster's state was read.
+func (n node) noteState() {
+	switch {
+	case n.controllerLost: // the results of its connections are stale
+	case n.isIn(), n.connection.IsParked():
+		n.intactAt, n.droppedAt = n.now, n.connection.DroppedAt
+	case n.hasFailed():
+		n.intactAt = time.Time{}
+	}
+	switch out := n.connection.IsParked() || !n.state.Remote && !n.state.Online && !n.intactAt.IsZero(); {
+	case !out:
+		n.outSince = time.Time{}
+	case n.outSince.IsZero():
+		n.outSince = n.now
+	}
+	if !n.connection.IsParked() || n.inMaintenance {
+		n.series, n.listensSince, n.hasStopped = cluster.ProbeSeries{}, time.Time{}, false
+	}
+}
+
+// hasLeftCleanly reports whether Pacemaker will try to reconnect the node, and nothing suggests that it has failed.
+//
+// A new start replaces the result of a clean stop, often within the same second. The node then looks like one that has
+// died with the controller that held its connection, and that must be fenced. So it counts only if no controller has
+// failed since it was last connected.
+func (n node) hasLeftCleanly() bool {
+	switch c := n.connection; {
+	case !n.state.Remote, c.IsParked(), c.State == cluster.Connected, n.hasFailed(), n.fencingOff,
+		!n.vetoes.Allow(permit.Park):
+		return false
+	case c.State == cluster.Closed:
+		return true
+	}
+	sinceIntact := n.intactAt.Sub(n.controllerFencedAt)
+	return !n.intactAt.IsZero() && !n.controllerLost && sinceIntact > timing.AlertSettling
+}
+
+// needsProbe reports whether the next step depends on the node's pacemaker_remote.
+func (n node) needsProbe() bool {
+	return !n.inMaintenance && (n.connection.IsParked() || n.hasLeftCleanly())
+}
+
+func (n node) noteProbe(result cluster.ProbeResult) {
+	n.probe = result
+	if !n.connection.IsParked() {
+		return
+	}
+	n.series.Observe(result, n.now)
+	n.hasStopped = n.hasStopped || result == cluster.Reachable || n.series.IsUnreachable()
+	switch {
+	case result != cluster.Connectable:
+		n.listensSince = time.Time{}
+	case n.listensSince.IsZero():
+		n.listensSince = n.now
+	}
+}
+
+// isOpen reports whether the cluster has a connection to the node, or is at work on one.
+func (n node) isOpen() bool { return n.connection.State >= cluster.Connecting }
+
+// isBack reports whether a parked host runs a pacemaker_remote that is not about to stop. An open port alone does not
+// prove that: after Depart's ban, the old daemon listens until the cluster has disconnected.
+func (n node) isBack() bool {
+	switch c := n.connection; {
+	case n.probe != cluster.Connectable:
+		return false
+	case c.Shielded && c.State == cluster.Connecting: // the start may fail, and needs its shield
+		return false
+	case c.Shielded && !n.isOpen(): // it has not parked itself: its port was closed by then, or it was in maintenance
+		return true
+	case c.State == cluster.Disconnected: // the cluster has restarted since
+		return true
+	}
+	return n.hasStopped && !n.isOpen() || n.now.Sub(n.listensSince) >= noDepartureTime
+}
+
+// nextStep needs a probe if needsProbe says so.
+func (n node) nextStep() step {
+	c := n.connection
+	switch {
+	case n.inMaintenance && n.state.Remote && !c.IsParked():
+		return park
+	case n.needsProbe() && !c.IsParked() && (n.probe == cluster.Unreachable || n.probe == cluster.Reachable):
+		return park
+	case n.needsProbe() && c.IsParked() && n.isBack():
+		return unpark
+	case c.Shielded && !c.IsParked():
+		return unpark
+	case n.markedAway && n.isIn():
+		return unmarkAway
+	case n.awaitsMark() && n.now.Sub(n.outSince) >= timing.GoneTime:
+		return markAway
+	}
+	return nothing
+}
+
+// isPending reports whether a step may become due without any change in the cluster.
+func (n node) isPending() bool { return n.needsProbe() || n.awaitsMark() }
+
+// awaitsMark reports whether the node is to be marked as away if it stays out of the cluster. One that was fenced has a
+// record.
+func (n node) awaitsMark() bool { return !n.markedAway && !n.outSince.IsZero() && !n.connection.Banned }

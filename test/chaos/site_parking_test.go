@@ -1,0 +1,203 @@
+package chaos
+
+import (
+	"context"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- hosts that leave a site's cluster cleanly, and what may not happen to them: see site_test.go
+
+// startTimeout is how long one attempt to connect takes.
+const startTimeout = timing.OperationTimeout
+
+// departure is what the cluster and the checks know about how a host has left. The site's mutex guards it.
+type departure struct {
+	parked         cluster.Departure
+	shielded, away bool
+	// closed is true while the connection's last action is a clean stop. fenced is Pacemaker's node_fenced.
+	closed, fenced bool
+	// oldDaemonUntil is until when a pacemaker_remote that is being stopped still listens.
+	oldDaemonUntil time.Time
+
+	// leftAt is when the host left cleanly, until the cluster is connected to it again. noticed is true if it has parked
+	// itself, or the alert has reached a supervisor.
+	leftAt  time.Time
+	noticed bool
+	// wasOffBeforeSite is true if the host had been shut down for long when the site lost its power.
+	wasOffBeforeSite bool
+}
+
+// connection returns the state of a host's connection resource.
+func (h *siteHost) connection() cluster.Connection {
+	c := cluster.Connection{Banned: h.banned, Parked: h.parked, Shielded: h.shielded, Fenced: h.fenced}
+	switch {
+	case h.member:
+		return cluster.Connection{}
+	case h.link == connected:
+		c.State = cluster.Connected
+	case h.link != offline:
+		c.State = cluster.Connecting
+	case h.closed:
+		c.State = cluster.Closed
+	}
+	return c
+}
+
+// depart has a connected host leave cleanly. With the compute package it parks itself first. The caller has locked the
+// site.
+func (s *site) depart(h *siteHost, why cluster.Departure) {
+	h.setLink(offline)
+	h.closed, h.leftAt = true, time.Now()
+	h.noticed = s.alertOf(h)
+	if s.packaged && !h.member && len(s.running) > 0 {
+		h.parked, h.noticed = why, true
+		s.configurationChanged()
+	}
+}
+
+// configurationChanged starts a transition, and has the CIB's file change. The caller has locked the site.
+func (s *site) configurationChanged() {
+	s.transition()
+	s.sendAlert(func(string) bool { return true }, false)
+}
+
+// monitorParked moves the connection of a parked host on. A start that is in progress runs to its end, and its failure
+// has the host fenced unless it has a shield. The caller has locked the site.
+func (s *site) monitorParked(h *siteHost) {
+	switch {
+	case h.link == offline:
+	case h.link == connected, h.daemonRuns():
+		h.setLink(offline)
+		h.closed = true
+		s.alertOf(h)
+	case time.Since(h.linkSince) < startTimeout:
+	case h.shielded:
+		h.setLink(offline)
+		s.alertOf(h)
+	default:
+		h.setLink(unclean)
+	}
+}
+
+// stallShutdown has a host with the compute package park itself, and keep running for a while before it reboots.
+func (s *site) stallShutdown(about string, h *siteHost) {
+	stall := time.Duration(s.chance("stall "+about) * float64(90*time.Second))
+	var boot time.Time
+	if !s.packaged || !s.leave(h, cluster.Rebooting, func() { boot, h.oldDaemonUntil = h.poweredAt, time.Now().Add(stall) }) {
+		return
+	}
+	time.Sleep(stall)
+	s.locked(func() {
+		if h.power && h.poweredAt.Equal(boot) {
+			s.setPower(h, false, 0)
+			s.setPower(h, true, s.firmware(about))
+		}
+	})
+}
+
+// updateFirmware keeps a host's power on and its network off for longer than a host may be gone.
+func (s *site) updateFirmware(about string, h *siteHost) {
+	takes := timing.GoneTime + time.Duration(s.chance("update "+about)*float64(15*time.Minute))
+	s.leave(h, cluster.Rebooting, func() {
+		s.setPower(h, false, 0)
+		s.setPower(h, true, takes)
+	})
+}
+
+// noteFailure excuses the loss of the local disks on a host that has failed, or that counts as failed for good reason.
+func (s *site) noteFailure(host string) {
+	for _, i := range s.cloud.State().Instances {
+		if i.Host == host {
+			s.mayLoseDisk.Store(i.ID, true)
+		}
+	}
+}
+
+// checkFencingByCluster notes a violation if Pacemaker is about to fence a host that has left cleanly, and that could
+// have been parked. Otherwise a host that has left counts as failed: see docs/reference/known-problems.md.
+func (s *site) checkFencingByCluster(name string) {
+	var left, avoidable bool
+	s.locked(func() {
+		h := s.compute(name)
+		left = !h.leftAt.IsZero() && !h.member && h.leftAt.After(s.startedAt)
+		avoidable = h.noticed && s.lastCrashAt.Before(h.leftAt.Add(-time.Minute))
+	})
+	switch {
+	case left && avoidable:
+		s.violate("Pacemaker fences %s, which has left cleanly", name)
+	case left:
+		s.locked(func() { s.faults["no supervisor notices a departure"]++ })
+		s.noteFailure(name)
+	}
+}
+
+// checkDisks requires that only the instances of hosts that have failed lose a local disk.
+func (s *site) checkDisks() {
+	for _, i := range s.cloud.State().Instances {
+		if _, excused := s.mayLoseDisk.Load(i.ID); i.Blank && !excused {
+			s.violate("%.8s has lost its disk, although its host had not failed", i.ID)
+		}
+	}
+}
+
+// keepDisksLocal gives each host a storage of its own.
+func (s *site) keepDisksLocal() {
+	for _, h := range s.computes {
+		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Storage: h.name})
+	}
+}
+
+func (p *siteProcess) CanUnpark(context.Context, cluster.View) (bool, error) {
+	return true, p.call("can unpark")
+}
+
+func (p *siteProcess) Park(_ context.Context, node string) error {
+	return p.inCluster("park "+node, func(s *site) {
+		if h := s.compute(node); h.parked == cluster.NotParked {
+			h.parked, h.shielded = cluster.Left, !s.noShield
+			s.configurationChanged()
+		}
+	})
+}
+
+func (p *siteProcess) Unpark(_ context.Context, node string, _ cluster.Connection) error {
+	early := false
+	err := p.inCluster("unpark "+node, func(s *site) {
+		if h := s.compute(node); h.parked != cluster.NotParked {
+			h.parked, h.shielded, early = cluster.NotParked, false, time.Now().Before(h.oldDaemonUntil)
+			s.configurationChanged()
+		}
+	})
+	if early {
+		p.s.violate("%s unparks %s, whose pacemaker_remote is about to stop", p.node, node)
+	}
+	return err
+}
+
+func (p *siteProcess) SetAway(_ context.Context, node string, away bool) error {
+	return p.inCluster("away "+node, func(s *site) {
+		if h := s.compute(node); h.away != away && !s.noAway {
+			h.away = away
+			s.configurationChanged()
+		}
+	})
+}
+
+func (p *siteProcess) PowerStatus(_ context.Context, node string) (status cluster.PowerStatus, err error) {
+	err = p.inCluster("power status "+node, func(s *site) {
+		switch {
+		case s.noPowerStatus:
+			status = cluster.ReportedOff
+		case s.chance("no status") < 0.1:
+		case s.compute(node).power:
+			status = cluster.ReportedOn
+		default:
+			status = cluster.ReportedOff
+		}
+	})
+	return status, err
+}
