@@ -82,7 +82,7 @@ test-guests: build ## test with real guests on libvirt and Ceph, as root
 	test/run.sh guests
 
 test-site: build ## test the packages and the manual on Debian 13 under systemd, as root
-	go test -count=1 -timeout 2h -v ./test/site
+	go test -count=1 -timeout 6h -v ./test/site
 
 test-all: build ## run every test, as before a release (RESUME=yes)
 	test/run.sh all

@@ -181,6 +181,9 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
     lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
     lab site "${site[@]}" -run '^TestSite$'
+    lab operations env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ops" "${site[@]}" -run '^TestOperations$'
+    lab work-13 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w13" "${site[@]}" -run '^TestMaintenance$'
+    lab work-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w12" "${site[@]}" -run '^TestMaintenanceOnDebian12$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
@@ -192,6 +195,9 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
     part "Debian 13: the packages and the manual's commands under systemd" outcome site
     part "Debian 13: shutdowns, reboots and blackouts" outcome away
+    part "Debian 13: work on healthy hosts" outcome work-13
+    part "Debian 12: work on healthy hosts" outcome work-12
+    part "Debian 13: drawn operations that overlap" outcome operations
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi

@@ -24,7 +24,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-var keep = flag.Bool("keep", false, "leave the site up, and continue on one that is up; test/lab/down.sh ends it")
+var (
+	keep   = flag.Bool("keep", false, "leave the site up, and continue on one that is up; test/lab/down.sh ends it")
+	commit = flag.String("commit", "", "install the packages of this commit, to see a test fail")
+)
 
 var (
 	controllers = lab.Controllers
@@ -44,14 +47,19 @@ type site struct {
 	cutsBefore map[string]int
 }
 
-// boot starts the machines, which have no cluster software yet.
-func boot(t *testing.T) *site {
+// boot starts the machines, which have no cluster software yet. suite is their Debian release, or "" for Debian 13.
+func boot(t *testing.T, suite string) *site {
 	t.Helper()
 	lab.RequireRoot(t)
 	s := &site{T: t, manual: readManual(t)}
+	if suite == "bookworm" { // as the manual says
+		s.manual.installCluster = strings.Replace(s.manual.installCluster, "fence-agents-ipmilan", "fence-agents", 1)
+	}
 	s.runLocally("make build")
 	var err error
-	s.Lab, err = lab.Up(t.Context(), lab.Options{Systemd: true, IPMI: true, Remotes: len(computes) + 1, Keep: *keep})
+	s.Lab, err = lab.Up(t.Context(), lab.Options{
+		Systemd: true, Suite: suite, IPMI: true, Remotes: len(computes) + 1, Keep: *keep,
+	})
 	s.must(err)
 	s.cloud = api.Client{URL: s.CloudURL(), HTTP: s.HTTP()}
 	t.Cleanup(func() {
@@ -253,7 +261,8 @@ func (s *site) awaitHost(name, what string, is func(novasim.HostState) bool) {
 // newCloud replaces the simulated cloud with one that has four instances on each of the three hosts.
 func (s *site) newCloud() {
 	s.Helper()
-	args := []string{"--hosts", strings.Join(computes, ","), "--user", "nova-evac", "--project", "service", "--rebuild-time", "5s"}
+	args := []string{"--hosts", strings.Join(computes, ","), "--user", "nova-evac", "--project", "service", "--rebuild-time", "5s",
+		"--reboot-time", "10s"}
 	for _, host := range computes {
 		args = append(args, "--instances", host+"=4")
 	}

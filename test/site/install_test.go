@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/older"
 )
 
 func startCloud(s *site) {
@@ -35,7 +36,11 @@ func buildCluster(s *site) {
 var rpmCommand = regexp.MustCompile(`(?m)^dnf .*$`)
 
 func install(s *site) {
-	s.runLocally(`rm -f "$DIST"/*`+"\n"+s.manual.build, "DIST="+s.Shared())
+	source := "."
+	if *commit != "" {
+		source = older.Source(s.T, *commit)
+	}
+	s.runLocally(`rm -f "$DIST"/*; cd "$SOURCE"`+"\n"+s.manual.build, "DIST="+s.Shared(), "SOURCE="+source)
 	s.runOnAll(controllers, rpmCommand.ReplaceAllString(s.manual.install, ""))
 	s.runOnAll(controllers, withInput(lab.Password, s.manual.writePassword))
 }

@@ -23,7 +23,7 @@ type manual struct {
 	// The procedure for patching a host
 	beforePatching, patch, afterPatching string
 	// The planned shutdown of a site
-	stopConnections, startHosts string
+	stopSite, startSite string
 	// The README
 	quickStart string
 }
@@ -49,7 +49,7 @@ func readManual(t *testing.T) manual {
 		&m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)
 	_, section, _ = strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
-	assign("A planned shutdown", codeBlocks(section), &m.stopConnections, &m.startHosts)
+	assign("A planned shutdown", codeBlocks(section), &m.stopSite, &m.startSite)
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {

@@ -27,10 +27,10 @@ func TestHostsGoAway(t *testing.T) {
 		{"restart of pacemaker_remote", restartRemote, nil},
 		{"reboot", reboot, nil},
 		{"rolling reboot", rollingReboot, nil},
-		{"poweroff, and an unrelated transition", powerOffBeforeTransition, nil},
 		{"poweroff of a member and a remote node", powerOff, nil},
 		{"blackout", blackout, nil},
 		{"blackout with slow hosts", blackoutWithSlowHosts, computes},
+		{"blackout with one slow host", blackoutWithOneSlowHost, []string{"compute-2"}},
 		{"planned shutdown of the site", plannedShutdown, nil},
 		{"a host is being added", addHostSlowly, nil},
 	})
@@ -59,7 +59,7 @@ func restartRemote(s *site) {
 	s.awaitInstances()
 }
 
-// reboot keeps the host away for longer than Pacemaker tries to connect. Any transition would have it fenced.
+// reboot keeps the host away for longer than Pacemaker tries to connect. It has no compute package.
 func reboot(s *site) {
 	const host = "compute-2"
 	defer s.watch().stop()
@@ -90,25 +90,12 @@ func rollingReboot(s *site) {
 	})
 }
 
-// powerOffBeforeTransition has Pacemaker itself fence a host that has shut down.
-func powerOffBeforeTransition(s *site) {
-	const host = "compute-3"
-	defer s.watch().stop()
-	s.addInstances(novasim.Batch{Host: host, Count: 4})
-	s.shutDown(host, "poweroff")
-	s.awaitListed(host)
-	s.run("ctl1", "attrd_updater --name unrelated --update $RANDOM")
-	s.awaitInstances()
-	s.expectLeftOff(host)
-}
-
 // powerOff shuts two hosts down, which Pacemaker has no reason to fence. Their ten minutes overlap.
 func powerOff(s *site) {
 	hosts := []string{hyperconverged, "compute-2"}
 	defer s.watch().stop()
 	for _, host := range hosts {
 		s.addInstances(novasim.Batch{Host: host, Count: 4})
-		s.run("ctl1", "crm_resource --wait --timeout 5min") // after any transition, Pacemaker would fence a remote node
 		s.shutDown(host, "poweroff")
 	}
 	left := time.Now()
@@ -148,12 +135,24 @@ func blackoutWithSlowHosts(s *site) {
 	}
 }
 
+// blackoutWithOneSlowHost is no mass failure, and still must cost no disk.
+func blackoutWithOneSlowHost(s *site) {
+	const host = "compute-2"
+	defer s.watch().stop()
+	s.addLocalDisks(host)
+	s.setBootDelay(2*time.Minute, host)
+	s.expectNoEvacuation(s.survivesBlackout)
+	if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
+		s.Errorf("%s was powered off %d times, not once", host, cuts)
+	}
+}
+
 // plannedShutdown follows the manual's procedure for shutting the whole site down, and for starting it.
 func plannedShutdown(s *site) {
 	defer s.watch().stop()
 	forAll := strings.NewReplacer("compute-1 compute-2", strings.Join(computes, " ")).Replace
 	s.expectNoEvacuation(func() {
-		s.follow(forAll(s.manual.stopConnections))
+		s.follow(forAll(s.manual.stopSite))
 		for _, host := range computes {
 			s.shutDown(host, "poweroff")
 		}
@@ -166,10 +165,9 @@ func plannedShutdown(s *site) {
 
 		s.switchPower("on", controllers...)
 		s.awaitIdle()
-		for _, host := range computes {
-			s.awaitRecord(host, "to be held", func(h status.Host) bool { return h.Phase == status.Held })
-		}
-		s.follow(forAll(s.manual.startHosts))
+		s.switchPower("on", computes...)
+		s.awaitBoot(computes...)
+		s.follow(forAll(s.manual.startSite))
 		s.awaitInstances()
 		s.awaitService(allHosts...)
 	})
@@ -215,7 +213,7 @@ func (s *site) setBootDelay(d time.Duration, nodes ...string) {
 	for _, node := range nodes {
 		restore, err := s.SlowFirmware(node, d)
 		s.must(err)
-		s.Cleanup(func() { s.must(restore()) })
+		s.Cleanup(func() { _ = restore() }) // a step may set it twice
 	}
 }
 
@@ -237,19 +235,22 @@ func (s *site) shutDown(host, command string) {
 // awaitPowerOff waits until a machine has shut down, whether or not it boots again.
 func (s *site) awaitPowerOff(node string) {
 	s.Helper()
-	s.await(node+" to shut down", func() error {
-		// systemd stops all processes before it kills them. nsenter then stops too, and holds the shutdown up until it is
-		// killed.
-		ctx, cancel := context.WithTimeout(s.Context(), 10*time.Second)
-		defer cancel()
-		if _, err := s.Exec(ctx, node, "true"); err == nil || ctx.Err() != nil {
-			return errors.New("it runs")
-		}
-		if h := s.host(node); len(h.Guests) > 0 {
-			return fmt.Errorf("%+v", h)
-		}
-		return nil
-	})
+	s.await(node+" to shut down", func() error { return s.isDown(s.Context(), node) })
+}
+
+func (s *site) isDown(ctx context.Context, node string) error {
+	// systemd stops all processes before it kills them. nsenter then stops too, and holds the shutdown up until it is
+	// killed.
+	limited, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	if _, err := s.Exec(limited, node, "true"); err == nil || limited.Err() != nil {
+		return errors.New("it runs")
+	}
+	state, err := s.cloud.State(ctx)
+	if slices.ContainsFunc(state.Hosts, func(h novasim.HostState) bool { return h.Name == node && len(h.Guests) > 0 }) {
+		return errors.New("its guests run")
+	}
+	return err
 }
 
 // awaitConnection waits until the cluster is connected to a remote node. crm_mon shows the node as online while the

@@ -40,8 +40,11 @@ type step struct {
 }
 
 // runSteps boots a site, and runs the steps on it until one fails.
-func runSteps(t *testing.T, steps []step) {
-	booted := boot(t)
+func runSteps(t *testing.T, steps []step) { runStepsOn(t, "", steps) }
+
+// runStepsOn is runSteps for another release of Debian.
+func runStepsOn(t *testing.T, suite string, steps []step) {
+	booted := boot(t, suite)
 	for _, step := range steps {
 		passed := t.Run(step.name, func(t *testing.T) {
 			s := *booted

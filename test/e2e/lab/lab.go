@@ -79,6 +79,8 @@ type Options struct {
 	IPMI bool
 	// Systemd makes the nodes Debian 13 machines that boot with systemd, and have no cluster software yet.
 	Systemd bool
+	// Suite replaces Debian 13 by another release, such as bookworm.
+	Suite string
 	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
 	Keep bool
 }
@@ -138,6 +140,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.Systemd {
 		args = append(args, "--systemd")
+	}
+	if o.Suite != "" {
+		args = append(args, "--suite", o.Suite)
 	}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")
@@ -479,9 +484,14 @@ func (l *Lab) BesideNova(ctx context.Context, args ...string) (string, error) {
 
 // PowerCuts returns how often the BMC was asked to switch a node off. fence_ipmilan does not ask that
 // for a node that is off.
-func (l *Lab) PowerCuts(node string) (int, error) {
+func (l *Lab) PowerCuts(node string) (int, error) { return l.switchings("off", node) }
+
+// PowerOns is [Lab.PowerCuts] for switching a node on.
+func (l *Lab) PowerOns(node string) (int, error) { return l.switchings("on", node) }
+
+func (l *Lab) switchings(action, node string) (int, error) {
 	out, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "bmc.log"))
-	return bytes.Count(out, []byte(" off "+node+" ")), err
+	return bytes.Count(out, []byte(" "+action+" "+node+" ")), err
 }
 
 // Thaw ends what Freeze has begun.

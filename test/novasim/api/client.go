@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -59,6 +60,16 @@ func (c Client) SetDefect(ctx context.Context, id string, d novasim.Defect) erro
 // LiveMigrate begins the live migration of an instance, as an operator would.
 func (c Client) LiveMigrate(ctx context.Context, id, host string) error {
 	return c.post(ctx, "instances/"+id+"/migration", object{"host": host})
+}
+
+// Resume resumes a suspended instance, as its user would.
+func (c Client) Resume(ctx context.Context, id string) error {
+	return c.post(ctx, "instances/"+url.PathEscape(id)+"/resume", nil)
+}
+
+// SetService changes a host's service, as an operator would.
+func (c Client) SetService(ctx context.Context, host string, change nova.ServiceChange) error {
+	return c.post(ctx, "services/"+url.PathEscape(host), change)
 }
 
 // ChangeHost changes a host.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -65,6 +66,12 @@ func (s *Server) controlRoutes() {
 		}),
 		"POST /control/instances/{id}/migration": reading(func(r *http.Request, to struct{ Host string }) (any, error) {
 			return object{}, s.cloud.LiveMigrate(r.PathValue("id"), to.Host, "")
+		}),
+		"POST /control/instances/{id}/resume": func(r *http.Request) (any, error) {
+			return object{}, s.cloud.Resume(r.PathValue("id"), "")
+		},
+		"POST /control/services/{host}": reading(func(r *http.Request, change nova.ServiceChange) (any, error) {
+			return object{}, s.cloud.SetService(r.PathValue("host"), change)
 		}),
 		"POST /control/outage": reading(func(_ *http.Request, o novasim.Outage) (any, error) {
 			s.cloud.SetOutage(o)

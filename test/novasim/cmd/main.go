@@ -50,6 +50,7 @@ func app() *cli.App {
 			&cli.DurationFlag{Name: "service-down-time", Value: time.Minute,
 				Usage: "after how long a silent service is down"},
 			&cli.DurationFlag{Name: "boot-time", Usage: "how long a host boots until its nova-compute starts"},
+			&cli.DurationFlag{Name: "reboot-time", Usage: "how long the hard reboot of an instance takes"},
 			&cli.DurationFlag{Name: "guest-boot-time", Usage: "how long a guest boots before it first writes and sends"},
 			&cli.StringSliceFlag{Name: "missing", Usage: "the `TYPE` of a service that the catalogue lacks: network, volumev3"},
 			&cli.BoolFlag{Name: "resume-guests", Usage: "have hosts start their guests when they boot"},
@@ -77,8 +78,8 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 		RebuildTime: c.Duration("rebuild-time"), RebuildLimit: c.Int("rebuild-limit"),
 		ScheduleTime: c.Duration("schedule-time"), ClaimDelay: c.Duration("claim-delay"),
 		ServiceDownTime: c.Duration("service-down-time"), BootTime: c.Duration("boot-time"),
-		GuestBootTime: c.Duration("guest-boot-time"),
-		StartWrapper:  c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
+		GuestBootTime: c.Duration("guest-boot-time"), RebootTime: c.Duration("reboot-time"),
+		StartWrapper: c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
 	}
 	surface = api.Config{
 		TokenLifetime: c.Duration("token-lifetime"), Latency: c.Duration("latency"), Missing: c.StringSlice("missing"),

@@ -6,9 +6,11 @@
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 base=(systemd systemd-sysv systemd-container dbus openssh-server needrestart logrotate apt-utils python3 procps iproute2)
-cluster=(pacemaker pacemaker-cli-utils corosync crmsh fence-agents-ipmilan)
-
 apt-get -qq update
+ipmi=fence-agents-ipmilan
+apt-cache show $ipmi >/dev/null 2>&1 || ipmi=fence-agents # Debian 12
+cluster=(pacemaker pacemaker-cli-utils corosync crmsh "$ipmi")
+
 apt-get -qq install -y --no-install-recommends "${base[@]}" "${cluster[@]}" ipmitool iputils-ping >/dev/null
 dpkg --purge "${cluster[@]}" >/dev/null
 mkdir -p /srv/apt
@@ -20,6 +22,7 @@ apt-get -qq -o APT::Sandbox::User=root download "${cluster[@]}" pacemaker-remote
 dpkg-deb --raw-extract nova-compute_*.deb /tmp/debian
 rm nova-compute_*.deb
 unit=usr/lib/systemd/system/nova-compute.service
+[ -e /tmp/debian/$unit ] || unit=${unit#usr/}
 install -D -m 644 "/tmp/debian/$unit" "/tmp/stand-in/$unit"
 install -D "$here/nova-compute" /tmp/stand-in/etc/init.d/nova-compute
 awk 'NR == 1 { print; print "set -e" } /^# Automatically added by dh_install(init|systemd)/, /^# End automatically/' \

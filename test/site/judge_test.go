@@ -1,0 +1,177 @@
+package site
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// This file has the operator and the judge of TestOperations.
+
+// command is one that status offers, at the end of a line.
+var command = regexp.MustCompile(`: ((?:nova-evac|crm) [^|]*[^| ])`)
+
+// adviceOf returns the first command of a page, or "" if the host needs no operator or status offers no command.
+func adviceOf(h status.Host) string {
+	match := command.FindStringSubmatch(h.WaitingFor)
+	if match == nil || h.Host == "" || !h.NeedsOperator(time.Now()) {
+		return ""
+	}
+	return strings.Replace(match[1], "nova-evac admit", "nova-evac admit --yes", 1)
+}
+
+// readStatus returns what status lists on the first controller that answers, and that controller.
+func (d *day) readStatus(ctx context.Context) (hosts []status.Host, on string) {
+	for _, controller := range controllers {
+		out, err := d.exec(ctx, 10*time.Second, controller, "nova-evac status --output json 2>/dev/null")
+		if err == nil && json.Unmarshal([]byte(out), &hosts) == nil {
+			return hosts, controller
+		}
+	}
+	return nil, ""
+}
+
+// operate is an operator who runs the first command of each page that has lasted half a minute. When a host that was
+// waited for is back, the operator ends that wait as status says.
+func (d *day) operate(ctx context.Context) {
+	const reaction = 30 * time.Second
+	var before []string
+	for pause(ctx, reaction) == nil {
+		hosts, controller := d.readStatus(ctx)
+		var now []string
+		for _, h := range hosts {
+			advice, busy := adviceOf(h), false
+			d.locked(func() { busy = d.busy[h.Host] })
+			if match := command.FindStringSubmatch(h.WaitingFor); h.Phase == status.Disarmed && match != nil && !busy {
+				advice = match[1]
+			}
+			if advice == "" || slices.Contains(now, advice) {
+				continue
+			}
+			if now = append(now, advice); !slices.Contains(before, advice) {
+				d.note("status says of %s: %s", h.Host, h.WaitingFor)
+				continue
+			}
+			out, err := d.exec(ctx, 20*time.Second, controller, withInput("y", advice)) // then Ctrl-C
+			d.note("the operator runs %q: %s %v", advice, strings.TrimSpace(out), err != nil)
+		}
+		before = now
+	}
+}
+
+// unpagedLimit is how long a guest may be off without a page. It covers a normal boot, and the start of its guests.
+const unpagedLimit = 7 * time.Minute
+
+// judge looks for harm. Of nova-evac it reads only whether somebody is paged.
+type judge struct {
+	*day
+	cuts, ons map[string]int
+	// unpagedSince is since when each guest has been off while nobody was paged for its host.
+	unpagedSince map[string]time.Time
+
+	cutsAtStart int
+	paged       map[string]bool // the hosts that are being paged for
+	pages       int
+	longest     time.Duration
+}
+
+func newJudge(d *day) *judge {
+	j := &judge{day: d, cuts: d.powerCuts(), ons: map[string]int{}, unpagedSince: map[string]time.Time{}}
+	for _, node := range allMachines {
+		j.ons[node], _ = d.PowerOns(node)
+	}
+	return j
+}
+
+func (j *judge) String() string {
+	return fmt.Sprintf("no harm; %d pages; a guest was off without one for at most %v; "+
+		"Pacemaker's own power cuts at the cluster's start: %d", j.pages, j.longest.Round(time.Second), j.cutsAtStart)
+}
+
+// watch returns the first harm, or nil when ctx ends.
+func (j *judge) watch(ctx context.Context) error {
+	for pause(ctx, 2*sampleInterval) == nil {
+		if err := j.check(ctx); err != nil && ctx.Err() == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *judge) check(ctx context.Context) error {
+	return errors.Join(j.checkPower(), j.checkGuests(ctx))
+}
+
+// checkPower reads the BMCs' log. A machine that has failed is off already, so each cut hits a healthy one.
+func (j *judge) checkPower() error {
+	for _, node := range allMachines {
+		cuts, cutsErr := j.PowerCuts(node)
+		ons, onsErr := j.PowerOns(node)
+		var starting, switchedOff bool
+		j.locked(func() { starting, switchedOff = j.clusterStarts, j.switchedOff[node] })
+		switch {
+		case cutsErr != nil || onsErr != nil:
+			return errors.Join(cutsErr, onsErr)
+		case cuts > j.cuts[node] && !starting:
+			return fmt.Errorf("%s was healthy, and has been powered off", node)
+		case ons > j.ons[node] && switchedOff:
+			return fmt.Errorf("%s was shut down by an operator, and has been powered on", node)
+		}
+		j.cutsAtStart += cuts - j.cuts[node]
+		j.cuts[node], j.ons[node] = cuts, ons
+	}
+	return nil
+}
+
+func (j *judge) checkGuests(ctx context.Context) error {
+	report, reportErr := j.cloud.Check(ctx)
+	state, stateErr := j.cloud.State(ctx)
+	if err := errors.Join(reportErr, stateErr); err != nil {
+		return err
+	}
+	if len(report.Breaches) > 0 {
+		return fmt.Errorf("%+v", report.Breaches)
+	}
+	hosts, controller := j.readStatus(ctx)
+	known := j.notePages(hosts)
+	for _, i := range state.Instances {
+		mayLoseDisk := false
+		j.locked(func() { mayLoseDisk = j.mayLoseDisk[i.ID] })
+		since := j.unpagedSince[i.ID]
+		switch {
+		case i.Blank && !mayLoseDisk:
+			return fmt.Errorf("%s has lost its disk, although its host had not failed; it ran on %v", i.Name, i.RanOn)
+		case len(i.GuestsOn) > 0, known[i.Host], controller == "": // the site's own monitoring notices a dead cluster
+			delete(j.unpagedSince, i.ID)
+		case since.IsZero():
+			j.unpagedSince[i.ID] = time.Now()
+		case time.Since(since) > unpagedLimit:
+			return fmt.Errorf("%s of %s has been off for %v, and nobody is paged: %+v", i.Name, i.Host, unpagedLimit, hosts)
+		default:
+			j.longest = max(j.longest, time.Since(since))
+		}
+	}
+	return nil
+}
+
+// notePages counts the new pages. It returns the hosts that page, or for which the operator has chosen to wait.
+func (j *judge) notePages(hosts []status.Host) (known map[string]bool) {
+	paged, known := map[string]bool{}, map[string]bool{}
+	for _, h := range hosts {
+		paged[h.Host] = paged[h.Host] || h.NeedsOperator(time.Now())
+		known[h.Host] = paged[h.Host] || h.Reason == record.ReasonMaintenance
+		if paged[h.Host] && !j.paged[h.Host] {
+			j.pages++
+		}
+	}
+	j.paged = paged
+	return known
+}
