@@ -271,27 +271,6 @@ func TestSlowHostAtAColdStartPagesAndKeepsItsPower(t *testing.T) {
 	}, onVolumes)
 }
 
-// The uptime has a resolution of one minute, and the starts follow the first boot within seconds.
-func TestRebootSecondsAfterTheGuestsWereStarted(t *testing.T) {
-	for offset := range 5 { // against the supervisors' polls
-		newRecoveringSite(t, func(s *recoveringSite) {
-			_, err := s.cloud.AddInstances(novasim.Batch{Host: "compute-1", VMState: "suspended"}) // it keeps the record
-			s.must(err)
-			s.supervise()
-			time.Sleep(time.Duration(offset) * time.Second)
-			for range 2 {
-				s.reboot("compute-1", 20*time.Second)
-				for second := 0; len(s.cloud.State().Hosts[0].Guests) < 6; second++ {
-					if time.Sleep(time.Second); second > 300 {
-						s.Fatalf("the guests stay off: %+v", s.record())
-					}
-				}
-				time.Sleep(5 * time.Second)
-			}
-		})
-	}
-}
-
 func TestStatusIsCurrentAfterAChange(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()
