@@ -29,10 +29,9 @@ const (
 // watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, and removes the markers
 // that their hosts have outlived, until ctx ends.
 func (s *Supervisor) watchMarkers(ctx context.Context) {
-	compared, foreign, sent := s.Fencings == nil, map[string]record.NovaMarker{}, removals{}
+	foreign, sent := map[string]record.NovaMarker{}, removals{}
 	var failures loop.FailureLog
 	for ctx.Err() == nil {
-		compared = compared || s.compareHistory(ctx) == nil // once, at the start
 		vanished := s.cache.vanishedRecords()
 		services, err := s.Nova.Services(ctx)
 		if err == nil {
@@ -56,45 +55,6 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 			loop.Sleep(ctx, restoreDelay)
 		}
 	}
-}
-
-// missedSince is the maximum age of a fencing that compareHistory warns about.
-const missedSince = time.Hour
-
-// compareHistory warns about fenced hosts that have no record and have sent no heartbeat since. Either the hook was not
-// called, or its record was lost before forced_down was set. Such hosts are not evacuated automatically: if a fencing
-// level lacks the hook, its operator does not want the host evacuated.
-func (s *Supervisor) compareHistory(ctx context.Context) error {
-	fencings, err := s.Fencings(ctx)
-	if err != nil {
-		return err
-	}
-	services, err := s.Nova.Services(ctx)
-	if err != nil {
-		return err
-	}
-	all, err := s.Records.Query(ctx)
-	if err != nil {
-		return err
-	}
-	cloud := s.cloud(services)
-	hostRecords := cloud.ByHost(all)
-	for _, f := range fencings {
-		m := cloud.Named(f.Target)
-		service := m.Service
-		switch {
-		case !f.CutPower(), m.State != hostname.Unique,
-			len(hostRecords[service.Host]) > 0, len(hostname.Recorded(all, f.Target)) > 0,
-			s.Now().Sub(f.Completed) > missedSince:
-		// The host is up again, or an operator has changed its service.
-		case cloud.Clock.LocalFencing(f.Completed).CertainlyBefore(history.Stamp(service.Updated)):
-		default:
-			s.Log.WithField("host", service.Host).Warnf(
-				"the host was fenced at %s and has sent no heartbeat since, but has no record. "+
-					"If it is off, run: nova-evac host %s", f.Completed.UTC().Format(time.RFC3339), service.Host)
-		}
-	}
-	return nil
 }
 
 // compareMarkers compares the records with the Nova markers once, and restores what was lost. It reads the records
