@@ -49,7 +49,7 @@ func TestDecide(t *testing.T) {
 		return func(h *State) {
 			away(h)
 			h.ComputeAlive, h.Updated = false, h.Now.Add(-since)
-			h.UnreachableSince = h.Updated.Add(-before)
+			h.RecordedOnAt, h.UnreachableSince = h.Updated, h.Updated.Add(-before)
 		}
 	}
 	// Its nova-compute is silent, and it is forced down and disabled.
@@ -211,14 +211,14 @@ func TestDecide(t *testing.T) {
 		{"and an operator wants it back, who knows of no message", on + unreleased + wish, silent(powerOnTimeout, time.Second),
 			because(QueryQueuedRPCs), on + unreleased + " waiting_for=" + stored(record.Join(cellDown("compute-1"))), Write, cellDown("compute-1")},
 		{"and an operator has just purged its queue", on + unreleased + wish + " waiting_for=" + purge,
-			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Updated = h.Now }, because(QueryQueuedRPCs), "", PowerOn, blocker{}},
+			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Updated, h.RecordedOnAt = h.Now, h.Now }, because(QueryQueuedRPCs), "", PowerOn, blocker{}},
 		{"it may still boot", on, silent(powerOnTimeout-time.Second, time.Second), nil, "", Write, notMember("compute-1")},
-		{"it has answered, and somebody has switched it off", on, silent(powerOnTimeout, -time.Second), nil, "", Write, notMember("compute-1")},
-		{"and an operator wants it back", on + wish, silent(2*powerOnTimeout, -time.Second), nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},
+		{"it has answered, and somebody has switched it off", on, silent(2*powerOnTimeout, -time.Minute), nil, "", Write, notMember("compute-1")},
+		{"and an operator wants it back", on + wish, silent(2*powerOnTimeout, -time.Minute), nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},
 		{"it boots, and its record says why instances stay", on + skipped, silent(powerOnTimeout-time.Second, -time.Second), nil, "", Write, blocker{}},
-		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Second), nil, "", Write, notMember("compute-1")},
+		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Minute), nil, "", Write, notMember("compute-1")},
 		{"it is silent, and another supervisor has called an operator", on + " skipped=2 waiting_for=" + stored(record.Join(found(record.ReasonInstancesSkipped))),
-			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Updated = h.Now }, nil, "", Write, blocker{}},
+			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnAgain = true }, nil, "", Write, blocker{}},
 		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[Query]Result{}), "", Write, awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute)},
 		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(QueryBootOverdue)), "", FenceAgain, blocker{}},
 		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,

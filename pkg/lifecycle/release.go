@@ -196,14 +196,14 @@ func (h *State) reopenForOthers() Step {
 }
 
 // powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
-// that was recorded or while an operator requests admit. Each supervisor powers such a host on once. Any other
+// it can have booted or while an operator requests admit. Each supervisor powers such a host on once. Any other
 // unreachable host is not touched, because somebody may be working on the machine.
 func (h *State) powerOnFailed() bool {
-	neverResponded := h.UnreachableSince.Before(h.Updated)
+	neverResponded := h.UnreachableSince.Before(h.RecordedOnAt.Add(timing.MinBoot))
 	policyAllows := h.vetoes().Allow(permit.PowerOn) && !h.IsColdStart()
 	wanted := h.admitRequested() || neverResponded && policyAllows
 	// A record that asks for a purge has had its wait already.
-	due := h.Now.Sub(h.Updated) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
+	due := h.Now.Sub(h.RecordedOnAt) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
 	return h.longUnreachable() && wanted && due && !h.PoweredOnAgain
 }
 

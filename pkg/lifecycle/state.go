@@ -27,6 +27,8 @@ type State struct {
 	Ownership Ownership
 	// Tried is when it last acted on the host.
 	Tried Attempts
+	// RecordedOnAt is when the record was written in which it first found the host on, since this fencing.
+	RecordedOnAt time.Time
 	// PoweredOnAgain is true if it has powered the host on since this fencing, although the host was recorded as on.
 	PoweredOnAgain bool
 

@@ -13,6 +13,9 @@ type hostMemory struct {
 	tried lifecycle.Attempts
 	// retried is the fencing after which this supervisor powered the host on although it was already recorded as on.
 	retried fencing
+	// recordedOnAt is lifecycle.State.RecordedOnAt for the fencing recordedOnAfter.
+	recordedOnAt    time.Time
+	recordedOnAfter fencing
 	// stranded is the result of QueryStranded as of strandedCheckedAt, after the evacuation under strandedClaim.
 	stranded          lifecycle.Result
 	strandedCheckedAt time.Time
@@ -30,6 +33,17 @@ type hostMemory struct {
 	followed int
 	// queueEmptyAt is the host's newest evacuation at the time its queue was last found free of users' RPC messages.
 	queueEmptyAt nova.Migration
+}
+
+// noteRecordedOn returns since when r has had its host as on. Later writes of the record do not move that time.
+func (m *hostMemory) noteRecordedOn(r record.Record) time.Time {
+	switch {
+	case r.Power == record.PowerOff:
+		m.recordedOnAt, m.recordedOnAfter = time.Time{}, fencing{}
+	case m.recordedOnAfter != fencingOf(r):
+		m.recordedOnAt, m.recordedOnAfter = r.Updated, fencingOf(r)
+	}
+	return m.recordedOnAt
 }
 
 // pendingFor returns for how long every poll has run q. Decide issues some queries only while a condition holds, so for

@@ -210,6 +210,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		Services:         now.cloud.Services,
 		Match:            now.cloud.Of(r.Record),
 		Tried:            w.memoryOf(r.Host).tried,
+		RecordedOnAt:     w.memoryOf(r.Host).noteRecordedOn(r.Record),
 		PoweredOnAgain:   w.memoryOf(r.Host).retried == fencingOf(r.Record),
 		Now:              w.s.Now(),
 		HasClaim:         w.s.claims.of(r.Host) != nil,
