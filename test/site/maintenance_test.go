@@ -1,6 +1,7 @@
 package site
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -123,9 +124,11 @@ func (s *site) expectNothingLeftOfParking() {
 func (s *site) shutDownAll(hosts []string, command string) {
 	s.Helper()
 	s.runOnAll(hosts, runDetached+"systemctl "+command)
-	for _, host := range hosts {
-		s.awaitPowerOff(host)
-	}
+	s.concurrently(hosts, func(host string) error { // one may have booted again before another is down
+		return lab.Wait(s.Context(), 4*time.Minute, host+" to shut down", func(ctx context.Context) error {
+			return s.isDown(ctx, host)
+		})
+	})
 }
 
 func (s *site) awaitBoot(hosts ...string) {
