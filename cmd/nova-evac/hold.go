@@ -20,7 +20,11 @@ func holdCommand() *cli.Command {
 		Action: func(c *cli.Context) error {
 			return eachHost(c, "held; 'nova-evac resume' releases the hold",
 				func(o operator.Commands, name string) error {
-					return o.Hold(c.Context, name, c.String("reason"))
+					err := o.Hold(c.Context, name, c.String("reason"))
+					if errors.Is(err, operator.ErrNoRecord) {
+						return fmt.Errorf("%w\nTo work on its machine: nova-evac maintenance %s --reason REASON", err, name)
+					}
+					return err
 				})
 		},
 	}
