@@ -145,7 +145,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			missing = w.endVerifications()
 		}
 		w.stall.abandoned.Wait()
-		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(missing == "" && patient)
+		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(patient)
 		o.violations, o.crashes = w.env.violations()
 		for _, h := range o.harms {
 			if exemptionOf(h) == nil {

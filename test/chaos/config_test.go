@@ -19,6 +19,7 @@ type config struct {
 	broker       bool // the supervisors have access to the broker
 	neverOn      bool // power_on=never
 	manualReturn bool // manual_return=1
+	noProbes     bool // the supervisors have no address of the hosts; drawn only with the gate
 	defaults     bool // all other parameters have their defaults, and no host has a watchdog
 }
 
@@ -26,7 +27,7 @@ var forcedConfig string
 
 func init() {
 	const usage = "force settings, such as broker,gate: off or reboot, [no]gate, [no]refence, [no]purge, [no]broker, " +
-		"[no]novagate, poweron or never, autoreturn or manualreturn; or recommended, for exactly that configuration " +
+		"[no]novagate, [no]probes, poweron or never, autoreturn or manualreturn; or recommended, for exactly that configuration " +
 		"(by default each schedule draws them)"
 	flag.Func("config", usage, func(text string) error {
 		forcedConfig = text
@@ -42,7 +43,8 @@ func (c *config) set(words string) error {
 	}
 	settings := []setting{{"reboot", "off", &c.reboot}, {"gate", "nogate", &c.gate}, {"refence", "norefence", &c.refence},
 		{"purge", "nopurge", &c.purge}, {"broker", "nobroker", &c.broker}, {"never", "poweron", &c.neverOn},
-		{"manualreturn", "autoreturn", &c.manualReturn}, {"novagate", "nonovagate", &c.novaGate}}
+		{"manualreturn", "autoreturn", &c.manualReturn}, {"novagate", "nonovagate", &c.novaGate},
+		{"noprobes", "probes", &c.noProbes}}
 	for word := range strings.FieldsFuncSeq(words, func(r rune) bool { return r == ',' }) {
 		if word == "recommended" {
 			*c = recommendedConfig
@@ -76,6 +78,7 @@ func (w *world) configure() {
 	c.gate = w.chance("gated") < 0.25 || c.broker && w.chance("gate with broker") < 0.5
 	force()
 	c.refence = !c.gate || w.chance("refence") < 0.2 // the manual prescribes refence=no with the gate
+	c.noProbes = c.gate && w.guards.config == "" && w == w.first() && w.chance("no probes") < 0.15
 	force()
 	c.reboot = c.reboot && !w.restoresNova()
 }
@@ -100,6 +103,9 @@ func (c config) String() string {
 		words = append(words, "broker")
 	case c.purge:
 		words = append(words, "purge")
+	}
+	if c.noProbes {
+		words = append(words, "noprobes")
 	}
 	return strings.Join(words, ",")
 }

@@ -140,6 +140,11 @@ func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
 		if w.failedWithoutFailover(i, h, causes) {
 			h.cause = noFailover
 		}
+		// A restart has found the task that a neighbour's evacuation had given a running instance.
+		if h.event.Action == novasim.ComputeStart && h.start.by == byRestart && isForeign(causes.Evacuated) &&
+			causes.Evacuated.Accepted.After(i.Up) {
+			h.cause = otherEvacuator
+		}
 		w.env.ledger.update(func(l *ledger) { h.loggedAsShelved = i.Host == "" && l.loggedAsShelved[i.ID] })
 		return h, true
 	case i.TaskState != "":
@@ -229,6 +234,8 @@ func (w *world) unaskedStart(i novasim.InstanceState, what string, causes novasi
 		h.cause = newRecord
 	case causes.Stopped.Started.After(w.novaBegan) || slices.Contains([]string{"live-migration", "migrate", "revertResize"}, causes.Started.Action):
 		h.cause = stopInterrupted
+	case causes.Started.Action == "evacuate" && w.env.ledger.userRebuilt(i.ID):
+		h.cause = userRebuild
 	}
 	return h
 }

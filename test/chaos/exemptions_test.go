@@ -28,7 +28,12 @@ const queuedRebuildTimeout = 210 * time.Second
 
 // exemptions are tried in order. Each looks only at the events that diagnose has tied to the harm.
 var exemptions = []exemption{
-	{"other-evacuator", 70, func(h harm) bool { return h.by(otherEvacuator) }},
+	{"unnamed-second-guest", 25, func(h harm) bool { return h.is(leftTwoGuests) && h.afterKnownLimit }},
+	{"other-evacuator", 50, func(h harm) bool { return h.by(otherEvacuator) && !h.is(unreported, leftTwoGuests) }},
+	{"own-request-collides", 25, func(h harm) bool {
+		return h.by(metEvacuator, overdueMetEvacuator) &&
+			h.is(novasim.DoubleSend, novasim.SplitBrain, novasim.DeletedEarly, novasim.Lost, leftInError, leftInTask)
+	}},
 	{"forget-opens-gate", 10, func(h harm) bool {
 		return h.by(queuedRequest, queuedRebuild, earlyBoot) && h.start.forgotten && !h.is(unreported, leftStopped)
 	}},
@@ -64,7 +69,9 @@ var exemptions = []exemption{
 	{"stopped-compute", 10, func(h harm) bool { return h.by(noFailover) && h.is(leftInError, leftInTask) }},
 	{"second-reboot", 5, func(h harm) bool { return h.by(justStarted) && h.is(guestRebooted) }},
 	{"stays-stopped", 10, func(h harm) bool { return h.by(newRecord, userRebuild) && h.is(leftStopped, unreported) }},
-	{"stopped-instance-runs", 5, func(h harm) bool { return h.by(newRecord, stopInterrupted) && h.is(leftRunning) }},
+	{"stopped-instance-runs", 5, func(h harm) bool {
+		return h.by(newRecord, stopInterrupted, userRebuild) && h.is(leftRunning)
+	}},
 }
 
 // exemptionOf returns the exemption that covers harm, or nil.
@@ -115,6 +122,8 @@ func TestAnExemptionDependsOnTheEventThatDidTheHarm(t *testing.T) {
 	staleStart := novasim.Cause{Action: "start", Request: "req-user", Host: "compute-1", Queued: began, Started: began.Add(time.Hour)}
 	ours := novasim.Cause{Action: "evacuate", Request: "req-ours", Accepted: began.Add(time.Minute)}
 	later := novasim.Cause{Action: "evacuate", Request: "req-later", Accepted: began.Add(2 * time.Hour)}
+	boot := novasim.Cause{Action: novasim.ComputeStart, Host: "compute-1", Started: staleStart.Started}
+	inFlight := novasim.Cause{Action: "evacuate", Request: "req-slow", Accepted: began.Add(time.Hour + 15*time.Second)}
 	recommended := config{broker: true, gate: true}
 	for _, c := range []struct {
 		name   string
@@ -130,11 +139,15 @@ func TestAnExemptionDependsOnTheEventThatDidTheHarm(t *testing.T) {
 		{"forget with the broker and the gate", computeStart{by: byOperator, config: recommended, forgotten: true},
 			[]novasim.Cause{staleStart, ours}, "forget-opens-gate"},
 		{"two evacuations after a manual power-on", computeStart{by: byOperator}, []novasim.Cause{later, ours}, ""},
+		{"a boot during a request", computeStart{by: byOperator, poweredOn: began.Add(time.Hour - 25*time.Second)},
+			[]novasim.Cause{inFlight, boot}, "boot-during-request"},
+		{"a boot before it", computeStart{by: byOperator, poweredOn: began.Add(58 * time.Minute)}, []novasim.Cause{inFlight, boot}, ""},
 		{"an evacuation long after a stale start", computeStart{by: byOperator}, []novasim.Cause{later, staleStart}, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := &surroundings{ledger: newLedger()}
 			c.start.host, c.start.at = "compute-1", staleStart.Started
+			s.ledger.requests[inFlight.Request] = request{cluster: &world{}, inFlight: 45 * time.Second}
 			s.ledger.starts = []computeStart{c.start}
 			got := ""
 			if e := exemptionOf(s.diagnose(novasim.SplitBrain, "vm", "", c.events...)); e != nil {

@@ -71,6 +71,7 @@ type guards struct {
 	noRelease             bool // the gate opens when the evacuation has ended, without a supervisor's release
 	noRestartWatch        bool // a host with the gate does not restart its nova-compute on request
 	noRestartNote         bool // a host does not remember which request for a restart it has executed
+	noMaintenance         bool // a supervisor does not see maintenance mode
 	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
 	config      string // no guard: the settings that this run has, as -config takes them
@@ -122,6 +123,8 @@ func (g guards) requiredFaults() string {
 		return "wrapper"
 	case g.noStoredVerifications, g.noQuorum, g.noBootTime, g.noARP:
 		return "arrivals"
+	case g.noMaintenance:
+		return "maintenance"
 	case g.noPlacement:
 		return "nova"
 	}
@@ -188,6 +191,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the age of a record that says that there is nothing to do", guards{noOverdue: true}, "is overdue", 8},
 		{"the wait for Nova to learn of a lost host", guards{noLostHosts: true}, "is lost", 15},
 		{"whether the cluster leaves a fenced destination off", guards{noStaysOff: true}, "sent again while a message waited", 38},
+		{"maintenance mode", guards{noMaintenance: true}, "during maintenance", 5},
 		{"the reason of Masakari", guards{noMasakari: true}, "no record, and not let in", 1},
 		{"the removal of an old note", guards{noNoteRemoval: true}, "nobody has fenced it", 1},
 		{"the doubt about an old note", guards{noNoteDoubt: true}, "never was on a host of the cluster that died", 1},

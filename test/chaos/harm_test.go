@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,11 +20,12 @@ const (
 	unreported    = "unreported"     // an instance was down for long, and status did not say so
 
 	// How an instance is at the end, when all hosts have returned and operators have followed all advice.
-	leftInError = "left_in_error"
-	leftInTask  = "left_in_task"
-	leftStopped = "left_stopped" // it ran when its host failed
-	leftRunning = "left_running" // its user had stopped it
-	leftDown    = "left_down"    // in any other way
+	leftInError   = "left_in_error"
+	leftInTask    = "left_in_task"
+	leftStopped   = "left_stopped"    // it ran when its host failed
+	leftRunning   = "left_running"    // its user had stopped it
+	leftDown      = "left_down"       // in any other way
+	leftTwoGuests = "left_two_guests" // and status does not name it
 )
 
 // cause is the kind of event that has caused harm.
@@ -37,8 +39,12 @@ const (
 	queuedRebuild cause = "a queued rebuild"
 	earlyBoot     cause = "nova-compute's start"
 
+	otherEvacuator cause = "another evacuator"
+	// A supervisor's request or power-on did it, because of what another evacuator had done.
+	metEvacuator        cause = "our step after another evacuator's"
+	overdueMetEvacuator cause = "our overdue request after another evacuator's"
+
 	userRequest     cause = "a user's request"
-	otherEvacuator  cause = "another evacuator"
 	bootInFlight    cause = "a boot while a request was in flight"
 	overdueRequest  cause = "a request that outlived api_timeout"
 	operatorRetry   cause = "retry of a live rebuild"
@@ -61,6 +67,8 @@ type harm struct {
 	start computeStart
 	// loggedAsShelved: the instance is shelved, and a supervisor has logged how to repair it.
 	loggedAsShelved bool
+	// afterKnownLimit: an exemption covers the split brain that has left two guests.
+	afterKnownLimit bool
 }
 
 func (h harm) String() string {
@@ -153,6 +161,13 @@ func (l *ledger) userStarted(id string) bool {
 	return slices.Contains(l.userRequests[id], "start") || slices.Contains(l.userRequests[id], "reboot")
 }
 
+// userRebuilt reports whether a user has asked for an instance to be rebuilt.
+func (l *ledger) userRebuilt(id string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Contains(l.userRequests[id], "rebuild")
+}
+
 // userEnded reports whether a user's last request for an instance was to end its guest.
 func (l *ledger) userEnded(id string) bool {
 	l.mu.Lock()
@@ -182,18 +197,24 @@ func (w *world) needsOperator(what string) {
 	w.env.ledger.update(func(l *ledger) { l.operatorActions[what] = true })
 }
 
-// allHarm returns the harm of a run. If the run has finished, that includes the state in which instances are left.
-func (w *world) allHarm(finished bool) (all []harm) {
+// allHarm returns the harm of a run. If operators have had their time, that includes the state in which instances are
+// left, whether or not the schedule has finished.
+func (w *world) allHarm(attended bool) (all []harm) {
 	for _, b := range slices.Concat(w.cloud.Report().Breaches, w.cloud.EarlyDeletions()) {
 		if b.Kind != novasim.Lost { // see damage
 			what := fmt.Sprintf("%s, at %.3f s", b.What, b.At.Sub(w.novaBegan).Seconds())
 			w.noteHarm(w.env.diagnose(b.Kind, b.Instance, what, b.Causes...))
 		}
 	}
+	// A schedule that does not finish ends before its hosts are to return.
+	records, _ := w.records.Query(context.Background())
 	for _, i := range w.cloud.State().Instances {
-		if h, harmed := w.damage(i); harmed && (finished || h.kind == novasim.Lost) {
+		if h, harmed := w.damage(i); harmed && (attended && !w.awaitsHost(i, records) || h.kind == novasim.Lost) {
 			w.noteHarm(h)
 		}
+	}
+	if attended {
+		w.noteUnnamedGuests()
 	}
 	w.env.ledger.update(func(l *ledger) { all = slices.Clone(l.harms) })
 	return all
@@ -201,8 +222,6 @@ func (w *world) allHarm(finished bool) (all []harm) {
 
 // reactionTime is how long before its request a supervisor may have read the facts on which it rests.
 const reactionTime = time.Minute
-
-func isForeign(c novasim.Cause) bool { return strings.HasPrefix(c.Request, neighbourRequestPrefix) }
 
 // diagnose finds the cause of harm. events are the event that did it and, if there is one, the event that had started
 // the other guest or evacuation. Nothing else of the instance's past counts.
@@ -224,16 +243,19 @@ func (s *surroundings) diagnose(kind, instance, what string, events ...novasim.C
 func (s *surroundings) causeOf(h harm) cause {
 	ours, others := s.ledger.request(h.event), s.ledger.request(h.other)
 	evacuations := h.event.Action == "evacuate" && h.other.Action == "evacuate"
-	switch {
-	case s.metNeighbour(h):
-		return otherEvacuator
+	switch collision := s.collisionCause(h); {
+	case collision != "":
+		return collision
 	case h.event.Action == "resetState" && s.ledger.retriedBetween(h.instance, h.event.Accepted.Add(-time.Second), h.event.Accepted):
 		return operatorRetry
 	case evacuations && h.event.Host == "" && s.ledger.retriedBetween(h.instance, h.event.Accepted, h.other.Accepted):
 		return operatorRetry
 	case ours.isOverdue() || others.isOverdue():
 		return overdueRequest
-	case ours.cluster != nil && s.bootedInFlight(h, ours):
+	case s.bootedInFlight(h.event, h.other):
+		return bootInFlight
+	case h.is(novasim.SplitBrain) && h.event.Action == novasim.ComputeStart && h.event.Started.Before(h.other.Accepted) &&
+		s.bootedInFlight(h.other, h.event): // diagnose has put the start first
 		return bootInFlight
 	case h.event.Host == "" && strings.HasPrefix(h.event.Request, "req-user-"):
 		return userRequest
@@ -247,30 +269,11 @@ func (s *surroundings) causeOf(h harm) cause {
 	return queuedRequest
 }
 
-// metNeighbour reports whether harm comes from a neighbour's evacuation that no supervisor could have allowed for.
-func (s *surroundings) metNeighbour(h harm) bool {
-	switch {
-	case isForeign(h.event), s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
-		return true
-	case !isForeign(h.other):
-		return false
-	case h.event.Action == novasim.ComputeStart:
-		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
-	case h.kind == novasim.DoubleSend && h.event.Host == "":
-		// If the neighbour has two evacuations in progress, the arrival of one says nothing about the other.
-		return slices.ContainsFunc(s.first.cloud.Report().Breaches, func(b novasim.Breach) bool {
-			return b.Kind == novasim.DoubleSend && b.Instance == h.instance && isForeign(b.Causes[0]) &&
-				slices.ContainsFunc(b.Causes, func(c novasim.Cause) bool { return c.Accepted.Equal(h.other.Accepted) })
-		})
-	}
-	return h.event.Action == "evacuate"
-}
-
-// bootedInFlight reports whether the other guest was started on a host without a gate that was powered on while the
-// request was in flight, or too shortly before to be seen.
-func (s *surroundings) bootedInFlight(h harm, r request) bool {
-	start := s.ledger.startOf(h.other.Host, h.other.Started)
-	return start.unsupervised() && start.poweredOn.After(h.event.Accepted.Add(-r.inFlight-time.Second))
+// bootedInFlight reports whether the guest that a supervisor's request has met was started on a host without a gate that
+// was powered on while the request was in flight, or too shortly before to be seen.
+func (s *surroundings) bootedInFlight(evacuation, guest novasim.Cause) bool {
+	r, start := s.ledger.request(evacuation), s.ledger.startOf(guest.Host, guest.Started)
+	return r.cluster != nil && start.unsupervised() && start.poweredOn.After(evacuation.Accepted.Add(-r.inFlight-time.Second))
 }
 
 // clusterOf returns the cluster that a host belongs to.

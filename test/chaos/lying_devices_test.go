@@ -10,8 +10,9 @@ import (
 // fencesLie has the cluster fence living hosts to which it has lost its connection. The device cuts the power of
 // another host, or of none, and reports success. The host map has a wrong port, or a power supply has two feeds.
 // A second cluster under the same Nova cannot ask such a host's machine: a known limit (docs/limits.md).
+// Nor can a supervisor without probes.
 func (w *world) fencesLie(some injector) {
-	if w.env.second == nil {
+	if w.env.second == nil && !w.config.noProbes {
 		some("fence lies", 0.8, 1, 2, w.fenceWithoutPowerCut)
 	}
 }

@@ -178,8 +178,21 @@ func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
 // hasJustMigrated reports whether a migration has brought an instance to its host within the last minute.
 // Supervisors inspect evacuated hosts again, and find the instance.
 func (w *world) hasJustMigrated(i novasim.InstanceState) bool {
+	return w.hasMigratedWithin(i, time.Minute)
+}
+
+// hasMigratedUnseen reports whether it has done so since a process's evacuation last listed that host. The command of
+// after_evacuation may take minutes after that.
+func (p *process) hasMigratedUnseen(i novasim.InstanceState) bool {
+	p.w.env.mu.Lock()
+	lists := p.w.env.lists[p.id+" "+i.Host]
+	p.w.env.mu.Unlock()
+	return len(lists) > 0 && p.w.hasMigratedWithin(i, time.Since(lists[len(lists)-1])+time.Second)
+}
+
+func (w *world) hasMigratedWithin(i novasim.InstanceState, d time.Duration) bool {
 	now := w.clock(novaClock)()
 	return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
-		return m.Instance == i.ID && m.Kind != novasim.Evacuation && m.Dest == i.Host && now.Sub(m.Updated) < time.Minute
+		return m.Instance == i.ID && m.Kind != novasim.Evacuation && m.Dest == i.Host && now.Sub(m.Updated) < d
 	})
 }

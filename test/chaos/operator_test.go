@@ -310,7 +310,9 @@ func (w *world) recoverForgotten() {
 			enabled := "enabled"
 			_ = w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled})
 		}
-		down := h.ForcedDown && h.DisabledReason == nova.DisownedReason || his && h.Power == "off"
+		// forget leaves the reason with which an operator had disabled the host.
+		disowned := h.DisabledReason == nova.DisownedReason || his && h.DisabledReason == drainReason
+		down := h.ForcedDown && disowned || his && h.Power == "off"
 		if !down || w.machines[h.Name] == nil || time.Since(w.actedAt["forgotten "+h.Name]) <= 5*time.Minute {
 			continue
 		}

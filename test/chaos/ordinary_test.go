@@ -32,6 +32,7 @@ var ordinaryFaults = []struct {
 	{"broker", (*world).brokerFails},
 	{"brokernode", (*world).brokerLosesNode},
 	{"drains", (*world).operatorsDrain},
+	{"maintenance", (*world).operatorsMaintain},
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes

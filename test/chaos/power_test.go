@@ -61,6 +61,7 @@ func (m *machine) connected(now time.Time) bool {
 func (p *process) On(ctx context.Context, node string) error {
 	err := p.power(ctx, "on", node, func(about, host string) {
 		r, _ := p.w.recordOf(host)
+		p.checkNoMaintenance(host, r.Record)
 		p.w.mu.Lock()
 		p.w.machines[host].admitted = r.Request == record.RequestAdmit
 		p.w.mu.Unlock()
@@ -140,6 +141,8 @@ func (p *process) Probe(_ context.Context, node string) (cluster.ProbeResult, er
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	switch {
+	case w.config.noProbes:
+		return cluster.NotProbed, nil
 	case !on || w.machines[host].cutOff || w.guards.noSource || w.guards.noMachineProbe && w.lyingDevices[host] || w.chance("answer lost "+id) < 0.02:
 		return cluster.Unreachable, nil
 	case w.machines[host].up:
@@ -186,7 +189,7 @@ func (p *process) setBanned(node string, apart bool) error {
 	p.w.mu.Lock()
 	defer p.w.mu.Unlock()
 	if m := p.w.machines[p.w.hostOfNode(node)]; m != nil {
-		m.banned = apart
+		m.banned = apart && !p.w.config.noProbes // only a node with an address has a connection to ban
 		m.updateConnection(time.Now())
 	}
 	return nil
@@ -308,7 +311,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	defer func() { <-m.powerLock }()
 	if w.deviceCutsPower(host) {
 		w.mu.Lock()
-		broken, m.died = m.connected(time.Now()), false
+		broken, m.died = m.connected(time.Now()) && !w.config.noProbes, false
 		w.mu.Unlock()
 		w.losePower(host)
 	}
@@ -347,7 +350,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	w.alert()
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
-	m.banned = m.banned || w.chance("apart "+about) < 0.9 && w.guards.requiredFaults() != "eager"
+	m.banned = m.banned || w.chance("apart "+about) < 0.9 && w.guards.requiredFaults() != "eager" && !w.config.noProbes
 	w.mu.Unlock()
 	if w.chance("told "+about) < 0.7 {
 		cloud := w.nova(at)

@@ -55,8 +55,12 @@ func (w *world) repairInstances(r cib.Stored) {
 		w.actedAt[about] = time.Now()
 	}
 	if time.Since(w.actedAt[about]) >= time.Minute { // these page nobody
-		w.repeatDecision(text)
-		w.bootPaused(r, text)
+		all := text
+		if r.Failed > 1 { // the record describes only the most urgent instance, and says how to see all
+			all = w.instancesOf(r.Host)
+		}
+		w.repeatDecision(all)
+		w.bootPaused(all)
 	}
 	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.hasBooted(w.novaName(r.Host)) {
 		return
@@ -98,10 +102,7 @@ func (w *world) repairInstances(r cib.Stored) {
 var pausedAdvice = regexp.MustCompile(`was paused when its host failed[^|\n]*?openstack server reboot --hard (\S{36})`)
 
 // bootPaused has an operator boot the instances that a record reports as paused, although it pages nobody for them.
-func (w *world) bootPaused(r cib.Stored, text string) {
-	if r.Failed > 1 { // the record describes only the most urgent one
-		text = w.instancesOf(r.Host)
-	}
+func (w *world) bootPaused(text string) {
 	for _, m := range pausedAdvice.FindAllStringSubmatch(text, -1) {
 		w.log("an operator boots %s, which was paused: %v", m[1][:8], w.cloud.Reboot(m[1], "req-operator-"+m[1]))
 	}

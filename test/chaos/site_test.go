@@ -466,7 +466,7 @@ var fenceAdvice = regexp.MustCompile(`nova-evac host --fence (\S+)`)
 
 func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 	commands := operator.Commands{Records: siteRecords{s.records, p}, Nova: p, Members: p, Now: p.supervisor.Now,
-		APITimeout: apiTime, Rebooted: map[string]operator.Reboot{}}
+		APITimeout: apiTime, Rebooted: map[string]operator.Reboot{}, PurgeConfirmed: map[string]bool{}}
 	var admitted []string
 	for _, h := range hosts {
 		s.log("%s %s: %s", h.Host, h.Phase, h.WaitingFor)
@@ -478,6 +478,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
 			s.noteFailure(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 			s.fenceHost(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
+		case h.Reason == record.ReasonQueuedRPC && s.purgeQueue(h.Host):
+			commands.PurgeConfirmed[h.Host], admitted = true, append(admitted, h.Host)
 		case h.Reason == record.ReasonEvacuationsOpen:
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "kill"})
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "start"})

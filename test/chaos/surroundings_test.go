@@ -226,7 +226,8 @@ func (w *world) violate(format string, args ...any) {
 }
 
 // checkEvacuated notes a violation if a record says that a host is evacuated while instances still wait on it.
-func (w *world) checkEvacuated(old, next cib.Stored) {
+func (p *process) checkEvacuated(old, next cib.Stored) {
+	w := p.w
 	if !old.Unfinished() || next.Unfinished() || old.Gen != next.Gen || old.Owner == "" {
 		return
 	}
@@ -243,7 +244,8 @@ func (w *world) checkEvacuated(old, next cib.Stored) {
 	left := 0
 	for _, i := range w.cloud.State().Instances {
 		evacuable := i.VMState == "active" || i.VMState == "stopped" || i.VMState == "error"
-		if i.Host == w.novaName(next.Host) && !i.Deleted && evacuable && i.Condition == "waiting" && !w.hasJustMigrated(i) {
+		if i.Host == w.novaName(next.Host) && !i.Deleted && evacuable && i.Condition == "waiting" && !w.hasJustMigrated(i) &&
+			!p.hasMigratedUnseen(i) {
 			left++
 		}
 	}

@@ -47,7 +47,7 @@ func (r records) write(m *cib.Memory, next record.Record, write func(record.Reco
 	if found {
 		r.checkKeysKept(old, s.Record)
 		r.p.checkAfterCommand(old, s.Record)
-		r.p.w.checkEvacuated(old, s)
+		r.p.checkEvacuated(old, s)
 	}
 	return r.read(s), nil
 }

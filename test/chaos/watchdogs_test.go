@@ -16,7 +16,7 @@ import (
 func (w *world) hasWatchdogs() bool { return w.hasOrdinaryFault("watchdogs") && w.mayHaveWatchdogs() }
 
 func (w *world) mayHaveWatchdogs() bool {
-	return w.devices.dead != nil && w.config.gate && !w.config.defaults
+	return w.devices.dead != nil && w.config.gate && !w.config.defaults && !w.config.noProbes
 }
 
 // Coverage returns how the cluster's configuration has the nodes recorded.

@@ -44,6 +44,9 @@ type instance struct {
 	blank bool
 	// crashStopped is true while it is stopped only because its guest had lost its power.
 	crashStopped bool
+	// arrivedOff is true if an evacuation has powered its latest guest off. The host still lists that guest, because a
+	// second one would use the same disk.
+	arrivedOff bool
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
 }

@@ -360,7 +360,7 @@ func (c *Cloud) runs(id string) (bool, error) {
 		i.fault = "Instance " + id + " in power state shutdown. Cannot get_diagnostics while the instance is in this state."
 		return false, nil
 	default:
-		return h.guests[id], nil
+		return h.guests[id] && !(i.arrivedOff && i.vmState == "stopped"), nil
 	}
 }
 

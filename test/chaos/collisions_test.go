@@ -1,0 +1,119 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- who is to blame if a neighbour evacuates the same instance
+
+func isForeign(c novasim.Cause) bool { return strings.HasPrefix(c.Request, neighbourRequestPrefix) }
+
+// collisionCause returns the cause of harm in which a neighbour's evacuation has a part that no supervisor could have
+// allowed for; empty: it has none. Of two evacuations, the one that Nova accepted last has caused the collision.
+func (s *surroundings) collisionCause(h harm) cause {
+	last := h.event
+	if h.event.Action == "evacuate" && h.other.Action == "evacuate" && h.other.Accepted.After(h.event.Accepted) {
+		last = h.other
+	}
+	switch {
+	case h.event.Action == novasim.ComputeStart && h.start.unsupervised() && h.is(novasim.DeletedEarly, novasim.Lost):
+		return "" // such a start deletes the disk, whoever evacuates the instance
+	case isForeign(last):
+		return otherEvacuator
+	case !s.metNeighbour(h):
+		return ""
+	case s.ledger.request(last).isOverdue():
+		return overdueMetEvacuator
+	}
+	return metEvacuator
+}
+
+// metNeighbour reports whether a supervisor's request or power-on has met a neighbour's evacuation, or its remains.
+func (s *surroundings) metNeighbour(h harm) bool {
+	switch {
+	case isForeign(h.event), s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
+		return true
+	case !isForeign(h.other):
+		// A collision has left guests on two hosts, and status names only one. The retry there meets the other guest.
+		return h.is(novasim.SplitBrain) && h.event.Action == "evacuate" && s.hasCollided(h, novasim.SplitBrain,
+			func(b novasim.Breach) bool { return slices.ContainsFunc(b.Causes, isForeign) })
+	case h.event.Action == novasim.ComputeStart:
+		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
+	case h.kind == novasim.DoubleSend && h.event.Host == "":
+		// If the neighbour has two evacuations in progress, the arrival of one says nothing about the other.
+		return s.hasCollided(h, novasim.DoubleSend, func(b novasim.Breach) bool { return isForeign(b.Causes[0]) })
+	}
+	return h.event.Action == "evacuate"
+}
+
+// hasCollided reports whether the other event of some harm has had a part in a breach of a kind that fits.
+func (s *surroundings) hasCollided(h harm, kind string, fits func(novasim.Breach) bool) bool {
+	isOther := func(c novasim.Cause) bool { return c.Request == h.other.Request && c.Accepted.Equal(h.other.Accepted) }
+	return s.first != nil && slices.ContainsFunc(s.first.cloud.Report().Breaches, func(b novasim.Breach) bool {
+		return b.Kind == kind && b.Instance == h.instance && slices.ContainsFunc(b.Causes, isOther) && fits(b)
+	})
+}
+
+// noteUnnamedGuests notes harm for each instance that ends with two guests, and that status does not name. Its events
+// are those of the instance's last split brain.
+func (w *world) noteUnnamedGuests() {
+	for _, i := range w.cloud.State().Instances {
+		if len(i.GuestsOn) < 2 || i.Deleted || w.statusNames(i) {
+			continue
+		}
+		h := harm{instance: i.ID, cause: unexplained}
+		for _, b := range w.cloud.Report().Breaches {
+			if b.Kind == novasim.SplitBrain && b.Instance == i.ID {
+				h = w.env.diagnose(b.Kind, i.ID, "", b.Causes...)
+			}
+		}
+		h.afterKnownLimit = exemptionOf(h) != nil
+		h.kind, h.what = leftTwoGuests, fmt.Sprint("it has guests on ", i.GuestsOn, ", and status does not say so")
+		w.noteHarm(h)
+	}
+}
+
+// statusNames reports whether the record of a host on which an instance has run gives a command for it.
+func (w *world) statusNames(i novasim.InstanceState) bool {
+	return slices.ContainsFunc(i.RanOn, func(host string) bool { return w.env.clusterOf(host).anyRecordContains(host, i.ID) })
+}
+
+func TestACollisionIsBlamedOnTheLaterRequest(t *testing.T) {
+	at := func(second int) time.Time { return time.Date(2026, 3, 1, 3, 0, second, 0, time.UTC) }
+	sent := func(request string, second int) novasim.Cause {
+		return novasim.Cause{Action: "evacuate", Request: request, Accepted: at(second)}
+	}
+	theirs := sent(neighbourRequestPrefix+"vm", 10)
+	s := &surroundings{ledger: newLedger()}
+	s.ledger.requests["blind"] = request{cluster: &world{}, blind: true}
+	s.ledger.requests["hung"] = request{cluster: &world{}, blind: true, inFlight: 5 * time.Minute}
+	for _, c := range []struct {
+		name, kind   string
+		event, other novasim.Cause
+		cause        cause
+		exemption    string
+	}{
+		{"theirs follows ours", novasim.DoubleSend, theirs, sent("ours", 0), otherEvacuator, "other-evacuator"},
+		{"and its guest starts first", novasim.SplitBrain, sent("ours", 0), theirs, otherEvacuator, "other-evacuator"},
+		{"ours follows theirs unseen", novasim.DoubleSend, sent("blind", 11), theirs, metEvacuator, "own-request-collides"},
+		{"and its guest starts first", novasim.SplitBrain, theirs, sent("blind", 11), metEvacuator, "own-request-collides"},
+		{"ours has hung", novasim.DoubleSend, sent("hung", 11), theirs, overdueMetEvacuator, "own-request-collides"},
+		{"ours follows theirs, which was listed", novasim.DoubleSend, sent("ours", 50), theirs, unexplained, ""},
+		{"status is silent", unreported, theirs, novasim.Cause{}, otherEvacuator, ""},
+		{"two guests remain", leftTwoGuests, theirs, sent("ours", 0), otherEvacuator, ""},
+	} {
+		h, got := s.diagnose(c.kind, "vm", "", c.event, c.other), ""
+		if e := exemptionOf(h); e != nil {
+			got = e.id
+		}
+		if h.cause != c.cause || got != c.exemption {
+			t.Errorf("%s: by %s, with the exemption %q", c.name, h.cause, got)
+		}
+	}
+}
