@@ -96,6 +96,7 @@ func (h *State) planForceUp() Step {
 		return wait
 	}
 	s := h.claimFor(ClearForcedDown)
+	s.Next.Updated = h.Updated // an attempt is no progress, and must not restart the timeout of the status
 	s.Log = "the host is on, but its nova-compute sends no heartbeats: " +
 		"clearing forced_down, which it may be waiting for; the host stays disabled"
 	return s

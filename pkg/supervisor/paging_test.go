@@ -181,13 +181,15 @@ func TestWhenAnAbsentBrokerPages(t *testing.T) {
 	}
 }
 
-// An idle supervisor reads the records rarely, so it knows only that the fencing came after its last read.
+// Without notifications of the CIB, a supervisor knows only that the fencing came after its last read.
 func TestTheWaitForAPurgeCountsFromTheFencing(t *testing.T) {
 	simulateWithPower(t, 3, func(w *world, _ *fakePower) {
 		w.withBroker()
-		w.start("ctl1")
+		w.noNotifications = true
+		p := w.start("ctl1")
 		time.Sleep(4 * time.Minute)
 		w.dieWithQueuedRequests()
+		p.OnClusterEvent(true)
 		w.timeToPowerOn()
 	}, deadConnection)
 }

@@ -158,7 +158,10 @@ func (c *claim) clearForcedDown() {
 		c.log.Warnf("clear forced_down: %v. If TripleO's check-run-nova-compute waits for that, remove "+
 			"/var/lib/nova/instanceha/enabled on the host, and restart nova-compute", err)
 	}
-	c.release(anyGeneration, func(*record.Record) {})
+	// Unlike release, this keeps the record's age, by which a nova-compute that never starts pages an operator.
+	if err := c.update(anyGeneration, func(r *record.Record) { r.Owner = "" }); err != nil && !errors.Is(err, errLost) {
+		c.log.Warnf("release the host to another controller: %v", err)
+	}
 }
 
 func (c *claim) service() (nova.Service, error) { return c.s.serviceOf(c.ctx, c.stored().Record) }

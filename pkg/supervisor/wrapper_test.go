@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -92,6 +93,9 @@ func TestStartWrapper(t *testing.T) {
 			}
 			if r := w.record(); hints != 6 || r.Phase != record.Returning || r.Owner != "" || w.service().Enabled {
 				w.Errorf("%d attempts in an hour; %s", hints, r.Encode())
+			}
+			if r := w.record(); !status.OfRecord(r, nil).NeedsOperator(time.Now()) {
+				w.Errorf("the attempts keep the host from becoming overdue: %s", r.Encode())
 			}
 		}, func(cfg *novasim.Config) { cfg.StartWrapper = true })
 	})
