@@ -95,6 +95,9 @@ const (
 	// Gate: a host on which no gate of release 0.3.1 or later has announced itself; a refence setting that conflicts
 	// with the gate.
 	Gate Topic = "gate"
+	// ACLs: with enable-acl=true, compute hosts that cannot read the cluster's state or the records, or that lack a write
+	// permission. The check reads a copy of the CIB as those nodes.
+	ACLs Topic = "acls"
 	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or
 	// refuses the login or a purge; a URL with one address; a TLS name that is not verified; a healthy host whose RPC
 	// queue is missing, unused, or on several brokers. The check purges only queue names that no host has.
@@ -147,8 +150,9 @@ const (
 // topics lists all topics, in the order in which findings of equal severity are shown.
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
-	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, Queues, Clone, Reconnect, Patching, Masakari, Disarmed,
-	Unmanaged, Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
+	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect, Patching, Masakari,
+	Disarmed, Unmanaged,
+	Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
 // Finding is one result of the check.
@@ -199,6 +203,9 @@ type Cluster struct {
 	Results  map[string]map[string]cluster.Result
 	// GateVersions holds the versions of the gates that have announced themselves, by node.
 	GateVersions map[string]string
+	// Access holds what the ACLs show to each remote node, and AccessErr why that is unknown. Both are nil without ACLs.
+	Access    map[string]cluster.Access
+	AccessErr error
 }
 
 // Credentials describes an account with which an agent logs in to the cloud.

@@ -331,6 +331,8 @@ func TestFindings(t *testing.T) {
 			}
 		}, []string{"warning hosts ", "warning hosts compute-3"}},
 
+		{"ACLs that let a host read, and not park itself", nil, func(f *Facts) { withACLs(f, "compute-1", "compute-2") },
+			[]string{"warning acls compute-3"}},
 		{"an unmanaged connection", edits{sticky, sticky + `/><nvpair name="is-managed" value="false"`}, nil,
 			[]string{"warning unmanaged compute-1"}},
 		{"what is disarmed is named", nil, func(f *Facts) {

@@ -32,6 +32,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkReconnectRounds(c.Config, h)
 	ck.checkConnectionRules(c.Config, h)
 	ck.checkUnmanaged(f, h)
+	ck.checkACLs(c, h)
 	ck.checkStickiness(c.Config, h)
 	ck.checkPatience(c, h)
 	ck.checkReconnect(c, h, f.Version)

@@ -163,6 +163,11 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	}
 	state.WriteErr = cib.Pacemaker{}.Try(ctx)
 	state.Results = cluster.Results(state.Config.Status)
+	if state.Config.HasACLs() {
+		connections := slices.DeleteFunc(slices.Clone(state.Config.Primitives),
+			func(p cibconfig.Primitive) bool { return !p.IsConnection() })
+		state.Access, state.AccessErr = cluster.AccessOf(ctx, text, cibconfig.IDs(connections))
+	}
 	if len(state.Config.OfType(cibconfig.Patience)) > 0 {
 		scores, err := cluster.Pacemaker{}.Scores(ctx)
 		if err != nil {

@@ -29,6 +29,8 @@ type Config struct {
 	Locations  []Location
 	// Alerts are the paths of the alert agents.
 	Alerts []string
+	// ACLs is the section acls, or nil.
+	ACLs *Element
 	// RscDefaults and OpDefaults are the default meta attributes of resources and of operations.
 	RscDefaults, OpDefaults map[string]string
 	// IDs is the set of all IDs in the configuration, each of which is unique.

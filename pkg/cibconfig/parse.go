@@ -56,6 +56,7 @@ func Parse(cib []byte) (Config, error) {
 	for _, x := range configuration.Find("constraints", "rsc_location") {
 		r.Locations = append(r.Locations, parseLocation(x))
 	}
+	r.ACLs = configuration.Child("acls")
 	for _, x := range configuration.Find("alerts", "alert") {
 		r.Alerts = append(r.Alerts, x.Attr("path"))
 	}

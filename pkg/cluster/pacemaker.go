@@ -128,7 +128,8 @@ func parse(out []byte) (View, []Resource, error) {
 	}
 	switch {
 	case len(m.Nodes) == 0:
-		return View{}, nil, fmt.Errorf("%w: crm_mon lists no nodes", ErrUnavailable)
+		return View{}, nil, fmt.Errorf("%w: crm_mon lists no nodes; if the cluster has ACLs, "+
+			"run 'nova-evac check' on a controller", ErrUnavailable)
 	case m.Options == nil:
 		return View{}, nil, errIncomplete("crm_mon", "the cluster's options")
 	case m.Resources == nil && m.Configured.Number != "0": // crm_mon omits the section if there are no resources

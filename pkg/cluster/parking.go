@@ -27,7 +27,7 @@ const (
 
 // The prefixes of the IDs, which end with the node's name.
 const (
-	parkPrefix   = "nova-evac-parked-"
+	parkPrefix   = cibconfig.ParkPrefix
 	rebootPrefix = "nova-evac-reboots-"
 	shieldPrefix = cibconfig.ShieldPrefix
 	awayName     = "away-"

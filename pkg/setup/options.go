@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -63,9 +62,7 @@ func (b *builder) hasGate() bool {
 // checkSchema blocks the proposal if the CIB's schema is too old. A cluster keeps its original schema through all
 // upgrades. The newest feature that setup needs is alerts, from pacemaker-2.5.
 func (b *builder) checkSchema() {
-	var major, minor int
-	_, err := fmt.Sscanf(b.cfg.ValidateWith, "pacemaker-%d.%d", &major, &minor)
-	if err == nil && (major < 2 || major == 2 && minor < 5) {
+	if b.cfg.HasSchemaBefore(2, 5) {
 		b.block("The CIB uses the old schema %s, which does not support alerts. "+
 			"Run 'cibadmin --upgrade --force', then run setup again", b.cfg.ValidateWith)
 	}

@@ -120,6 +120,7 @@ func New(in Input) Proposal {
 	b.planConnections()
 	b.planSupervisors()
 	b.planAlert()
+	b.planACLs()
 	return b.Proposal
 }
 

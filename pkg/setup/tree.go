@@ -40,10 +40,33 @@ func newTree(root *cibconfig.Element) *tree {
 // index adds e and its descendants to byID.
 func (t *tree) index(e *cibconfig.Element) {
 	e.Walk(func(e *cibconfig.Element) {
-		if id := e.Attr("id"); id != "" {
-			t.byID[id] = e
+		if ownsID(e) {
+			t.byID[e.Attr("id")] = e
 		}
 	})
+}
+
+// ownsID reports whether an element has an ID of its own. That of an ACL user may be a node's name, and so a
+// connection's ID; that of its role is a reference.
+func ownsID(e *cibconfig.Element) bool {
+	return e.Attr("id") != "" && e.Name() != "acl_target" && e.Name() != "role"
+}
+
+// merge adds an element to parent. If parent has it already, merge adds the attributes and children that it lacks.
+func (t *tree) merge(parent, e *cibconfig.Element) {
+	existing := childAt(parent, pathSegment(e))
+	if existing == nil {
+		t.add(parent, e.Clone())
+		return
+	}
+	for _, a := range e.Attrs {
+		if existing.Attr(a.Name.Local) != a.Value {
+			t.set(existing, a.Name.Local, a.Value)
+		}
+	}
+	for _, child := range e.Children {
+		t.merge(existing, child)
+	}
 }
 
 // add appends child to parent, and returns child.
@@ -56,7 +79,11 @@ func (t *tree) add(parent, child *cibconfig.Element) *cibconfig.Element {
 
 func (t *tree) remove(parent, child *cibconfig.Element) {
 	parent.Children = slices.DeleteFunc(parent.Children, func(e *cibconfig.Element) bool { return e == child })
-	child.Walk(func(e *cibconfig.Element) { delete(t.byID, e.Attr("id")) })
+	child.Walk(func(e *cibconfig.Element) {
+		if ownsID(e) {
+			delete(t.byID, e.Attr("id"))
+		}
+	})
 	t.why[parent] = t.reason
 }
 
@@ -129,17 +156,23 @@ func (t *tree) lookup(path string) (e, parent *cibconfig.Element) {
 	segments := strings.Split(strings.TrimPrefix(path, "/cib/"), "/")
 	e = t.root
 	for _, s := range segments {
-		parent = e
-		name, id, hasID := strings.Cut(strings.TrimSuffix(s, "']"), "[@id='")
-		e = parent.Child(name)
-		if hasID {
-			e = t.byID[id]
-		}
-		if !slices.Contains(parent.Children, e) {
+		parent, e = e, childAt(e, s)
+		if e == nil {
 			return nil, nil
 		}
 	}
 	return e, parent
+}
+
+// childAt returns the child that a segment of a path names, or nil.
+func childAt(parent *cibconfig.Element, segment string) *cibconfig.Element {
+	name, id, hasID := strings.Cut(strings.TrimSuffix(segment, "']"), "[@id='")
+	for _, child := range parent.Children {
+		if child.Name() == name && (!hasID || child.Attr("id") == id) {
+			return child
+		}
+	}
+	return nil
 }
 
 // nvpairSet returns a set of nvpairs for a new element, or nil if there are no values.
