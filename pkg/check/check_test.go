@@ -303,7 +303,7 @@ func TestFindings(t *testing.T) {
 		{"a part without quorum does nothing", nil, func(f *Facts) { f.Cluster.View.Quorum = false },
 			[]string{"broken quorum "}},
 		{"no-quorum-policy=ignore has halves fence each other",
-			edits{`name="dc-deadtime" value="2s"`, `name="no-quorum-policy" value="ignore"`}, nil,
+			edits{`name="dc-deadtime" value="20s"`, `name="no-quorum-policy" value="ignore"`}, nil,
 			[]string{"warning quorum no-quorum-policy"}},
 		{"a stonith-timeout may be too short", edits{`"stonith-timeout" value="60s"`, `"stonith-timeout" value="8s"`}, nil,
 			[]string{"warning timeout stonith-timeout", "warning timeout fence-nova"}},

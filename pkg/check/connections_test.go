@@ -10,9 +10,10 @@ import (
 
 func nvpair(name, value string) string { return `<nvpair name="` + name + `" value="` + value + `"/>` }
 
-// withOption sets a cluster option that the recorded CIB lacks.
+// withOption sets a cluster option. The first value in a set counts.
 func withOption(name, value string) edits {
-	return edits{`</cluster_property_set>`, nvpair(name, value) + `</cluster_property_set>`}
+	const set = `<cluster_property_set id="cib-bootstrap-options">`
+	return edits{set, set + nvpair(name, value)}
 }
 
 func TestSettingsOfConnections(t *testing.T) {
@@ -25,6 +26,7 @@ func TestSettingsOfConnections(t *testing.T) {
 		return edits{"</configuration>",
 			"<" + section + "><meta_attributes>" + nvpair(name, value) + "</meta_attributes></" + section + "></configuration>"}
 	}
+	shield := edits{monitor, monitor + `<op id="nova-evac-shield-compute-1" name="start" on-fail="ignore"/>`}
 	notFatal := withOption("start-failure-is-fatal", "false")
 	for _, test := range []struct {
 		name string
@@ -41,6 +43,7 @@ func TestSettingsOfConnections(t *testing.T) {
 			[]string{"warning timeout compute-1"}},
 		{"a failed start fences the controller", edits{monitor, monitor + `<op name="start" on-fail="fence"/>`},
 			[]string{"warning timeout compute-1"}},
+		{"the shield of a parked host", shield, nil},
 		{"all failures block", defaults("op_defaults", "on-fail", "block"), []string{"broken timeout ", "warning timeout "}},
 		{"starts are not recorded", defaults("op_defaults", "record-pending", "false"),
 			[]string{"warning timeout record-pending"}},
@@ -76,6 +79,7 @@ func TestOptionsThatSetupLeaves(t *testing.T) {
 		"enable-startup-probes":       {"false", "warning stonith"},
 		"cluster-recheck-interval":    {"0", "warning timeout"},
 		"transition-delay":            {"2s", "hint stonith"},
+		"dc-deadtime":                 {"19s", "hint stonith"},
 		"stonith-max-attempts":        {"9", "hint stonith"},
 		"batch-limit":                 {"9", "hint stonith"},
 		"node-health-strategy":        {"migrate-on-red", "hint stonith"},

@@ -73,6 +73,9 @@ var Options = []Option{
 		"in an idle cluster no failure and no pause of a connection expires, so a host may stay unmonitored", ""},
 	{"transition-delay", "0s", func(value string) bool { return !isShorterThan(time.Second)(value) }, Hinders,
 		"every fencing and every attempt to connect to a host waits that long", ""},
+	// See Parking.KeepParked in package cluster.
+	{"dc-deadtime", "20s", isShorterThan(20 * time.Second), Hinders,
+		"a cluster that starts may fence parked hosts, before nova-evac has told it of them", ""},
 	{"stonith-max-attempts", "10", isFewerThan(10), Hinders,
 		"after that many failed fencings of a host, Pacemaker waits for cluster-recheck-interval", ""},
 	{"batch-limit", "0", isFewerThan(10), Hinders,
@@ -88,7 +91,7 @@ var propertyDefaults = map[string]string{
 	"stonith-enabled": "true", "startup-fencing": "true", "symmetric-cluster": "true",
 	"stonith-action": "reboot", "stonith-timeout": "60s", "no-quorum-policy": "stop", "load-threshold": "80%",
 	"enable-startup-probes": "true", "start-failure-is-fatal": "true", "cluster-recheck-interval": "15min",
-	"stonith-max-attempts": "10", "node-health-strategy": "none",
+	"stonith-max-attempts": "10", "node-health-strategy": "none", "dc-deadtime": "20s",
 }
 
 func isFalse(value string) bool { return !IsTrue(value) }

@@ -14,7 +14,7 @@ var otherOptions = map[string]string{
 	"Pacemaker sets it, or it is only a label": "dc-version cluster-infrastructure cluster-name",
 	"setup and check judge it together with the resources": "maintenance-mode symmetric-cluster " +
 		"start-failure-is-fatal enable-acl have-watchdog stonith-watchdog-timeout",
-	"it concerns only the election, the joining and the fencing of controllers": "dc-deadtime election-timeout " +
+	"it concerns only the election, the joining and the fencing of controllers": "election-timeout " +
 		"shutdown-escalation join-integration-timeout join-finalization-timeout node-pending-timeout " +
 		"priority-fencing-delay fence-reaction cluster-delay",
 	"connections, fence devices and clones are never locked": "shutdown-lock shutdown-lock-limit",
