@@ -202,14 +202,14 @@ func (s subject) waitOrEvacuate() string {
 	wait := "nova-evac disarm " + s.arguments() + " --until 2h --reason REASON"
 	if connections := s.connectionsToStop(); len(connections) > 0 {
 		wait = record.Steps("crm resource stop "+argumentsOr("NODE...", connections)+" && "+wait,
-			"With pcs: 'pcs resource disable'. After the boot, start each connection.")
+			"With pcs: 'pcs resource disable'. Start each connection after the boot.")
 	}
-	steps := []string{"To wait: " + wait}
+	steps := []string{"To wait: " + wait, "Once it is back: nova-evac arm " + s.arguments()}
 	if s[0].isParked() || !s[0].node.Remote {
 		steps = append(steps, "To power it on: nova-evac admit "+s.arguments())
 	}
 	return record.Steps(append(steps,
-		"To evacuate now, which cuts its power even in a firmware update: nova-evac host --fence "+s.arguments())...)
+		"To evacuate, cutting its power even in firmware: nova-evac host --fence "+s.arguments())...)
 }
 
 // isParked reports that hosts are parked, while no instance is known to be down.

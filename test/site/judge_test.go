@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -39,8 +40,10 @@ func (d *day) readStatus(ctx context.Context) (hosts []status.Host, on string) {
 	return nil, ""
 }
 
-// operate is an operator who runs the first command of each page that has lasted half a minute. When a host that was
-// waited for is back, the operator ends that wait as status says.
+// followUp is what a page says to run once its host is back.
+var followUp = regexp.MustCompile(`Once it is back[^:]*: (nova-evac [^|]*[^| ])`)
+
+// operate is an operator who runs the first command of each page that has lasted half a minute.
 func (d *day) operate(ctx context.Context) {
 	const reaction = 30 * time.Second
 	var before []string
@@ -48,11 +51,7 @@ func (d *day) operate(ctx context.Context) {
 		hosts, controller := d.readStatus(ctx)
 		var now []string
 		for _, h := range hosts {
-			advice, busy := adviceOf(h), false
-			d.locked(func() { busy = d.busy[h.Host] })
-			if match := command.FindStringSubmatch(h.WaitingFor); h.Phase == status.Disarmed && match != nil && !busy {
-				advice = match[1]
-			}
+			advice := adviceOf(h)
 			if advice == "" || slices.Contains(now, advice) {
 				continue
 			}
@@ -60,11 +59,36 @@ func (d *day) operate(ctx context.Context) {
 				d.note("status says of %s: %s", h.Host, h.WaitingFor)
 				continue
 			}
-			out, err := d.exec(ctx, 20*time.Second, controller, withInput("y", advice)) // then Ctrl-C
-			d.note("the operator runs %q: %s %v", advice, strings.TrimSpace(out), err != nil)
+			d.runAdvice(ctx, controller, advice)
+			if match := followUp.FindStringSubmatch(h.WaitingFor); match != nil {
+				d.locked(func() { d.followUps[h.Host] = match[1] })
+			}
 		}
 		before = now
+		d.followUp(ctx)
 	}
+}
+
+// followUp runs what the pages have said to do when a host is back, for each host that no operation is at work on.
+func (d *day) followUp(ctx context.Context, done ...string) {
+	var due []string
+	d.locked(func() {
+		for host, command := range d.followUps {
+			if !d.busy[host] || slices.Contains(done, host) {
+				due = append(due, command)
+				delete(d.followUps, host)
+			}
+		}
+	})
+	for _, command := range due {
+		_, controller := d.readStatus(ctx)
+		d.runAdvice(ctx, controller, command)
+	}
+}
+
+func (d *day) runAdvice(ctx context.Context, controller, command string) {
+	out, err := d.exec(ctx, 20*time.Second, controller, withInput("y", command)) // then Ctrl-C
+	d.note("the operator runs %q: %s", command, cmp.Or(strings.TrimSpace(out), fmt.Sprint(err)))
 }
 
 // unpagedLimit is how long a guest may be off without a page. It covers a normal boot, and the start of its guests.

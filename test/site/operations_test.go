@@ -124,13 +124,19 @@ type day struct {
 	failed, switchedOff map[string]bool
 	// mayLoseDisk has the instances that were on a host when it failed.
 	mayLoseDisk map[string]bool
+	// followUps has the command that the operator runs when a host is back.
+	followUps map[string]string
 	// clusterStarts is true from a shutdown of the site until Pacemaker has given up on the hosts that are late.
 	clusterStarts bool
 }
 
 func newDay(s *site) *day {
-	return &day{site: s, began: time.Now(), busy: map[string]bool{}, failed: map[string]bool{},
-		switchedOff: map[string]bool{}, mayLoseDisk: map[string]bool{}}
+	d := &day{site: s, began: time.Now(), busy: map[string]bool{}, failed: map[string]bool{},
+		switchedOff: map[string]bool{}, mayLoseDisk: map[string]bool{}, followUps: map[string]string{}}
+	for _, i := range s.instances() { // with -keep, an earlier day may have had a power cut
+		d.mayLoseDisk[i.ID] = i.Blank
+	}
+	return d
 }
 
 func (d *day) locked(do func()) {
@@ -159,6 +165,7 @@ func (d *day) run(operations []operation) {
 			if err := o.run(d, ctx, o); err != nil {
 				end(fmt.Errorf("operation %d, %s %s: %w", n+1, o.name, o.target, err))
 			}
+			d.followUp(ctx, machinesOf(o)...)
 			d.release(o)
 		})
 	}
