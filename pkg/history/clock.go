@@ -214,9 +214,17 @@ func (f FencingTime) CertainlyBeforeBy(d time.Duration, t Time) bool {
 	return t.After(f.to.Add(d + timing.ClockMargin))
 }
 
+// PrecedesByAnyClock is CertainlyBefore, also if the clock that has dated an unproven fencing was behind.
+func (f FencingTime) PrecedesByAnyClock(t Time) bool {
+	return f.proven && f.CertainlyBefore(t) || f.CertainlyBeforeBy(record.MaxClockSkew, t)
+}
+
 // RecordsSince returns the time, on Nova's clock, from which the host's evacuation records must be listed. It precedes
 // the fencing, because earlier evacuations may still be in progress.
 func (f FencingTime) RecordsSince() time.Time { return f.from.Add(-longestRebuild).at }
+
+// MigrationsSince returns the earliest timestamp of a migration that the record's first fencing may have affected.
+func (f FencingTime) MigrationsSince() time.Time { return f.first.Add(-longestRebuild).at }
 
 // ArrivalsSince returns the earliest timestamp of an evacuation that the record's first fencing has caused.
 func (f FencingTime) ArrivalsSince() time.Time { return f.first.Add(-arrivalsMargin).at }

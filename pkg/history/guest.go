@@ -197,8 +197,11 @@ func isConnectionFault(fault string) bool {
 // leavesGuest reports whether a rebuild that failed with this fault may have left a guest behind. Nova does not destroy
 // the guest when a rebuild fails (nova/compute/manager.py, rebuild_instance).
 func leavesGuest(fault string) bool {
-	return isGuestExistsFault(fault) || isTaskConflict(fault) || isDatabaseFault(fault)
+	return isGuestExistsFault(fault) || FailedAfterSpawn(fault)
 }
+
+// FailedAfterSpawn reports whether a rebuild that failed with this fault may itself have started a guest.
+func FailedAfterSpawn(fault string) bool { return isTaskConflict(fault) || isDatabaseFault(fault) }
 
 // isDatabaseFault reports whether a fault means that nova-compute could not write to the database through the broker
 // and the conductor. That may have been its last write, after the guest had started (seen on Nova 26.2). For an

@@ -676,7 +676,8 @@ func TestEvacuationsAreReadUntilTheyAreTooOld(t *testing.T) {
 	next := map[string]string{"": "u4", "u4": "u2"}
 	record := func(id, minute int, dest string) Migration {
 		return Migration{ID: id, Instance: "i" + strconv.Itoa(id), Source: "h", Dest: dest, Status: "accepted",
-			Created: at(minute)}
+			Evacuation: true,
+			Created:    at(minute)}
 	}
 	tests := []struct {
 		name  string

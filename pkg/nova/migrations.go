@@ -36,6 +36,8 @@ const (
 
 	// StatusConfirming: nova-api has asked the source to confirm a resize (nova/compute/api.py, confirm_resize).
 	StatusConfirming Status = "confirming"
+	// StatusConfirmed: the source has done so (nova/compute/resource_tracker.py, drop_move_claim_at_source).
+	StatusConfirmed Status = "confirmed"
 	// StatusReverting: nova-api has asked the destination to revert a resize (nova/compute/api.py, revert_resize).
 	StatusReverting Status = "reverting"
 	// StatusReverted: the destination has destroyed its guest, and asks the source to start one. The status remains
@@ -47,8 +49,8 @@ const (
 type Migration struct {
 	ID       int
 	Instance string
-	// Live is true for a live migration.
-	Live bool
+	// Live is true for a live migration, and Evacuation for an evacuation.
+	Live, Evacuation bool
 	// Source and Dest are the compute hosts. Dest is empty until the destination has begun, and always if a policy
 	// hides it.
 	Source  string
@@ -192,7 +194,8 @@ func (c *Client) migrations(
 		}
 		found = append(found, Migration{
 			ID: m.ID, Instance: m.Instance, Source: m.Source, Dest: m.Dest, Status: m.Status,
-			Live: m.Type == "live-migration", Created: m.Created.Time, Updated: m.Updated.Time,
+			Live: m.Type == "live-migration", Evacuation: m.Type == "evacuation",
+			Created: m.Created.Time, Updated: m.Updated.Time,
 		})
 	}
 	slices.SortStableFunc(found, func(a, b Migration) int {

@@ -69,6 +69,12 @@ func (s Server) Settled() bool {
 	return s.Host != "" && s.TaskState == "" && s.VMState != "error" && s.VMState != "resized"
 }
 
+// IsUnchangedSince reports whether the instance has the host and the state that an earlier response has shown.
+func (s Server) IsUnchangedSince(earlier Server) bool {
+	return s.Host == earlier.Host && s.VMState == earlier.VMState && s.TaskState == earlier.TaskState &&
+		s.Updated.Equal(earlier.Updated)
+}
+
 // Starting reports whether a start or a reboot of the instance is in progress.
 func (s Server) Starting() bool {
 	return s.TaskState == "powering-on" || strings.HasPrefix(s.TaskState, "reboot")

@@ -216,6 +216,13 @@ func (client) RebuildEvents(context.Context, string, time.Time) (nova.RebuildEve
 func (client) AwaitsCompute(context.Context, string, string) (bool, error)      { return false, nil }
 func (client) DecidedResizes(context.Context, string) ([]nova.Migration, error) { return nil, nil }
 
+func (client) Operations(context.Context, string) ([]nova.Operation, error) { return nil, nil }
+
+// Migrations is empty: no failure of a rehearsal leaves anything for the sweep.
+func (client) Migrations(context.Context, string, time.Time) ([]nova.Migration, error) {
+	return nil, nil
+}
+
 func (client) StaleBindings(context.Context, nova.Server) (nova.StaleBindings, error) {
 	return nova.StaleBindings{}, nil
 }

@@ -1,5 +1,6 @@
 // Package remaining determines which instances on a host that has returned do not run, and the remedy for each. It only
-// reads from Nova; the supervisor carries the remedies out.
+// also finds what the failure has left to the instances that have moved (see sweep.go). It only reads from Nova; the
+// supervisor carries the remedies out.
 //
 // Nova starts such guests only with resume_guests_state_on_host_boot, which is off by default. Otherwise its first power
 // sync stops them (see history.Power).
@@ -16,10 +17,14 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Nova is the part of the Nova API that an inspection uses. *nova.Client implements it.
 type Nova interface {
+	Services(ctx context.Context) ([]nova.Service, error)
+	Migrations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
+	Operations(ctx context.Context, id string) ([]nova.Operation, error)
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Server(ctx context.Context, id string) (nova.Server, error)
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
@@ -42,9 +47,13 @@ type Inspection struct {
 	Fencing history.FencingTime
 	// First is true if no down instances have been reported to an operator yet.
 	First bool
-	// QueueDropped is true if the host's RPC queue may have been purged or deleted. Only then are the evacuated instances
-	// inspected, at one request each.
-	QueueDropped bool
+	// Rules are the instance_rules, which may have left an instance stopped.
+	Rules rules.List
+	// Settled has the instances on other hosts that were found to need no remedy. They are not read again, and Down adds
+	// to them. It must not be nil.
+	Settled map[string]bool
+	// StartsFirst is true if the instances on other hosts are left out while one on the host has an automatic remedy.
+	StartsFirst bool
 	// AllGuests is true if the host has kept all its instances. A start that has failed is then tried again.
 	AllGuests bool
 	// RetryNow is true if that need not wait, because the cause may be gone.
@@ -58,9 +67,12 @@ type Inspection struct {
 	resumed func() (bool, error)
 }
 
-// Down returns the instances that do not run, the most urgent first. It skips those in healthy, and adds to healthy
-// each that needs no remedy. An instance about which a query fails counts as down. Down fails only if
-// Nova is unreachable or a query about the host fails.
+// errCellUnreachable is the error for an instance of which Nova knows only the ID.
+var errCellUnreachable = errors.New("its cell is unreachable")
+
+// Down returns the instances that do not run, or that the failure has left otherwise wrong, the most urgent first. It
+// skips those of the host that are in healthy, and adds to healthy each that needs no remedy. An instance about which a
+// query fails counts as down. Down fails only if Nova is unreachable or a query about the host fails.
 func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Instance, error) {
 	down, err := in.lostDecisions(ctx)
 	if err != nil {
@@ -70,19 +82,44 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 	if err != nil {
 		return nil, err
 	}
-	evacuations, err := in.Nova.Evacuations(ctx, in.Host, time.Time{})
+	moved, err := in.touchedInstances(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if in.QueueDropped {
-		moved, err := in.lostOnArrival(ctx, evacuations, healthy)
-		if err != nil {
-			return nil, err
-		}
-		down = append(down, moved...)
+	for _, i := range down {
+		delete(moved, i.ID)
 	}
-	if len(servers) == 0 {
+	if down, err = in.onHost(ctx, servers, down, healthy); err != nil {
+		return nil, err
+	}
+	for _, i := range servers { // a guest that runs may still have a task or an error
+		if moved[i.ID] != nil && healthy[i.ID] {
+			if one := in.examine(ctx, &touched{Server: i}); one.Remedy != 0 {
+				down = append(down, one)
+			}
+		}
+		delete(moved, i.ID)
+	}
+	if in.StartsFirst && slices.ContainsFunc(down, func(i Instance) bool { return i.Remedy.Automatic() }) {
 		return ByUrgency(down), nil
+	}
+	elsewhere, err := in.sweep(ctx, moved)
+	if err != nil {
+		return nil, err
+	}
+	return ByUrgency(append(down, elsewhere...)), nil
+}
+
+// onHost appends to down those of the host's instances that do not run. healthy is as in Down.
+func (in Inspection) onHost(
+	ctx context.Context, servers []nova.Server, down []Instance, healthy map[string]bool,
+) ([]Instance, error) {
+	if len(servers) == 0 {
+		return down, nil
+	}
+	evacuations, err := in.Nova.Evacuations(ctx, in.Host, time.Time{})
+	if err != nil {
+		return nil, err
 	}
 	in.evacuations = map[string][]nova.Migration{}
 	for _, m := range evacuations {
@@ -121,7 +158,7 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 			down = append(down, one)
 		}
 	}
-	return ByUrgency(down), nil
+	return down, nil
 }
 
 // ByUrgency sorts instances by their remedies.
@@ -135,7 +172,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 	movedTo := in.moving[i.ID].Dest
 	switch {
 	case i.Partial:
-		return Instance{}, errors.New(cmp.Or(i.Fault, "its cell is unreachable"))
+		return Instance{}, errors.New(cmp.Or(i.Fault, errCellUnreachable.Error()))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
 		return Instance{}, nil
 	case movedTo != "": // whatever its state here: a guest that runs here may be the second one

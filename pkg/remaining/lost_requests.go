@@ -3,7 +3,6 @@ package remaining
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -97,54 +96,13 @@ func lostRemedy(i nova.Server, runs, stoppedByCrash bool) (Remedy, record.Messag
 	start := r.repair == startIt || r.repair == cancelIt && ran
 	switch {
 	case start && runs:
-		return ByReset, beingRepaired(i, r.action, "openstack server set --state active "+i.ID)
+		return ByReset, beingRepaired(i, r.action, resetCommand(i))
 	case start:
 		return ByReboot, beingRepaired(i, r.action, serverCommand(i, hardReboot))
 	case r.repair == stopIt, r.repair == cancelIt && i.VMState == "stopped":
 		return ByStop, beingRepaired(i, r.action, serverCommand(i, "stop"))
 	}
 	return ByOperator, requestLost(i, r.action)
-}
-
-// lostOnArrival returns the instances that were evacuated from the host, and whose user's request was lost with its
-// queue. A destination ends the rebuild's task before it changes the instance's host, and Nova casts a request of that
-// moment to the old host. Instances in healthy are skipped, and those without such a request are added to it.
-func (in Inspection) lostOnArrival(
-	ctx context.Context, evacuations []nova.Migration, healthy map[string]bool,
-) ([]Instance, error) {
-	var stuck []Instance
-	newest := nova.NewestFrom(in.Host, evacuations)
-	for _, id := range slices.Sorted(maps.Keys(newest)) {
-		if healthy[id] || !in.mayFollowAnOutage(newest[id].Created) {
-			continue
-		}
-		i, err := in.Nova.Server(ctx, id)
-		switch {
-		case nova.IsUnreachable(err):
-			return nil, err
-		case err != nil, i.Host == in.Host: // it was deleted, or is inspected with the others on the host
-			continue
-		}
-		if remedy, why := in.arrivalRemedy(ctx, i); remedy != 0 {
-			stuck = append(stuck, Instance{Server: i, Remedy: remedy, Why: why})
-		} else {
-			healthy[id] = true
-		}
-	}
-	return stuck, nil
-}
-
-// arrivalRemedy returns the remedy for an instance on another host, or 0 if it is not known to have a lost request. A
-// query fails if that host is down, which must not keep this one from returning.
-func (in Inspection) arrivalRemedy(ctx context.Context, i nova.Server) (Remedy, record.Message) {
-	delivery, runs, err := in.delivery(ctx, i)
-	switch {
-	case err != nil, delivery == delivered:
-		return 0, record.Message{}
-	case delivery == inTransit:
-		return ByWaiting, requestInTransit(i, requests[i.TaskState].action, i.Host)
-	}
-	return lostRemedy(i, runs, false)
 }
 
 // taskReverting is an instance's task from the request to revert its resize until the source has taken it back.

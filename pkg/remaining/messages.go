@@ -40,8 +40,10 @@ func Summary(host string, down []Instance) record.Message {
 	switch {
 	case len(down) > 1:
 		more = "To see all: " + list
-	case down[0].Remedy == ByDismissal: // its own commands end with forget
+	case down[0].Remedy == ByDismissal, down[0].Host == "" && down[0].VMState == "error": // its commands end with forget
 		return m
+	case down[0].Swept:
+		more = "To leave it as it is: nova-evac forget " + host
 	}
 	if down[0].FailedStarts > 0 {
 		more = record.Steps("To try all again now: nova-evac admit "+host, more)
@@ -54,7 +56,7 @@ func Summary(host string, down []Instance) record.Message {
 
 // mayRun reports whether the instance is reported for another cause than a guest that is off on the host.
 func (i Instance) mayRun() bool {
-	return i.Remedy == ByDismissal || i.TaskState != "" || i.VMState == "resized"
+	return i.Swept || i.Remedy == ByDismissal || i.TaskState != "" || i.VMState == "resized"
 }
 
 // notStartedByUs is the Next of an instance that needs an operator.
@@ -158,9 +160,12 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) record.Message {
 		Reason:  record.ReasonInstancesDown,
 		Problem: fmt.Sprintf("A guest of %s may be running on %s without Nova's knowledge.", i.QuotedName(), host),
 		Next:    notStartedByUs,
-		Action: record.Steps(fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID),
-			"Then "+restoreCommand(i, wasStopped)),
+		Action:  record.Steps(destroyGuestStep(i, host), "Then "+restoreCommand(i, wasStopped)),
 	}
+}
+
+func destroyGuestStep(i nova.Server, host string) string {
+	return fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID)
 }
 
 // mayHaveMigrated reports an instance whose guest a live migration from host may have left on dest. Nova never learns

@@ -53,5 +53,24 @@ func TestMessages(t *testing.T) {
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af", "5e0c77d1"}, SRIOV: []string{"5e0c77d1"}}, false))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c82c9"}}, true))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false))
+	moved, broken := web, web
+	moved.VMState, broken.VMState = "active", "error"
+	c.Add("repairing", repairing("web-1 is stuck.", "nova-evac resets it.", resetCommand(web)))
+	c.Add("replayed", replayed(broken, resetCommand(broken)))
+	c.Add("rebuildLost", rebuildLost(moved, resetCommand(moved)))
+	c.Add("resizeCutOff", resizeCutOff(moved))
+	c.Add("beingStopped", beingStopped(moved))
+	c.Add("beingStartedElsewhere", beingStartedElsewhere(moved))
+	c.Add("offThoughItRan", offThoughItRan(moved))
+	c.Add("runsThoughStopped", runsThoughStopped(moved, "compute-2"))
+	c.Add("mayBeBusy", mayBeBusy(busy))
+	c.Add("unexplained", unexplained(broken, false))
+	c.Add("unexplained, stopped", unexplained(busy, true))
+	c.Add("staleGuest", staleGuest(broken, "compute-2", false))
+	c.Add("shelvedInError", shelvedInError(broken, "compute-2"))
+	c.Add("notChecked", notChecked(moved, refused))
+	swept := Instance{Server: moved, Remedy: ByStop, Why: beingStopped(moved), Swept: true}
+	c.Add("repairFailed", repairFailed(swept, refused))
+	c.Add("Summary", Summary("compute-2", []Instance{swept.AfterAttempt(nil)}))
 	c.Check(t)
 }

@@ -7,7 +7,8 @@ import (
 )
 
 // Instance is an instance on a returned host that does not run, and whose user has not stopped it. It may also be
-// one that is stuck because the host lost a request (see lost_requests.go), or that may have two guests.
+// one that is stuck because the host lost a request (see lost_requests.go), that may have two guests, or that the
+// sweep has found on any host.
 type Instance struct {
 	nova.Server
 	Remedy Remedy
@@ -16,6 +17,8 @@ type Instance struct {
 	// FailedStarts is how often its start has failed, if that is why it is in error and it may be tried again. The
 	// hypervisor has not been asked whether its guest runs, because Nova would overwrite its fault with the answer.
 	FailedStarts int
+	// Swept is true if the sweep has found it.
+	Swept bool
 }
 
 // AfterAttempt returns i for the case that it is still down after its automatic remedy. err is Nova's response to that
@@ -23,6 +26,8 @@ type Instance struct {
 func (i Instance) AfterAttempt(err error) Instance {
 	i.Remedy = ByOperator
 	switch {
+	case i.Swept:
+		i.Why = repairFailed(i, err)
 	case err != nil:
 		i.Why = startRefused(i.Server, err)
 	case i.FailedStarts == 0:
@@ -39,10 +44,10 @@ const (
 	ByDismissal Remedy = iota + 1 // it may have a guest elsewhere, and only an operator can tell when that has ended
 	ByOperator                    // an operator runs the commands in Instance.Why
 	ByReboot                      // a supervisor reboots it hard
-	ByStop                        // it is to be stopped, but is in error or has a lost request: a supervisor stops it
-	ByReset                       // its guest runs: a supervisor resets the task of a lost request
+	ByStop                        // it is to be stopped, but runs, is in error or has a lost request: a supervisor stops it
+	ByReset                       // its guest runs: a supervisor resets its task or its error
 	ByWaiting                     // a task of Nova's is in progress
-	ByUser                        // it was suspended or paused, and so did not run, or it runs with an unconfirmed resize
+	ByUser                        // it was suspended or paused, or it runs unasked or with an unconfirmed resize
 )
 
 // Automatic reports whether a supervisor carries the remedy out.

@@ -225,6 +225,18 @@ func (l List) first(s nova.Server, f *facts) Rule {
 	return l[at]
 }
 
+// MayStop reports whether a rule may leave an instance stopped, as far as that is known without facts about its host.
+func (l List) MayStop(s nova.Server) bool {
+	for _, r := range l {
+		var unknown facts
+		matches := r.matches(s, &unknown)
+		if unknown.missing == Nothing && matches || unknown.missing != Nothing && r.Action == Stopped {
+			return r.Action == Stopped
+		}
+	}
+	return false
+}
+
 // Images reports whether any rule tests the image that an instance was booted from.
 func (l List) Images() bool {
 	return slices.ContainsFunc(l, func(r Rule) bool {

@@ -102,7 +102,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 		instances, why, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
 		return listed(instances, why), err
 	}
-	down, err := s.stillDown(ctx, r, m.Service)
+	down, err := s.stillDown(ctx, r, m.Service, map[string]bool{})
 	var instances []status.Instance
 	for _, i := range down {
 		state := evacuate.Skipped

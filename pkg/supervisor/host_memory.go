@@ -29,6 +29,10 @@ type hostMemory struct {
 	startable, restarted string
 	// restartID is the request for a restart of nova-compute that pendingForRestart has timed last.
 	restartID string
+	// settled has the instances on other hosts that have needed no remedy since the record's update at settledAsOf. A
+	// record may be kept for months, and they are not read again every minute.
+	settled     map[string]bool
+	settledAsOf time.Time
 	// followed is the ID of the newest third-party evacuation for which the record was reopened.
 	followed int
 	// queueEmptyAt is the host's newest evacuation at the time its queue was last found free of users' RPC messages.

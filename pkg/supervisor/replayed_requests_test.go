@@ -6,11 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -54,12 +51,8 @@ func TestAnOldRequestForAShelvedInstanceIsReported(t *testing.T) {
 		queueOldRequests(w, ids)
 		w.must(w.cloud.Shelve(ids[0], "req-user"))
 		w.fence()
-		returnToService(w)
-		if !slices.ContainsFunc(w.log.AllEntries(), func(e *logrus.Entry) bool {
-			return e.Message == supervisor.ShelvedInError && e.Data["instance"] == ids[0]
-		}) {
-			w.Errorf("nothing was logged about %+v", w.cloud.State().Instances)
-		}
+		w.evacuateAndBoot()
+		w.awaitPage("vm_state='shelved_offloaded', task_state=NULL WHERE uuid='" + ids[0])
 	})
 }
 
@@ -78,8 +71,14 @@ func queueOldRequests(w *world, ids []string) {
 
 // returnToService starts a supervisor, and has the fenced host evacuated and returned to service.
 func returnToService(w *world) {
+	w.evacuateAndBoot()
+	w.awaitReturn()
+}
+
+// evacuateAndBoot starts a supervisor, and powers the fenced host on once it is evacuated.
+func (w *world) evacuateAndBoot() {
+	w.Helper()
 	w.start("ctl1")
 	w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 	w.bootHost()
-	w.awaitReturn()
 }

@@ -25,7 +25,7 @@ const (
 // inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
 func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
 	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
-		AllGuests: r.StartsAllGuests(), QueueDropped: s.Broker != nil || r.DeletedOn != "" || r.PurgedUnder != ""}
+		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{}}
 }
 
 // novaNow returns the time by Nova's clock.
@@ -37,6 +37,7 @@ func (s *Supervisor) novaNow() history.Time { return history.ClockOf(s.Nova.Skew
 func (c *claim) restart(host string, fencing history.FencingTime) (down []remaining.Instance, err error) {
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
+	in.StartsFirst = true // the sweep takes two requests for each instance that has left
 	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
 	for range loop.Every(c.ctx, restartPoll, loop.Immediately) {
 		request := c.stored().Request
@@ -44,6 +45,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 		if down, err = in.Down(c.ctx, healthy); err != nil {
 			return nil, err
 		}
+		in.StartsFirst = false
 		if request == record.RequestForget {
 			return remaining.ByUrgency(down), nil
 		}
@@ -75,6 +77,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 					healthy[i.ID] = true
 				case nova.IsUnreachable(err):
 					return nil, err
+				case errors.Is(err, errChanged): // the next poll decides
 				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err):
 					// After any other error the next poll decides.
 					results[i.ID] = err
@@ -97,6 +100,18 @@ func hasFailed(i remaining.Instance) bool { return i.FailedStarts > 0 }
 // errGuestRuns means that an instance in error needs no start.
 var errGuestRuns = errors.New("its guest runs")
 
+// errChanged means that an instance is no longer as it was inspected.
+var errChanged = errors.New("it has changed")
+
+// checkUnchanged reads an instance anew. A sweep takes a while, and Nova has no reset that depends on the current state.
+func (c *claim) checkUnchanged(ctx context.Context, i remaining.Instance) error {
+	now, err := c.s.Nova.Server(ctx, i.ID)
+	if err == nil && !now.IsUnchangedSince(i.Server) {
+		return errChanged
+	}
+	return err
+}
+
 // apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
 // instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
 // it fails.
@@ -111,7 +126,14 @@ func (c *claim) apply(i remaining.Instance) error {
 			return errGuestRuns
 		}
 	}
-	if i.TaskState != "" {
+	log := c.log.WithField("instance", i.ID)
+	if i.Swept {
+		if err := c.checkUnchanged(ctx, i); err != nil {
+			return err
+		}
+		log.Warn(i.Why.Problem + " " + i.Why.Next)
+	}
+	if i.TaskState != "" || i.Remedy == remaining.ByReset {
 		state := "error" // if this process dies now, the next inspection reports the instance
 		if i.Remedy == remaining.ByReset {
 			state = "active"
@@ -119,7 +141,9 @@ func (c *claim) apply(i remaining.Instance) error {
 		if err := c.s.Nova.Reset(ctx, i.ID, state); err != nil {
 			return err
 		}
-		c.log.WithField("instance", i.ID).Infof("its task '%s' would never have ended, and is reset", i.TaskState)
+	}
+	if i.TaskState != "" {
+		log.Infof("its task '%s' would never have ended, and is reset", i.TaskState)
 	}
 	if i.Remedy == remaining.ByReset {
 		return nil
@@ -130,14 +154,19 @@ func (c *claim) apply(i remaining.Instance) error {
 	}
 	err := request(ctx, i.ID)
 	if err == nil {
-		c.log.WithField("instance", i.ID).Info("it " + became)
+		log.Info("it " + became)
 	}
 	return err
 }
 
-// stillDown returns the instances that are down on a host which is in service again. It changes nothing.
-func (s *Supervisor) stillDown(ctx context.Context, r record.Record, service nova.Service) ([]remaining.Instance, error) {
-	return s.inspect(r, service.Host, s.serviceFencingTime(r, service), false).Down(ctx, map[string]bool{})
+// stillDown returns the instances that are down on a host which is in service again. It changes nothing. settled is as
+// in remaining.Inspection.
+func (s *Supervisor) stillDown(
+	ctx context.Context, r record.Record, service nova.Service, settled map[string]bool,
+) ([]remaining.Instance, error) {
+	in := s.inspect(r, service.Host, s.serviceFencingTime(r, service), false)
+	in.Settled = settled
+	return in.Down(ctx, map[string]bool{})
 }
 
 // downInstances runs QueryDownInstances, and caches the result for downPoll. Its OK is true if a supervisor can start
@@ -148,7 +177,10 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	if w.s.Now().Sub(m.downCheckedAt) < downPoll {
 		return m.down, nil
 	}
-	down, err := w.s.stillDown(ctx, h.Record, h.Match.Service)
+	if m.settled == nil || !m.settledAsOf.Equal(h.Updated) { // a claim may have found more
+		m.settled, m.settledAsOf = map[string]bool{}, h.Updated
+	}
+	down, err := w.s.stillDown(ctx, h.Record, h.Match.Service, m.settled)
 	if err != nil {
 		return lifecycle.Result{}, err
 	}

@@ -68,9 +68,6 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), marker)
-	if err := c.clearReplayed(service.Host, fencing); err != nil {
-		return err
-	}
 	down, err := c.restart(service.Host, fencing)
 	if err != nil {
 		return err

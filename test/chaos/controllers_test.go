@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -161,7 +163,7 @@ func (h traceHook) Fire(e *logrus.Entry) error {
 	h.p.w.mu.Unlock()
 	if !dead {
 		h.p.w.log("%s says: %s %v", h.p.id, e.Message, e.Data["host"])
-		if e.Message == supervisor.ShelvedInError {
+		if strings.Contains(e.Message, remaining.ShelvedInError) {
 			h.p.w.env.ledger.update(func(l *ledger) { l.loggedAsShelved[fmt.Sprint(e.Data["instance"])] = true })
 		}
 	}

@@ -392,6 +392,19 @@ func (p *process) AwaitsCompute(ctx context.Context, id, action string) (waits b
 	return waits, err
 }
 
+func (p *process) Operations(ctx context.Context, id string) (all []nova.Operation, err error) {
+	err = p.request(ctx, "account", id, func() (err error) { all, err = p.direct().Operations(ctx, id); return err })
+	return all, err
+}
+
+func (p *process) Migrations(ctx context.Context, host string, since time.Time) (all []nova.Migration, err error) {
+	err = p.request(ctx, "migrations", host, func() (err error) {
+		all, err = p.direct().Migrations(ctx, host, since)
+		return err
+	})
+	return all, err
+}
+
 func (p *process) DecidedResizes(ctx context.Context, host string) (all []nova.Migration, err error) {
 	err = p.request(ctx, "migrations", host, func() (err error) { all, err = p.direct().DecidedResizes(ctx, host); return err })
 	return all, err

@@ -37,7 +37,7 @@ type migration struct {
 func (c *Cloud) record(kind Kind, i *instance, dest string, status nova.Status) *migration {
 	m := &migration{of: i, Migration: Migration{UUID: UUID(c.rand), Kind: kind, Migration: nova.Migration{
 		ID: len(c.migrations) + 1, Instance: i.id, Source: i.host, Dest: dest, Status: status, Created: seconds(c.now),
-		Live: kind == LiveMigration,
+		Live: kind == LiveMigration, Evacuation: kind == Evacuation,
 	}}}
 	c.migrations = append(c.migrations, m)
 	return m
