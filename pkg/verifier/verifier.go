@@ -166,13 +166,14 @@ func (v *Verifier) host(name string) *verifiedHost {
 	return v.hosts[name]
 }
 
-// noteRecords updates the hosts from their records. No instance has left a host that was never claimed.
+// noteRecords updates the hosts from their records. No instance has left a host that was never claimed. The record of a
+// later boot, which may be kept for months, has nothing to do with the host's evacuation.
 func (v *Verifier) noteRecords() {
 	for _, h := range v.hosts {
 		h.stage, h.active = evacuationStage{known: true}, false
 	}
 	for _, r := range v.State.CachedRecords() {
-		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil) {
+		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil && !r.IsReboot()) {
 			h := v.host(r.Host)
 			h.record, h.seen = r.Record, v.Now()
 			h.stage, h.active = evacuationStage{true, true, r.Phase, r.Claim},

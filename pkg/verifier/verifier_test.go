@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
@@ -31,6 +32,37 @@ func TestHostIsPolledWhileItsResultsCanChange(t *testing.T) {
 			results := verify.Verification{Results: []verify.Result{{State: c.result}}}
 			if got := c.host.pollInterval(results); got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
+			}
+		})
+	}
+}
+
+// recordsState is a State that has only records.
+type recordsState struct {
+	State
+	records []cib.Stored
+}
+
+func (s recordsState) CachedRecords() []cib.Stored { return s.records }
+
+func TestOnlyTheRecordOfAFencingKeepsAFinishedVerification(t *testing.T) {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		record  record.Record
+		deleted bool
+	}{
+		"a fencing": {record.Record{Host: "compute-1", Phase: record.Fenced, Gen: 1}, false},
+		"a later boot": {record.NewlyRebooted("compute-1", "", record.Outage{From: now, To: now}, 1,
+			record.Stamp{At: now}), true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			v := New(Options{State: recordsState{records: []cib.Stored{{Record: c.record}}}, Now: func() time.Time { return now }})
+			v.stored = map[string]verify.Verification{"compute-1": {Host: "compute-1"}}
+			h := v.host("compute-1")
+			v.noteRecords()
+			h.listed = h.stage
+			if due := v.finish(); len(due) > 0 != c.deleted {
+				t.Errorf("it deletes %v", due)
 			}
 		})
 	}
