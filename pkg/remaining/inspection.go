@@ -63,6 +63,7 @@ type Inspection struct {
 
 	evacuations map[string][]nova.Migration // from the host, by instance
 	moving      map[string]nova.Migration   // the live migrations that may have left a guest elsewhere, by instance
+	recorded    history.FencingTime         // Fencing, before it is assumed to be proven
 	// resumed reports whether Nova has resumed the host's guests by itself. It queries Nova at its first call.
 	resumed func() (bool, error)
 }
@@ -131,6 +132,7 @@ func (in Inspection) onHost(
 	if in.moving, err = in.Nova.LiveMigrations(ctx, in.Host, unknown, in.Fencing.LiveMigrationsSince()); err != nil {
 		return nil, err
 	}
+	in.recorded = in.Fencing
 	if !in.First {
 		// Nova no longer has the fencing time, so it may be unproven. Without assuming it, every guest that shuts
 		// itself down while the record exists would be restarted.

@@ -2,6 +2,7 @@ package remaining
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -17,11 +18,18 @@ func (in Inspection) mayFollowAnOutage(t time.Time) bool {
 	return in.Fencing.WithEarlierOutages().FirstPossiblyBefore(history.Stamp(t))
 }
 
-// power returns the power state of an instance. One that was paused at an earlier outage still waits for its user.
+// power returns the power state of an instance. One that was paused at an earlier outage still waits for its user. So does
+// one whose pause follows the outage only by a clock that may have been behind.
 func (in Inspection) power(actions []nova.Action) history.Power {
 	earlier := history.ReadPower(actions, in.Fencing.WithEarlierOutages())
 	if earlier.StoppedByCrash && earlier.Wanted == history.Paused {
 		return earlier
+	}
+	if n := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "pause" }); n >= 0 {
+		unassumed := history.ReadPower(actions, in.recorded)
+		if unassumed.Wanted == history.Paused && !in.recorded.PrecedesByAnyClock(history.Stamp(actions[n].Started)) {
+			return unassumed
+		}
 	}
 	return history.ReadPower(actions, in.Fencing)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -315,5 +316,21 @@ func TestAHostIsPoweredOnWhenWhatSomebodyElseEvacuatesHasLeft(t *testing.T) {
 				w.Errorf("the host is on, and this is the instance: %+v", i)
 			}
 		}
+	})
+}
+
+// The hook's clock is behind, so that the pause seems to follow the fencing.
+func TestAPausedInstanceStaysNamedWhateverTheClocksShow(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		w.addInstance(novasim.Batch{VMState: "paused"})
+		time.Sleep(time.Minute)
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		behind := record.Stamp{At: time.Now().Add(-5 * time.Minute), By: "ctl2"}
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", behind)
+		w.must(err)
+		w.evacuateAndBoot()
+		w.awaitDownInstanceText("was paused")
+		time.Sleep(time.Hour)
+		w.awaitDownInstanceText("was paused")
 	})
 }
