@@ -466,7 +466,7 @@ func oldRequests(c *cluster) {
 	c.must(well())
 	cleared := 0
 	for _, node := range lab.Controllers {
-		out, _ := c.Exec(c.Context(), node, "grep", "-c", "a stale request had put it in error", "/var/log/nova-evac.log") // no line is an error, too
+		out, _ := c.Exec(c.Context(), node, "grep", "-c", "nova-evac restores its state", "/var/log/nova-evac.log") // no line is an error, too
 		n, _ := strconv.Atoi(strings.TrimSpace(out))
 		cleared += n
 	}
