@@ -82,3 +82,19 @@ func stillDownMessage(plan Plan, s Situation) record.Message {
 	}
 	return record.Message{}
 }
+
+// removeLeftoverGuests returns the steps for an instance whose destination has found a guest of it. That one comes last:
+// until it is gone, it keeps a retry from starting a guest beside those on other hosts.
+func removeLeftoverGuests(inst history.Instance) string {
+	var steps []string
+	for _, host := range append(inst.OtherGuestHosts(inst.Last.Dest), inst.Last.Dest) {
+		on := "On"
+		if len(steps) > 0 {
+			on = "Only then, on"
+		}
+		// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
+		steps = append(steps, fmt.Sprintf("%s %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[3]s",
+			on, host, inst.Server.ID))
+	}
+	return record.Steps(steps...)
+}

@@ -416,9 +416,7 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 				"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
 				inst.MigratedTo, i.ID))
 		default:
-			// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-			m = m.Requiring(fmt.Sprintf("On %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[2]s",
-				inst.Last.Dest, i.ID))
+			m = m.Requiring(removeLeftoverGuests(inst))
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)

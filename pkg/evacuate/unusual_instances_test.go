@@ -2,6 +2,7 @@ package evacuate_test
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -107,6 +108,29 @@ func TestPostCopyMigrationIsSentToItsGuest(t *testing.T) {
 		})
 		if r := w.cloud.Report(); len(r.Breaches) > 0 || *seen == "" {
 			w.Errorf("%+v; the operator was told: %q", r, *seen)
+		}
+	})
+}
+
+// Another client has evacuated the instance twice, and each rebuild has failed after its guest had started.
+func TestEveryLeftoverGuestIsNamedAndTheDestinationsLast(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		i := w.cloud.State().Instances[0]
+		w.must(w.cloud.SetService(dead, nova.Down("")))
+		for _, host := range []string{"d1", "d2"} {
+			w.changeHost(host, novasim.HostChange{CutOff: new(true)})
+			w.must(w.cloud.Evacuate(i.ID, host, false, "req-"+host))
+			time.Sleep(time.Minute)
+			w.changeHost(host, novasim.HostChange{CutOff: new(false)})
+		}
+		seen := w.captureReport("remove the leftover guest")
+		w.run(func() {
+			time.Sleep(10 * time.Minute)
+			w.cloud.Undefine(i.ID, "d1")
+			w.cloud.Undefine(i.ID, "d2")
+		})
+		if !regexp.MustCompile(`On d1, remove .* Only then, on d2, remove `).MatchString(*seen) {
+			w.Errorf("nova-evac said %q", *seen)
 		}
 	})
 }

@@ -276,6 +276,21 @@ func (i Instance) failedWithGuest(host string) bool {
 	})
 }
 
+// OtherGuestHosts returns the hosts besides host on which a failed rebuild may have left a guest that still runs, in
+// order. Nova lets a third party evacuate the instance away from such a guest, and the next rebuild may leave one too.
+func (i Instance) OtherGuestHosts(host string) (others []string) {
+	for _, e := range i.Evacuations {
+		e.Dest = cmp.Or(e.Events.Host, e.Dest)
+		// The guest of a live migration is no leftover: it may be serving its users.
+		candidate := e.Dest != "" && e.Dest != host && e.Dest != i.reader.Host && e.Dest != i.MigratedTo
+		if candidate && i.failedWithGuest(e.Dest) && i.reader.guestState(e) != GuestDead {
+			others = append(others, e.Dest)
+		}
+	}
+	slices.Sort(others)
+	return slices.Compact(others)
+}
+
 // claimedForAnother reports whether e is the record of an evacuation from another host that was claimed for an
 // evacuation from this one. A destination claims the instance's first accepted record, even a stale one of another
 // host.

@@ -45,7 +45,13 @@ var adviceTable = []advice{
 	{"retry a rebuild", regexp.MustCompile(`nova-evac retry`), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) { w.retryOverdue(host) }},
 	{"remove a guest", leftoverGuest, 0,
-		func(w *world, _ cib.Stored, _ string, match []string) { w.cloud.Undefine(match[2], match[1]) }},
+		func(w *world, r cib.Stored, _ string, first []string) {
+			for _, step := range leftoverGuest.FindAllStringSubmatch(r.Status.String(), -1) {
+				if step[2] == first[2] {
+					w.cloud.Undefine(step[2], step[1])
+				}
+			}
+		}},
 	{"fence a host again", regexp.MustCompile(`To power it off and evacuate them, `), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) {
 			w.repairDevice(host)
