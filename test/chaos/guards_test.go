@@ -43,7 +43,7 @@ type guards struct {
 	noEndedMigrations     bool // a supervisor sees only the live migrations that the host's death has interrupted
 	noMachineProbe        bool // a supervisor sends instances without asking the fenced machine whether it is on
 	noListProof           bool // a supervisor takes each list from Nova for complete
-	noReset               bool // a supervisor does not reset an instance to active that runs and is in error
+	noSweep               bool // a supervisor does not look at the instances that have moved from or to a returned host
 	noPlacement           bool // a supervisor does not ask placement where an instance was sent before
 	noCutOff              bool // a supervisor does not see that a rebuild has failed for want of Nova's database
 	noArrived             bool // a supervisor does not see which instances have left a host that an operator wants back
@@ -174,7 +174,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"where an instance runs whose live migration ended long ago", guards{noEndedMigrations: true}, "split_brain", 1},
 		{"the wait for Nova to answer again", guards{noStall: true}, "double_send", 2},
 		{"the wait for Nova to write again", guards{noWriteStallCheck: true}, "double_send", 3},
-		{"whether an instance runs that an old request has put in error", guards{noReset: true}, leftInError, 14},
+		{"the sweep of the instances that have moved", guards{noSweep: true}, leftInError, 14},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 87},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},

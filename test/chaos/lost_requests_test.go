@@ -37,3 +37,14 @@ func (w *world) dismissWarnings(r cib.Stored, text string) {
 		w.log("an operator ends the warnings of %s: %v", r.Host, err)
 	}
 }
+
+// unaskedGuest finds the command for an instance that runs although its user had stopped it.
+var unaskedGuest = regexp.MustCompile(`Nothing to do; to stop it again: openstack server stop ([0-9a-f-]{36})`)
+
+// stopUnasked has an operator run that command, if a record's text has it.
+func (w *world) stopUnasked(text string) {
+	if m := unaskedGuest.FindStringSubmatch(text); m != nil {
+		w.needsOperator("stop an instance again")
+		w.log("an operator stops %s again: %v", m[1][:8], w.cloud.Stop(m[1], "req-operator-"+m[1]))
+	}
+}

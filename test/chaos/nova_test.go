@@ -329,9 +329,6 @@ func (p *process) StaleBindings(ctx context.Context, s nova.Server) (m nova.Stal
 }
 
 func (p *process) Reset(ctx context.Context, id, vmState string) error {
-	if i, err := p.w.cloud.Server(id); p.w.guards.noReset && vmState == "active" && err == nil && p.w.hasBooted(i.Host) {
-		return nil
-	}
 	err := p.request(ctx, "reset", id, func() error {
 		err := p.direct().Reset(ctx, id, vmState)
 		p.w.log("%s resets %s to %s: %v", p.id, id[:8], vmState, err)
@@ -402,6 +399,9 @@ func (p *process) Migrations(ctx context.Context, host string, since time.Time) 
 		all, err = p.direct().Migrations(ctx, host, since)
 		return err
 	})
+	if p.w.guards.noSweep {
+		all = nil
+	}
 	return all, err
 }
 

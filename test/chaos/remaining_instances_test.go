@@ -61,6 +61,7 @@ func (w *world) repairInstances(r cib.Stored) {
 		}
 		w.repeatDecision(all)
 		w.bootPaused(all)
+		w.stopUnasked(all)
 	}
 	if read := time.Since(w.actedAt[about]); read < time.Minute || !status.OfRecord(r.Record, nil).NeedsOperator(r.Updated.Add(read)) || !w.hasBooted(w.novaName(r.Host)) {
 		return
