@@ -173,7 +173,8 @@ func (q destinationQueues) Purge(ctx context.Context, host string) error {
 	cloud := s.cloud(services)
 	mayRun := func(r cib.Stored) bool { return r.Err != nil || !s.isComputeStopped(ctx, r.Record) }
 	before := cloud.ByHost(s.cache.all())[host]
-	if len(before) == 0 || slices.ContainsFunc(before, mayRun) {
+	// purgeUnclaimed checks the first of the host's records.
+	if len(before) == 0 || before[0].Err != nil || slices.ContainsFunc(before[1:], mayRun) {
 		return errComputeMayRun
 	}
 	if err := s.purgeUnclaimed(ctx, before[0].Record, host); err != nil {
