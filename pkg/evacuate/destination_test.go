@@ -129,3 +129,16 @@ func TestRetriesInALargeCloud(t *testing.T) {
 		}
 	})
 }
+
+func TestARetryDoesNotShowTheDeadDestinationOfTheRequestBefore(t *testing.T) {
+	s := newScene(func(s *scene) {
+		markDead(s, "d1")
+		retry := evacuation(2, "a", nova.StatusAccepted, "")
+		retry.Created = s.Now.Add(-time.Second)
+		s.Snapshot.Servers, s.Snapshot.Allocations = []nova.Server{rebuilding("a")}, map[string][]string{"a": {"d1", "src"}}
+		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", nova.StatusPreMigrating, "d1"), retry}
+	})
+	if i := s.decide(policy).Instances[0]; i.State != Rebuilding || i.Dest != "" {
+		t.Errorf("%+v", i)
+	}
+}

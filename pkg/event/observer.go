@@ -191,9 +191,10 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 		current := instanceState{instanceEvent{
 			name: eventOfState[i.State], instanceName: i.Name, dest: i.Dest, reason: why.Reason, why: why.Problem,
 		}, previous.sent}
-		if current.name == Sent {
+		if i.State == evacuate.Rebuilding { // a new request may go elsewhere: its last destination may have died
 			current.dest = cmp.Or(current.dest, previous.dest)
-		} else {
+		}
+		if current.name != Sent {
 			current.cause = i.Reason
 		}
 		if current.name != "" && current.instanceEvent != previous.instanceEvent {

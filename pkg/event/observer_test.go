@@ -115,6 +115,9 @@ func TestAChangeOfAnInstanceIsAnEvent(t *testing.T) {
 		{"it fails", progressOf([3]string{"a", "failed", "no room"}), "failed a no room"},
 		{"and waits again", progressOf([3]string{"a", "waiting"}), ""},
 		{"and leaves", progressOf(), "left a"},
+		{"another has a destination", progressOf([3]string{"c", "rebuilding", "compute-2"}), "sent c compute-2"},
+		{"which dies, so it is sent again", progressOf([3]string{"c", "sent"}), "sent c"},
+		{"and leaves before its new destination is known", progressOf(), "left c"},
 	} {
 		o.OnProgress(r, c.look)
 		if got := drain(); got != c.want {

@@ -278,7 +278,10 @@ func (r *reader) destination(i Instance) (dest string, began Time) {
 			began = e.Created
 		}
 	}
-	if to := r.allocatedHost(i.Server.ID); dest == "" && !r.staleAllocation(to, began) {
+	// Until the scheduler has chosen, a retry shows only the allocation of the request whose destination died.
+	to := r.allocatedHost(i.Server.ID)
+	diedEarlier := func(e Evacuation) bool { return e.Outcome == DestinationDead && e.Target == to }
+	if dest == "" && !r.staleAllocation(to, began) && !slices.ContainsFunc(i.Evacuations, diedEarlier) {
 		dest = to
 	}
 	return dest, began
