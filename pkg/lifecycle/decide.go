@@ -63,6 +63,8 @@ func (h *State) next() Step {
 		return Step{Next: h.Reopened(h.Now)}
 	case off && h.isSwitchable():
 		return h.planPowerOn()
+	case h.arrivalCheckIsDue() && h.hasLateArrivals():
+		return h.reopenForArrivals()
 	case h.isLeftAlone():
 		return h.wait(leftAlone(h.Record, h.vetoes().Against(h.fencingAction())))
 	case h.mayFenceForNoBoot() && h.isBootOverdue():
@@ -83,6 +85,15 @@ func (h *State) recheckIsDue() bool {
 		idle = h.Now.Sub(h.FencedAt)
 	}
 	return min(idle, h.Now.Sub(h.Tried.MovableCheck)) >= skippedRecheckInterval
+}
+
+// arrivalCheckIsDue reports whether to look for late arrivals on an evacuated host that is recorded as on, and has not
+// come up even after a second power-on: the cluster's reboot has left it dead. Any other host is checked before its
+// release, or returns to service with them. The evacuation treats the host as on, so it needs another fencing.
+func (h *State) arrivalCheckIsDue() bool {
+	evacuated := h.Unreleased && !h.IsColdStart() && h.Request == ""
+	staysDead := h.longUnreachable() && h.Now.Sub(h.UnreachableSince) >= 2*powerOnTimeout
+	return evacuated && staysDead && h.Now.Sub(h.Tried.ArrivalCheck) >= skippedRecheckInterval
 }
 
 // planEvacuation claims the host for its evacuation. If no owner has polled Nova yet, the action is Begin, which

@@ -121,8 +121,7 @@ func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
 	case h.hasForeignEvacuations():
 		return h.reopenForOthers(), true
 	case stopped && h.hasLateArrivals():
-		return Step{Next: h.Reopened(h.Now), Warn: true,
-			Log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}, true
+		return h.reopenForArrivals(), true
 	}
 	switch {
 	case !h.inboundMigration().IsZero():
@@ -185,6 +184,12 @@ func (h *State) inboundMigration() blocker {
 		return blocker{}
 	}
 	return h.resultOf(QueryInboundMigrations).Blocker
+}
+
+// reopenForArrivals reopens the record of a host on which a migration has ended since its evacuation.
+func (h *State) reopenForArrivals() Step {
+	return Step{Next: h.Reopened(h.Now), Warn: true,
+		Log: "instances have arrived on the host since it was evacuated: they are evacuated, too"}
 }
 
 // reopenForOthers reopens the record of a host from which Nova shows evacuations that no owner follows: a third party

@@ -66,8 +66,8 @@ type Attempts struct {
 	PowerOn time.Time
 	// ForceUp is the clearing of forced_down for a nova-compute without heartbeats.
 	ForceUp time.Time
-	// MovableCheck is QueryMovableInstances.
-	MovableCheck time.Time
+	// MovableCheck is QueryMovableInstances. ArrivalCheck is the last QueryLateArrivals that found none.
+	MovableCheck, ArrivalCheck time.Time
 }
 
 // Ownership describes whether a supervisor may claim a record on which it has no claim.

@@ -50,6 +50,9 @@ func (w *watch) runQuery(
 		var servers []nova.Server
 		servers, err = w.s.Nova.Servers(ctx, name)
 		res.OK = len(servers) > h.Skipped || slices.ContainsFunc(servers, func(i nova.Server) bool { return i.Partial })
+		if err == nil && !res.OK {
+			memory.tried.ArrivalCheck = w.s.Now()
+		}
 	case lifecycle.QueryInboundMigrations:
 		res.Blocker, err = w.s.inboundMigration(ctx, name)
 	case lifecycle.QueryPurge:
