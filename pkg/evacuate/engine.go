@@ -27,6 +27,7 @@ type Nova interface {
 	Ready(ctx context.Context) error
 	// Services may return one list to several callers, so none may modify it.
 	Services(ctx context.Context) ([]nova.Service, error)
+	Conductors(ctx context.Context) ([]nova.Service, error)
 	ForceDown(ctx context.Context, service nova.Service, reason string) error
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Rebuilding(ctx context.Context, host string) ([]string, error)

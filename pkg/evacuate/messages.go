@@ -117,7 +117,7 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("Nova's database has accepted no writes since %s.", formatClock(w.NoneSince)),
 		Next:    "Evacuations continue when it recovers.",
-		Action:  "Check for a backup that locks it or a full disk, and that at least one nova-compute is running.",
+		Action:  "Check for a backup that locks it or a full disk, and that nova-conductor is running.",
 	}
 }
 

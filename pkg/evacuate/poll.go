@@ -17,7 +17,11 @@ import (
 // observeServices notes what a poll's services show of the database, the claim and the host's heartbeats, and adds the
 // cluster's facts to the snapshot. It reports whether a compute host has become usable since the last poll.
 func (e *Engine) observeServices(ctx context.Context, snapshot *history.Snapshot) (capacityGrew bool, err error) {
-	e.writes.Observe(snapshot.Services, snapshot.Began)
+	var conductors []nova.Service
+	if history.NeedsConductors(snapshot.Services) {
+		conductors, _ = e.Nova.Conductors(ctx) // without them, this poll shows no write
+	}
+	e.writes.Observe(snapshot.Services, conductors, snapshot.Began)
 	e.inFlight = e.inFlight.Advance(e.writes, e.Now(), e.Policy.APITimeout)
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
 	if err := e.compareMarker(ctx, service); err != nil {

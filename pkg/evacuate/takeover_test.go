@@ -83,3 +83,28 @@ func (n loginHook) Ready(ctx context.Context) error {
 	n.during()
 	return n.Client.Ready(ctx)
 }
+
+// An owner dies while all compute hosts are off, and an operator admits its host. No nova-compute writes to Nova's
+// database until the evacuation has ended, and the host is powered on.
+func TestTakeoverWhileAllComputeHostsAreOff(t *testing.T) {
+	for name, locked := range map[string]time.Duration{"the database works": 0, "it is locked": 10 * time.Minute} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 2, func(w *world) {
+				for _, host := range []string{"d1", "d2", "d3"} {
+					w.changeHost(host, novasim.HostChange{Power: "off"})
+				}
+				w.must(w.nova.ForceDown(w.Context(), w.deadService(), w.engine.Marker.DisabledReason()))
+				time.Sleep(2 * time.Minute)
+				w.engine.Unconfirmed, w.engine.AdmitRequested = true, true
+				w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "freeze"}))
+				took := w.run(func() {
+					time.Sleep(locked)
+					w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Writes: "thaw"}))
+				})
+				if window := took - locked; window < w.engine.Policy.APITimeout || window > 2*time.Minute {
+					t.Errorf("the evacuation ended after %v", took)
+				}
+			})
+		})
+	}
+}

@@ -13,24 +13,31 @@ const WriteStallTimeout = 2 * time.Minute
 
 // WriteTracker detects whether Nova's database accepts writes. While a backup locks the database or its disk is full,
 // Nova still serves lists. Requests that write hang in the API and take effect later, even if the client is gone. Every
-// nova-compute writes its heartbeat to the database (nova/servicegroup/drivers/db.py), so successive service lists
-// reveal writes. The zero value is ready to use.
+// nova-compute and conductor writes its heartbeat to the database (nova/servicegroup/drivers/db.py), so successive
+// service lists reveal writes. The zero value is ready to use.
 type WriteTracker struct {
 	// Since is a time after which a write is known to have reached the database, or zero if none has been seen.
 	Since time.Time
 	// NoneSince is a time after which no write has been seen.
 	NoneSince time.Time
 
-	polled   bool
-	began    time.Time      // when the last poll began
-	services []nova.Service // as that poll listed them
+	polled               bool
+	began                time.Time      // when the last poll began
+	services, conductors []nova.Service // as that poll listed them
 }
 
 // StalledFor returns how long the polls have shown no write.
 func (w *WriteTracker) StalledFor() time.Duration { return w.began.Sub(w.NoneSince) }
 
-// Observe records the services listed by a poll that started at began. It keeps the list, which must not change.
-func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
+// NeedsConductors reports whether a poll must also list the conductors: no nova-compute is up, so none may ever write.
+// Otherwise they are the worse evidence, because a conductor may write to another database than the computes' cell.
+func NeedsConductors(services []nova.Service) bool {
+	return !slices.ContainsFunc(services, func(s nova.Service) bool { return s.Up })
+}
+
+// Observe records the nova-computes and any conductors listed by a poll that started at began. It keeps the lists,
+// which must not change.
+func (w *WriteTracker) Observe(services, conductors []nova.Service, began time.Time) {
 	if !w.polled {
 		w.NoneSince = began
 	}
@@ -40,10 +47,14 @@ func (w *WriteTracker) Observe(services []nova.Service, began time.Time) {
 		// Nova has no details for a cell whose database is unavailable.
 		return known && !before.Partial && !s.Partial && !before.Updated.Equal(s.Updated)
 	}
-	if slices.ContainsFunc(services, written) {
+	beat := func(s nova.Service) bool { // a controller may run the conductors of several cells
+		at := slices.IndexFunc(w.conductors, func(before nova.Service) bool { return before.ID == s.ID })
+		return at >= 0 && !w.conductors[at].Updated.Equal(s.Updated)
+	}
+	if slices.ContainsFunc(services, written) || slices.ContainsFunc(conductors, beat) {
 		w.Since, w.NoneSince = w.began, began
 	}
-	w.polled, w.began, w.services = true, began, services
+	w.polled, w.began, w.services, w.conductors = true, began, services, conductors
 }
 
 // InFlightWindow is the period in which unconfirmed requests may still take effect: one whose response was lost, or any

@@ -22,7 +22,7 @@ func TestAWriteIsSeenWhereAHeartbeatMoves(t *testing.T) {
 		{"a cell that is away has no heartbeats", []nova.Service{{Host: "a", Partial: true}, {Host: "b", Updated: at(-5)}}, at(1), at(2)},
 		{"nor does its return show one", []nova.Service{{Host: "a", Updated: at(1)}, {Host: "b", Updated: at(-5)}}, at(1), at(2)},
 	} {
-		if w.Observe(look.services, at(n)); w.Since != look.since || w.NoneSince != look.none {
+		if w.Observe(look.services, nil, at(n)); w.Since != look.since || w.NoneSince != look.none {
 			t.Errorf("%s: since %v, none since %v", look.what, w.Since, w.NoneSince)
 		}
 	}

@@ -92,15 +92,24 @@ func (s service) id() string {
 // Services lists the nova-computes of all cells. The hosts of a cell that is down are Partial. Before 2.69 they are
 // missing.
 func (c *Client) Services(ctx context.Context) ([]Service, error) {
-	all, err := list[service](ctx, c, request{
-		op: "list compute services", path: "os-services", query: url.Values{"binary": {"nova-compute"}},
-	}, "services")
+	return c.services(ctx, "list compute services", "nova-compute")
+}
+
+// Conductors lists the nova-conductors. Only their IDs, hosts and heartbeats mean anything.
+func (c *Client) Conductors(ctx context.Context) ([]Service, error) {
+	return c.services(ctx, "list Nova's conductors", "nova-conductor")
+}
+
+// services lists the services of one kind, and notes their newest heartbeat.
+func (c *Client) services(ctx context.Context, op, binary string) ([]Service, error) {
+	r := request{op: op, path: "os-services", query: url.Values{"binary": {binary}}}
+	all, err := list[service](ctx, c, r, "services")
 	if err != nil {
 		return nil, err
 	}
 	services, newest := make([]Service, 0, len(all)), time.Time{}
 	for _, s := range all {
-		if s.Binary != "nova-compute" {
+		if s.Binary != binary {
 			continue
 		}
 		one := Service{Host: s.Host, Partial: true}

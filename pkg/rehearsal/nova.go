@@ -204,6 +204,7 @@ func (c client) RootOnVolume(_ context.Context, s nova.Server) (bool, error) {
 
 func (client) Ready(context.Context) error                          { return nil }
 func (client) Skew() nova.Skew                                      { return nova.Skew{} }
+func (client) Conductors(context.Context) ([]nova.Service, error)   { return nil, nil }
 func (client) MissingServices(context.Context) ([]string, error)    { return nil, nil }
 func (client) IsGuestRunning(context.Context, string) (bool, error) { return true, nil }
 func (client) PendingActions(context.Context, string, string) ([]nova.PendingAction, error) {

@@ -167,6 +167,11 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 	return services, err
 }
 
+func (p *process) Conductors(ctx context.Context) (all []nova.Service, err error) {
+	err = p.request(ctx, "services", "conductors", func() (err error) { all, err = p.direct().Conductors(ctx); return err })
+	return all, err
+}
+
 func (p *process) ForceDown(ctx context.Context, s nova.Service, reason string) error {
 	return p.request(ctx, "service", s.Host, func() error {
 		p.w.log("%s forces %s down: %s", p.id, s.Host, reason)

@@ -97,6 +97,16 @@ func (c *Cloud) beat(h *host) time.Time {
 	return last.Add(-last.Sub(h.firstBeat) % c.cfg.ReportInterval)
 }
 
+// ControllerBeat returns the last heartbeat of the controller's services that has reached the database.
+func (c *Cloud) ControllerBeat() time.Time {
+	defer c.look()()
+	last := c.now
+	if c.writes.frozen {
+		last = c.locked
+	}
+	return seconds(last.Truncate(c.cfg.ReportInterval))
+}
+
 func (c *Cloud) shown(h *host) time.Time {
 	if beat := c.beat(h); beat.After(h.updated) {
 		return beat

@@ -51,7 +51,8 @@ func (s *Server) listServices(r *request) (any, error) {
 	for n, c := range controllers {
 		if wanted(q, "host", "controller") && wanted(q, "binary", c.binary) {
 			list = append(list, serviceBody(r, c.binary, novasim.Service{Number: 1000 + n, Service: nova.Service{
-				ID: c.id, Host: "controller", Zone: "internal", Up: true, Enabled: true, Updated: r.now,
+				ID: c.id, Host: "controller", Zone: "internal", Up: true, Enabled: true,
+				Updated: s.cloud.ControllerBeat(),
 			}}))
 		}
 	}
