@@ -56,6 +56,10 @@ func (h hypervisor) id() string {
 	return h.ID
 }
 
+func (h hypervisor) hypervisor() Hypervisor {
+	return Hypervisor{ID: h.ID, Host: h.Service.Host, Name: h.Name, Type: h.Type, Address: h.Address}
+}
+
 // noUptime is the highest microversion at which Nova does not query hosts for their uptime. Above it, Nova responds
 // with 500 after a minute if a host is dead but still considered up (seen on Nova 26.2).
 const noUptime microversion = 87
@@ -72,7 +76,7 @@ func (c *Client) hypervisorsBy(ctx context.Context, op string, query url.Values)
 	}, "hypervisors")
 	var hypervisors []Hypervisor
 	for _, h := range all {
-		one := Hypervisor{ID: h.ID, Host: h.Service.Host, Name: h.Name, Type: h.Type, Address: h.Address}
+		one := h.hypervisor()
 		hypervisors = append(hypervisors, one)
 		c.hypervisors.Store(one.Host, one)
 		c.providers.Store(one.ID, one.Host)
@@ -90,6 +94,11 @@ func (c *Client) Hypervisor(ctx context.Context, host string) (Hypervisor, error
 	// hypervisors. The search is not paginated, and returns ErrNotFound if nothing matches.
 	for _, query := range []url.Values{{"hypervisor_hostname_pattern": {host}}, {"limit": {pageSize}}} {
 		all, err := c.hypervisorsBy(ctx, "find the hypervisor of "+host, query)
+		if mayBeCellFailure(err) && c.onlyAnotherCellIsDown(ctx, host) {
+			if h, found := c.hypervisorByProvider(ctx, host); found {
+				all, err = []Hypervisor{h}, nil
+			}
+		}
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return Hypervisor{}, err
 		}

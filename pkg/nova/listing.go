@@ -2,7 +2,6 @@ package nova
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -108,19 +107,6 @@ func (c *Client) listing(ctx context.Context, host string) (l Listing, err error
 		l.OnHost = append(l.OnHost, s.ID)
 	}
 	return l, err
-}
-
-// failedElsewhere reports whether a query about a host failed for a reason other than the host's own cell: a policy
-// denies it, or only another cell is down. The caller then falls back to fetching the list a second time, as both
-// lists are unlikely to miss the same instance.
-func (c *Client) failedElsewhere(ctx context.Context, err error, host string) bool {
-	if !errors.Is(err, ErrAnswered) {
-		return errors.Is(err, ErrRefused)
-	}
-	services, err := c.Services(ctx)
-	down := func(s Service) bool { return s.Partial }
-	ours := func(s Service) bool { return s.Partial && s.Host == host }
-	return err == nil && slices.ContainsFunc(services, down) && !slices.ContainsFunc(services, ours)
 }
 
 // serversAsListed returns Nova's server list for a host, which may be incomplete.

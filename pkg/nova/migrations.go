@@ -121,12 +121,14 @@ func (c *Client) evacuations(ctx context.Context, op string, query url.Values, s
 	return c.completeMigrations(ctx, op, query, since, allPages)
 }
 
-// completeMigrations is migrations for the records of a host or of an instance, and never omits one silently.
+// completeMigrations is migrations for the records of a host or of an instance, and never omits one silently. Every
+// list on which a decision depends goes through it.
 //
 // If the cell's database is unavailable, Nova returns an empty page with status 200 (see Listing). A non-empty page
 // is complete, because all records of a host or instance are in one cell. After an empty page, the query is
 // repeated with a microversion below 2.59, at which Nova returns an error if the database is unavailable
-// (nova/compute/api.py, get_migrations; seen on Nova 26.2).
+// (nova/compute/api.py, get_migrations; seen on Nova 26.2). That query fails for any cell that is down. If it is only
+// another one, a second page has to confirm the first.
 func (c *Client) completeMigrations(
 	ctx context.Context, op string, query url.Values, since time.Time, enough func(page []migration) bool,
 ) ([]Migration, error) {
@@ -136,7 +138,8 @@ func (c *Client) completeMigrations(
 		return records, err
 	}
 	records, _, err = c.migrations(ctx, unpaged, since, allPages)
-	if host := query.Get("host"); host != "" && c.failedElsewhere(ctx, err, host) {
+	host, id := query.Get("host"), query.Get("instance_uuid")
+	if host != "" && c.failedElsewhere(ctx, err, host) || id != "" && c.failedElsewhereFor(ctx, err, id) {
 		records, _, err = c.migrations(ctx, paged, since, allPages)
 	}
 	return records, err
@@ -154,11 +157,8 @@ func (c *Client) LatestEvacuations(ctx context.Context, limit int) ([]Migration,
 func (c *Client) DecidedResizes(ctx context.Context, host string) ([]Migration, error) {
 	var decided []Migration
 	for _, status := range []Status{StatusConfirming, StatusReverting, StatusReverted} { // no other type has these
-		r := request{
-			op: "list resizes of " + host, maxVersion: noPages, // see completeMigrations
-			query: url.Values{"host": {host}, "status": {string(status)}},
-		}
-		records, _, err := c.migrations(ctx, r, time.Time{}, allPages)
+		query := url.Values{"host": {host}, "status": {string(status)}}
+		records, err := c.completeMigrations(ctx, "list resizes of "+host, query, time.Time{}, allPages)
 		if err != nil {
 			return nil, err
 		}

@@ -197,7 +197,11 @@ const ReturnedReason = record.ReasonPrefix + ": the host has run since its fenci
 // ForceDown sets forced_down on a service. Unless disable is empty, the same request disables the service with that
 // reason. It is idempotent; Services shows whether it took effect.
 func (c *Client) ForceDown(ctx context.Context, svc Service, disable string) error {
-	return c.update(ctx, "force down "+svc.Host, svc, Down(disable))
+	err := c.update(ctx, "force down "+svc.Host, svc, Down(disable))
+	if errors.Is(err, ErrAnswered) && c.onlyAnotherCellIsDown(ctx, svc.Host) {
+		return c.forceDownByName(ctx, svc.Host, disable)
+	}
+	return err
 }
 
 // ForceUp clears forced_down, so that the host's heartbeat counts again. A disabled service remains disabled.

@@ -59,7 +59,7 @@ func (s *Supervisor) inboundMigration(ctx context.Context, host string) (blocker
 // elsewhere. Once host has returned to service, the evacuation appears to be in progress until it is overdue.
 func (s *Supervisor) inboundEvacuation(ctx context.Context, host string,
 	cloud hostname.Directory) (found blocker, active bool, err error) {
-	for _, from := range s.sources(cloud) {
+	for _, from := range s.sourcesFor(host, cloud) {
 		open, err := s.evacuationsInProgress(ctx, from.host)
 		if err != nil {
 			return blocker{}, false, err

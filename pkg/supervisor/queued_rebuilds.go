@@ -21,7 +21,7 @@ const retriedRebuildTimeout = 2 * time.Minute
 func (s *Supervisor) queuedRebuild(
 	ctx context.Context, host string, cloud hostname.Directory,
 ) (found blocker, retried bool, err error) {
-	for _, from := range s.sources(cloud) {
+	for _, from := range s.sourcesFor(host, cloud) {
 		rebuilds, err := nova.QueuedRebuilds(ctx, s.Nova, host, from.host)
 		if err != nil {
 			return blocker{}, false, err

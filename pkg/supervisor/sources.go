@@ -3,6 +3,7 @@ package supervisor
 import (
 	"context"
 
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
@@ -17,16 +18,18 @@ type source struct {
 	stalled bool
 }
 
-// sources returns the hosts that are being evacuated: those with an unfinished record, and those that are forced down
-// without a record here, which another cluster or an operator evacuates. Hosts unknown to Nova are omitted, since no
-// evacuation from them can have been requested.
-func (s *Supervisor) sources(cloud hostname.Directory) []source {
+// sourcesFor returns the hosts whose evacuation may have sent an instance to host: those with an unfinished record, and
+// those that are forced down without a record here, which another cluster or an operator evacuates. Hosts unknown to
+// Nova are omitted, since no evacuation from them can have been requested. So are those of another cell that is down:
+// no evacuation leaves its cell, and Nova would fail every query about them.
+func (s *Supervisor) sourcesFor(host string, cloud hostname.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
+	own, _ := history.ServiceOf(cloud.Services, host)
 	for _, r := range s.cache.all() {
 		for _, service := range servicesOf(cloud, r.Record) {
 			recorded[service.Host] = true
-			if r.Err == nil && r.Unfinished() {
+			if r.Err == nil && r.Unfinished() && (!service.Partial || own.Partial) {
 				all = append(all, source{r.Host, service.Host, r.OnHold()})
 			}
 		}

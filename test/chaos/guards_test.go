@@ -72,6 +72,7 @@ type guards struct {
 	noRestartWatch        bool // a host with the gate does not restart its nova-compute on request
 	noRestartNote         bool // a host does not remember which request for a restart it has executed
 	noMaintenance         bool // a supervisor does not see maintenance mode
+	noCellFallback        bool // a list of migrations fails while any cell is down
 	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
 
 	config      string // no guard: the settings that this run has, as -config takes them
@@ -83,6 +84,8 @@ func (g guards) requiredFaults() string {
 	switch {
 	case g.noQueuedRPCCheck, g.noPurgeProof, g.noRelease:
 		return "users"
+	case g.noCellFallback:
+		return "cell"
 	case g.noConfirmation:
 		return heldRequests
 	case g.noGateCheck:
@@ -204,6 +207,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the restart of nova-compute", guards{noRestartWatch: true, config: "off,broker,gate"}, "an operator has to restart", 1},
 		{"the note of an executed restart", guards{noRestartNote: true, config: "off,broker,gate"}, "twice for one request", 1},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
+		{"the lists of migrations beside a dead cell", guards{noCellFallback: true}, "not finished", 1},
 		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 1},
 	} {
 		t.Run(c.name, func(t *testing.T) {

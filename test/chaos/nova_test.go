@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -269,7 +270,7 @@ func (p *process) LiveMigrations(
 ) (moving map[string]nova.Migration, err error) {
 	err = p.request(ctx, "migrations", host, func() (err error) {
 		moving, err = p.direct().LiveMigrations(ctx, host, servers, died)
-		return err
+		return cmp.Or(err, p.failIfAnyCellIsDown())
 	})
 	g := p.w.guards
 	maps.DeleteFunc(moving, func(_ string, m nova.Migration) bool {

@@ -31,6 +31,7 @@ var ordinaryFaults = []struct {
 	{"cib", (*world).restoreOlderCIB},
 	{"broker", (*world).brokerFails},
 	{"brokernode", (*world).brokerLosesNode},
+	{"cell", (*world).otherCellDies},
 	{"drains", (*world).operatorsDrain},
 	{"maintenance", (*world).operatorsMaintain},
 	{"libvirt", (*world).firstLosesLibvirt},

@@ -77,6 +77,10 @@ func (s *Server) controlRoutes() {
 			s.cloud.SetOutage(o)
 			return object{}, nil
 		}),
+		"POST /control/cell": reading(func(_ *http.Request, cell novasim.Cell) (any, error) {
+			s.cloud.SetSecondCell(cell)
+			return object{}, nil
+		}),
 		"POST /control/catalogue": reading(func(_ *http.Request, change struct{ Missing []string }) (any, error) {
 			s.SetMissing(change.Missing...)
 			return object{}, nil

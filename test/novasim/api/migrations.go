@@ -19,9 +19,13 @@ func (s *Server) listMigrations(r *request) (any, error) {
 	}
 	list := slices.DeleteFunc(s.cloud.Migrations(q.Get("host")), func(m novasim.Migration) bool {
 		return !wanted(q, "instance_uuid", m.Instance) || !wanted(q, "status", string(m.Status)) ||
-			!wanted(q, "source_compute", m.Source) || !wanted(q, "migration_type", string(m.Kind))
+			!wanted(q, "source_compute", m.Source) || !wanted(q, "migration_type", string(m.Kind)) ||
+			s.cloud.QueryCellOf(m.Source) != nil
 	})
 	if r.version < 59 {
+		if err := s.cloud.QueryAllCells(); err != nil {
+			return nil, err
+		}
 		bodies := []any{}
 		for _, m := range list {
 			bodies = append(bodies, migrationBody(r, m))

@@ -50,7 +50,23 @@ func (s *Server) permitted(r *request, handle handler) (any, error) {
 	if id := r.PathValue("id"); r.confined && id != "" && strings.HasPrefix(r.URL.Path, "/v2.1/servers/") {
 		return nil, novasim.Refuse(404, "Instance %s could not be found.", id)
 	}
+	if err := s.queryCellOfInstance(r); err != nil {
+		if r.Method == http.MethodGet && r.URL.Path == "/v2.1/servers/"+r.PathValue("id") && r.version >= 69 {
+			return object{"server": object{"id": r.PathValue("id"), "status": "UNKNOWN"}}, nil
+		}
+		return nil, err
+	}
 	return handle(r)
+}
+
+// queryCellOfInstance returns the refusal of a request about an instance whose cell is down, or nil
+// (nova/compute/api.py, _get_instance_from_cell).
+func (s *Server) queryCellOfInstance(r *request) error {
+	if s.cloud.QueryAllCells() == nil || !strings.HasPrefix(r.URL.Path, "/v2.1/servers/") {
+		return nil
+	}
+	i, _ := s.cloud.Server(r.PathValue("id")) // the handler refuses one that does not exist
+	return s.cloud.QueryCellOf(i.Host)
 }
 
 // unexpected begins Nova's message about an error that it did not expect.

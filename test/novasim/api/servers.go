@@ -74,7 +74,8 @@ func (s *Server) listServers(r *request) (any, error) {
 	// The administrator's own project has no instances.
 	none := !q.Has("all_tenants") || !wanted(q, "project_id", tenant) || !wanted(q, "tenant_id", tenant)
 	list := slices.DeleteFunc(s.cloud.Servers(q.Get("host")), func(i novasim.Server) bool {
-		return none || !name.MatchString(i.Name) || q.Has("status") && !strings.EqualFold(q.Get("status"), i.Status)
+		return none || !name.MatchString(i.Name) || q.Has("status") && !strings.EqualFold(q.Get("status"), i.Status) ||
+			s.cloud.QueryCellOf(i.Host) != nil
 	})
 	if err := s.cloud.CanShowServers(); err != nil && len(list) > 0 && strings.HasSuffix(r.URL.Path, "/detail") {
 		return nil, err

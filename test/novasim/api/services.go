@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -48,6 +49,7 @@ var controllers = []struct{ binary, id string }{
 func (s *Server) listServices(r *request) (any, error) {
 	q := r.URL.Query()
 	list := []any{}
+	dead := s.cloud.HostsOfDeadCell()
 	for n, c := range controllers {
 		if wanted(q, "host", "controller") && wanted(q, "binary", c.binary) {
 			list = append(list, serviceBody(r, c.binary, novasim.Service{Number: 1000 + n, Service: nova.Service{
@@ -59,11 +61,16 @@ func (s *Server) listServices(r *request) (any, error) {
 	for _, service := range s.cloud.Services() {
 		service.Zone = "nova"
 		switch {
-		case !wanted(q, "host", service.Host) || !wanted(q, "binary", "nova-compute"):
-		case !r.lost:
+		case slices.Contains(dead, service.Host):
+		case r.lost:
+			dead = append(slices.Clip(dead), service.Host)
+		case wanted(q, "host", service.Host) && wanted(q, "binary", "nova-compute"):
 			list = append(list, serviceBody(r, "nova-compute", service))
-		case r.version >= 69: // nova/api/openstack/compute/services.py, _get_service_detail
-			list = append(list, object{"binary": "nova-compute", "host": service.Host, "status": "UNKNOWN"})
+		}
+	}
+	for _, host := range dead { // nova/api/openstack/compute/services.py, _get_service_detail
+		if r.version >= 69 && wanted(q, "host", host) && wanted(q, "binary", "nova-compute") {
+			list = append(list, object{"binary": "nova-compute", "host": host, "status": "UNKNOWN"})
 		}
 	}
 	return object{"services": list}, nil
@@ -103,6 +110,9 @@ func (s *Server) putService(r *request) (any, error) {
 	if !found {
 		return nil, novasim.Refuse(404, "Service %s could not be found.", id)
 	}
+	if err := s.cloud.SearchCellsFor(service.Host); err != nil {
+		return nil, err
+	}
 	err := s.cloud.SetService(service.Host, change)
 	service, _ = s.find(withID)
 	return object{"service": serviceBody(r, "nova-compute", service)}, err
@@ -111,11 +121,12 @@ func (s *Server) putService(r *request) (any, error) {
 // putServiceAction is PUT /os-services/force-down and the like, below 2.53, as the older agents ask.
 func (s *Server) putServiceAction(r *request, action string) (any, error) {
 	var body struct {
-		Host       string `json:"host"`
-		Binary     string `json:"binary"`
-		ForcedDown *bool  `json:"forced_down"`
+		Host       string  `json:"host"`
+		Binary     string  `json:"binary"`
+		ForcedDown *bool   `json:"forced_down"`
+		Reason     *string `json:"disabled_reason"`
 	}
-	if err := strict(r.body, &body); err != nil {
+	if err := cmp.Or(strict(r.body, &body), s.cloud.QueryCellOf(body.Host)); err != nil {
 		return nil, err
 	}
 	answer, change := object{"host": body.Host, "binary": body.Binary}, nova.ServiceChange{}
@@ -124,6 +135,9 @@ func (s *Server) putServiceAction(r *request, action string) (any, error) {
 		change.ForcedDown, answer["forced_down"] = body.ForcedDown, *body.ForcedDown
 	case action == "enable", action == "disable":
 		change.Status, answer["status"] = new(action+"d"), action+"d"
+	case action == "disable-log-reason" && body.Reason != nil:
+		change = nova.ServiceChange{Status: new("disabled"), DisabledReason: body.Reason}
+		answer["status"], answer["disabled_reason"] = "disabled", *body.Reason
 	default:
 		return nil, novasim.Refuse(404, "Unknown action")
 	}
@@ -144,6 +158,9 @@ func hypervisorBody(r *request, s novasim.Service) object {
 }
 
 func (s *Server) listHypervisors(r *request) (any, error) {
+	if err := s.cloud.QueryAllCells(); err != nil {
+		return nil, err
+	}
 	pattern := r.URL.Query().Get("hypervisor_hostname_pattern")
 	list := []any{}
 	for _, service := range s.cloud.Services() {
@@ -182,7 +199,7 @@ func (s *Server) showUptime(r *request) (any, error) {
 		return nil, novasim.Refuse(404, "The resource could not be found.")
 	}
 	uptime, err := s.cloud.Uptime(service.Host)
-	if err != nil {
+	if err = cmp.Or(s.cloud.SearchCellsFor(service.Host), err); err != nil {
 		return nil, err
 	}
 	days, hours, minutes := int(uptime.Hours())/24, int(uptime.Hours())%24, int(uptime.Minutes())%60
@@ -206,6 +223,9 @@ func (s *Server) showHypervisor(r *request) (any, error) {
 		return nil, novasim.Refuse(404, "Hypervisor with ID '%s' could not be found.", id)
 	case noUptime(r, service):
 		return nil, errUptime
+	}
+	if err := s.cloud.SearchCellsFor(service.Host); err != nil {
+		return nil, err
 	}
 	body, servers := hypervisorBody(r, service), []any{}
 	for _, i := range s.cloud.OnHost(service.Host) {
