@@ -4,16 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os/exec"
 	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
 // ErrNotRecorded means that the host has no record, so that no supervisor will ask for a restart.
 var ErrNotRecorded = errors.New("this host has no record, so nova-compute needs no restart")
+
+var errNoNode = errors.New("matches no cluster node")
 
 // RestartWatch waits on a compute host until the host's record asks for a restart of nova-compute. It decides nothing,
 // and leaves the restart to its caller, which may be outside its container.
@@ -27,6 +31,8 @@ type RestartWatch struct {
 	Announce func(ctx context.Context, runs bool) error
 	// Take notes that a request is being executed. It returns false if it was before.
 	Take func(request string) (bool, error)
+
+	node string // the host's name in the cluster, once that is known
 }
 
 // withdrawTimeout limits the withdrawal of the announcement.
@@ -34,7 +40,7 @@ const withdrawTimeout = 5 * time.Second
 
 // Wait returns nil when nova-compute is to be restarted. The caller then calls it again. After an error the watch is
 // over: that is ErrNotRecorded in the usual case.
-func (w RestartWatch) Wait(ctx context.Context) error {
+func (w *RestartWatch) Wait(ctx context.Context) error {
 	w.Gate.Nova = nil // its answer would hide that the records cannot be trusted
 	err := w.awaitRequest(ctx)
 	if err != nil {
@@ -45,12 +51,12 @@ func (w RestartWatch) Wait(ctx context.Context) error {
 	return err
 }
 
-func (w RestartWatch) awaitRequest(ctx context.Context) error {
+func (w *RestartWatch) awaitRequest(ctx context.Context) error {
 	lastFailure := ""
 	for range loop.Every(ctx, w.Gate.PollInterval, loop.Immediately) {
 		request, err := w.poll(ctx)
 		switch {
-		case errors.Is(err, ErrNotRecorded), errors.Is(err, exec.ErrNotFound):
+		case errors.Is(err, ErrNotRecorded), errors.Is(err, errNoNode), errors.Is(err, exec.ErrNotFound):
 			return err
 		case err != nil && err.Error() != lastFailure && ctx.Err() == nil:
 			lastFailure = err.Error()
@@ -69,16 +75,35 @@ func (w RestartWatch) awaitRequest(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// poll returns the ID of the request that is to be executed now, or "".
-func (w RestartWatch) poll(ctx context.Context) (request string, err error) {
-	request, err = w.request(ctx)
-	if errors.Is(err, ErrNotRecorded) {
-		// Until the node has joined a partition with quorum, its CIB may predate its fencing.
-		if _, gateErr := w.Gate.Check(ctx); gateErr != nil {
-			return "", gateErr
-		}
-		request, err = w.request(ctx)
+// identify finds the host's node as the gate does: a remote node may lack crm_node. It needs quorum, because until then
+// the node's CIB may predate its fencing.
+func (w *RestartWatch) identify(ctx context.Context) error {
+	names := []string{w.Gate.Host}
+	if node := w.Gate.Node(ctx); node != "" {
+		names = []string{node}
 	}
+	view, err := w.Gate.Members.View(ctx)
+	if err != nil {
+		return err
+	}
+	if !view.Quorum {
+		return fmt.Errorf("%w: this node's partition has no quorum", cib.ErrUnavailable)
+	}
+	w.node = hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), names...)
+	if w.node == "" {
+		return fmt.Errorf("%s %w: set --host to this host's name in the cluster", names[0], errNoNode)
+	}
+	return nil
+}
+
+// poll returns the ID of the request that is to be executed now, or "".
+func (w *RestartWatch) poll(ctx context.Context) (request string, err error) {
+	if w.node == "" {
+		if err := w.identify(ctx); err != nil {
+			return "", err
+		}
+	}
+	request, err = w.request(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -93,16 +118,12 @@ func (w RestartWatch) poll(ctx context.Context) (request string, err error) {
 }
 
 // request reads the records of this node, and returns the ID of the request that stands, or "".
-func (w RestartWatch) request(ctx context.Context) (string, error) {
+func (w *RestartWatch) request(ctx context.Context) (string, error) {
 	all, err := w.Gate.Records.Query(ctx)
 	if err != nil {
 		return "", err
 	}
-	node := w.Gate.Node(ctx)
-	if node == "" {
-		return "", errors.New("the cluster does not name this node")
-	}
-	own := slices.DeleteFunc(all, func(r cib.Stored) bool { return r.NodeName() != node })
+	own := slices.DeleteFunc(all, func(r cib.Stored) bool { return r.NodeName() != w.node })
 	if len(own) == 0 {
 		return "", ErrNotRecorded
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
+var inCluster = nodes("compute-1 compute-10")
+
 // requesting returns a record that asks for the restart of this number.
 func requesting(host string, number int) record.Record {
 	now := time.Now()
@@ -29,8 +31,8 @@ func watchOf(t *testing.T, members view, stamp *Stamp, records ...record.Record)
 		must(t, err)
 	}
 	return RestartWatch{
-		Gate: Gate{Host: "compute-1", Records: store, Members: members, PollInterval: time.Second, Notify: func(string) {},
-			Node: func(context.Context) string { return "compute-1" }},
+		Gate: Gate{Host: "compute-1.example.org", Records: store, Members: members, PollInterval: time.Second, Notify: func(string) {},
+			Node: func(context.Context) string { return "" }}, // Debian 13's remote nodes have no crm_node
 		Announce: func(_ context.Context, runs bool) error { *announced = runs; return nil },
 		Take:     stamp.TakeRestart,
 	}, announced
@@ -53,15 +55,16 @@ func TestWhatEndsTheRestartWatch(t *testing.T) {
 		records []record.Record
 		want    error
 	}{
-		{"a request", joined, []record.Record{own}, nil},
-		{"one under the name of its plug", joined, []record.Record{byPlug}, nil},
-		{"no record", joined, nil, ErrNotRecorded},
-		{"another host's request", joined, []record.Record{requesting("compute-10", 1)}, ErrNotRecorded},
-		{"a record without a request", joined, []record.Record{requesting("compute-1", 0)}, waits},
-		{"a withdrawn request", joined, []record.Record{own.Returned("", time.Now())}, waits},
+		{"a request", inCluster, []record.Record{own}, nil},
+		{"one under the name of its plug", inCluster, []record.Record{byPlug}, nil},
+		{"no node of its name", nodes("node-7"), []record.Record{own}, errNoNode},
+		{"no record", inCluster, nil, ErrNotRecorded},
+		{"another host's request", inCluster, []record.Record{requesting("compute-10", 1)}, ErrNotRecorded},
+		{"a record without a request", inCluster, []record.Record{requesting("compute-1", 0)}, waits},
+		{"a withdrawn request", inCluster, []record.Record{own.Returned("", time.Now())}, waits},
 		{"a request without quorum", view{}, []record.Record{own}, waits},
 		{"no record without quorum", view{}, nil, waits},
-		{"a request while another record holds the gate", joined, []record.Record{own, duplicate}, waits},
+		{"a request while another record holds the gate", inCluster, []record.Record{own, duplicate}, waits},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -82,7 +85,7 @@ func TestEachRequestForARestartIsExecutedOnce(t *testing.T) {
 			want   error
 		}{{1, nil}, {1, context.DeadlineExceeded}, {2, nil}} {
 			r.Restart.Number = step.number
-			w, _ := watchOf(t, joined, stamp, r)
+			w, _ := watchOf(t, inCluster, stamp, r)
 			if err := waitAMinute(t, w); !errors.Is(err, step.want) {
 				t.Errorf("step %d: got %v, want %v", n, err, step.want)
 			}
@@ -94,7 +97,7 @@ func TestARestartThatCannotBeNotedIsLeftToAnOperator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		stamp := stampInFakeBoot(t)
 		must(t, os.WriteFile(filepath.Dir(stamp.path), nil, 0o600))
-		w, announced := watchOf(t, joined, stamp, requesting("compute-1", 1))
+		w, announced := watchOf(t, inCluster, stamp, requesting("compute-1", 1))
 		if err := waitAMinute(t, w); err == nil || errors.Is(err, context.DeadlineExceeded) || *announced {
 			t.Errorf("got %v; announced: %v", err, *announced)
 		}

@@ -43,20 +43,17 @@ func (w *world) startRestartWatch(host string, boot int) {
 func (w *world) restartWatch(host string, boot int, end func()) agent.RestartWatch {
 	m, node, last := w.machines[host], w.names[host].node, ""
 	var taken []string
+	endWithBoot := func() { // each poll calls Node or Announce
+		if w.ended.Load() || !w.inBoot(host, boot, func() {}) {
+			end()
+		}
+	}
 	return agent.RestartWatch{
-		Gate: agent.Gate{Host: node, Records: gateRecords{w.records, w}, Members: w,
+		Gate: agent.Gate{Host: node + ".internal", Records: gateRecords{w.records, w}, Members: w,
 			PollInterval: 5*time.Second + 37*time.Nanosecond, Notify: func(string) {},
-			Node: func(context.Context) string { // the watch calls it in each poll
-				connected := false
-				if w.ended.Load() || !w.inBoot(host, boot, func() { connected = m.connected(time.Now()) }) {
-					end()
-				}
-				if !connected {
-					return ""
-				}
-				return node
-			}},
+			Node: func(context.Context) string { endWithBoot(); return "" }},
 		Announce: func(_ context.Context, runs bool) error {
+			endWithBoot()
 			w.inBoot(host, boot, func() {
 				if m.announcedBoot = 0; runs {
 					m.announcedBoot = boot + 1
