@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/operator"
@@ -81,6 +82,9 @@ func (conn connections) withMonitoring(o supervisor.Options) supervisor.Options 
 	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime
 	o.Attribute = func(ctx context.Context, name string) (map[string]string, error) {
 		return cluster.Attribute(name).Values(ctx)
+	}
+	o.WhyNotMovable = func(ctx context.Context, host string, unhealthy []string) (string, error) {
+		return check.WhyNotMovable(ctx, conn.nova, conn.cfg.Supervisor, host, unhealthy)
 	}
 	return o
 }

@@ -179,6 +179,8 @@ type Facts struct {
 	Records []cib.Stored
 	// StatusHosts are the entries of status, which lists the hosts that are not proven to be protected.
 	StatusHosts []status.Host
+	// Unhealthy are the hosts with a bad health attribute.
+	Unhealthy []string
 	// Disarmed are the operators' maintenance windows.
 	Disarmed   []record.Disarmed
 	Supervisor settings.Settings

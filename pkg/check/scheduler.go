@@ -115,7 +115,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			}
 		}
 	}
-	allocations, isListed := p.allocations(), map[string]bool{}
+	allocations, isListed, avoided := p.allocations(), map[string]bool{}, f.avoidedHosts("")
 	for _, h := range p.Hypervisors {
 		service, known := services[h.Host]
 		if !known || service.Partial || h.Type == nova.Ironic {
@@ -128,7 +128,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		// A host in reserve is enabled when it is needed.
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value)
 		dest.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !dest.traits[disabledTrait])
-		if _, inPlacement := p.Usage[h.ID]; !inPlacement {
+		if _, inPlacement := p.Usage[h.ID]; !inPlacement || slices.Contains(avoided, h.Host) {
 			dest.usable = false
 		}
 		inv.hosts = append(inv.hosts, dest)

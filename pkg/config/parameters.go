@@ -452,6 +452,14 @@ func table(c *Config) []Parameter {
 				"#health are always watched, and are bad if they are red.",
 		},
 		{
+			Name: "fence_unhealthy_after", Group: Supervision, Kind: Seconds, MaxDuration: maxDelay, Default: "0",
+			Placeholder: "seconds", dest: &c.Supervisor.Health.FenceAfter,
+			Short: "how long a health attribute may be bad before its host is fenced",
+			Long: "How many seconds an attribute of health_attributes may be bad on a single host before that host is " +
+				"fenced and evacuated, if all its running instances can move. 300 is recommended, and less than 60 " +
+				"counts as 60. With 0, no host is fenced for its health.",
+		},
+		{
 			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180",
 			Placeholder: "seconds", dest: &c.Supervisor.VerifyTimeout, zeroDisables: true,
 			Short: "seconds before an evacuated guest without a sign of life is reported",

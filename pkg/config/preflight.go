@@ -27,6 +27,9 @@ func (c Config) CheckCommands() error {
 // None of them is a reason to refuse the start: the file may be installed later, and a lost notification must not
 // cost an evacuation. Load and Validate check the files that a login needs.
 func (c Config) FileWarnings() (warnings []string) {
+	if health := c.Supervisor.Health; health.FenceAfter > 0 && len(health.Attributes) == 0 {
+		warnings = append(warnings, "fence_unhealthy_after has no effect without health_attributes")
+	}
 	switch {
 	case c.WebhookSecretFile == "":
 	case c.Webhook == "":

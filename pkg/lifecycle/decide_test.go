@@ -88,7 +88,7 @@ func TestDecide(t *testing.T) {
 	// These obstacles keep a host that is on from service, unless an operator wants it back.
 	overruled := []string{
 		"it is joining the cluster", "an instance of another host is headed for it", "an operator lets it in",
-		"it was fenced too often", "it has not been well for long",
+		"it was fenced too often", "it has not been well for long", "a health attribute is not good",
 	}
 	empty, occupied := record.Record{Host: "compute-1"}, record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}
 	justStopped := func(facts map[Query]Result) map[Query]Result {
@@ -261,6 +261,7 @@ func TestDecide(t *testing.T) {
 		{"it has rebooted while an instance was being moved to it", on, nil, because(QueryInboundMigrations), "", Write, cellDown("compute-1")},
 		{"an operator lets it in", on, func(h *State) { h.Settings.ManualReturn = true }, nil, "", Write, manualAdmit("compute-1")},
 		{"it was fenced too often", on, func(h *State) { h.Settings.Flapping = settings.Flapping{Fencings: 1, Within: time.Hour} }, from("compute-1", nova.StatusCompleted), "", Write, flaps("compute-1", 1, time.Hour)},
+		{"a health attribute is not good", on, func(h *State) { h.AwaitedAttribute, h.Match.Service.ForcedDown = "storage", true }, nil, "", Write, awaitsHealth("compute-1", "storage")},
 		{"it has not been well for long", on, nil, yes(QueryHealthyDelay), "", Write, healthyDelayPending("compute-1", 0)},
 		{"another supervisor lets it in", on, nil, map[Query]Result{QueryTurn: {}}, "", Write, blocker{}},
 

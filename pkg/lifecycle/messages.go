@@ -217,6 +217,14 @@ func flaps(host string, times int, within time.Duration) blocker {
 	}
 }
 
+// awaitsHealth reports that a health attribute of the host is not good. Its agent has the time of a boot to set it.
+func awaitsHealth(host, attribute string) blocker {
+	return record.NoActionNeeded(record.ReasonUnhealthy,
+		fmt.Sprintf("%s is up, but has not passed its health check %s.", host, attribute),
+		"It returns to service when it does.",
+	).Unless(powerOnTimeout, "repair the host. To return it to service anyway: nova-evac admit "+host)
+}
+
 // healthyDelayPending reports that the host has not yet been healthy for healthy_delay.
 func healthyDelayPending(host string, delay time.Duration) blocker {
 	return record.AsConfigured(record.ReasonDelay,

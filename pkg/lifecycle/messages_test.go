@@ -31,6 +31,7 @@ func TestMessages(t *testing.T) {
 	c.Add("notRestarted", notRestarted(record.Record{Host: "compute-1"}, permit.Disarmed))
 	c.Add("manualAdmit", manualAdmit("compute-1"))
 	c.Add("flaps", flaps("compute-1", 3, 24*time.Hour))
+	c.Add("awaitsHealth", awaitsHealth("compute-1", "storage"))
 	c.Add("healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute))
 	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
 	c.Add("wasShutDown", wasShutDown(burnt))

@@ -50,6 +50,8 @@ func (h *State) planReturn() Step {
 		return h.wait(h.inboundMigration())
 	case h.admitRequested(): // the operator overrules what follows
 		return h.returnStep()
+	case h.AwaitedAttribute != "" && h.Match.Service.OutOfService():
+		return h.waitQuietly(awaitsHealth(h.Host, h.AwaitedAttribute))
 	case h.Settings.ManualReturn:
 		return h.waitQuietly(manualAdmit(h.Host))
 	case !h.flapping().IsZero():

@@ -52,6 +52,8 @@ type State struct {
 	FencedAt         time.Time // the earliest moment at which it can have been fenced
 	// FencedAtColdStart is true if the record is Late, or losthosts.ColdStart finds that it should be.
 	FencedAtColdStart bool
+	// AwaitedAttribute is a health attribute that must be good before the host returns to service, or empty.
+	AwaitedAttribute string
 	// OtherVetoes are the vetoes that the fields above do not show.
 	OtherVetoes permit.Vetoes
 

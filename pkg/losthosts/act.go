@@ -113,6 +113,8 @@ func (m *Monitor) act(ctx context.Context) error {
 			}
 		case fence:
 			m.startFencing(ctx, h)
+		case fenceUnhealthy:
+			m.startHealthFencing(ctx, h)
 		case startGuests:
 			errs = append(errs, m.recordAsRebooted(ctx, h))
 		}
@@ -154,7 +156,7 @@ func (m *Monitor) dueActions() map[string]action {
 		a := actions[h.name]
 		if a != h.attempt.action {
 			h.attempt = attempt{action: a, next: now}
-			if a == fence { // nothing else keeps two supervisors from requesting it
+			if a == fence || a == fenceUnhealthy { // nothing else keeps two supervisors from requesting it
 				h.attempt.next = now.Add(m.State.TurnDelay(m.facts.View))
 			}
 		}

@@ -66,6 +66,8 @@ type Account struct {
 	ColdStart ColdStart
 	// Vetoes are the objections that the cluster and Nova show, by node.
 	Vetoes map[string]permit.Vetoes
+	// AwaitedAttributes has, by node, a health attribute that must be good before the host returns to service.
+	AwaitedAttributes map[string]string
 	// Plugs are the names under which the nodes are recorded.
 	Plugs map[string]string
 	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
@@ -88,7 +90,7 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{},
-		Vetoes: map[string]permit.Vetoes{}}
+		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}}
 	hosts := f.hosts()
 	a.ColdStart = coldStartOf(f, hosts)
 	named := map[condition][]host{}
@@ -107,6 +109,7 @@ func Classify(f Facts) Account {
 			a.ShutDown = append(a.ShutDown, h.name)
 		}
 		a.Vetoes[h.name] = h.vetoes
+		a.AwaitedAttributes[h.name] = h.awaitedAttribute()
 		a.Census.Hosts++
 		a.Census.Names = append(a.Census.Names, h.novaName())
 		switch c {

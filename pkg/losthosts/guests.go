@@ -235,7 +235,7 @@ func (m *Monitor) countInstances(ctx context.Context, h host) error {
 	leaving := outage{from: h.clock.Time(cmp.Or(h.leftAt, h.now).Add(-nova.UptimeResolution)), to: h.clock.Time(h.now)}
 	for _, i := range servers {
 		switch {
-		case i.Partial, slices.Contains([]string{"active", "paused", "rescued", "resized"}, i.VMState):
+		case i.Running():
 			count.running++
 		case i.VMState == "stopped":
 			state, err := m.guestState(ctx, i, leaving, nil)

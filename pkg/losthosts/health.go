@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file follows the hosts that are up and do not work: those with a bad health attribute, and those whose
@@ -35,6 +36,9 @@ type healthMemory struct {
 	checks map[string]*healthCheck
 	// noLibvirtSince is since when Nova has had the host up and disabled by its own nova-compute; zero if it has not.
 	noLibvirtSince time.Time
+	// liveSince is since when the cluster has had the host online; zero if it has not.
+	liveSince     time.Time
+	healthFencing healthFencing
 }
 
 // healthCheck is the history of one attribute of one host.
@@ -45,6 +49,12 @@ type healthCheck struct {
 	health cluster.Health
 	// faultSince is when the present fault began; zero if there is none. badAt is its latest bad reading.
 	faultSince, badAt time.Time
+	// since is since when every reading has been health. unresolved is true if none has been good since a bad one.
+	since      time.Time
+	unresolved bool
+	// wasGood is true if the attribute has been good since the host was last out of service. wasFenced is true if it was
+	// bad then, until it has been good for relapseTime.
+	wasGood, wasFenced bool
 	// named is true once the fault has outlasted faultGrace, on this host or on another.
 	named bool
 	// faulty are all hosts on which the attribute has a fault, by their names in Nova. witnesses is the number of hosts
@@ -57,7 +67,10 @@ func (c *healthCheck) hasFault() bool { return !c.faultSince.IsZero() }
 
 // observe adds a reading. final is as in Facts.
 func (c *healthCheck) observe(health cluster.Health, now time.Time, final bool) {
-	c.health = health
+	if health != c.health {
+		c.health, c.since = health, now
+	}
+	c.unresolved = health == cluster.HealthBad || c.unresolved && health == cluster.HealthUnknown
 	switch {
 	case health == cluster.HealthBad:
 		c.faultSince, c.badAt = cmp.Or(c.faultSince, now), now
@@ -71,6 +84,10 @@ func (c *healthCheck) observe(health cluster.Health, now time.Time, final bool) 
 func (f Facts) noteHealth(hosts []host) {
 	for _, h := range hosts {
 		h.noteLibvirt()
+		h.liveSince = cmp.Or(h.liveSince, f.Now)
+		if !h.node.Live() {
+			h.liveSince = time.Time{}
+		}
 		maps.DeleteFunc(h.checks, func(name string, _ *healthCheck) bool { return f.Health[name] == nil })
 	}
 	for name, readings := range f.Health {
@@ -84,6 +101,7 @@ func (f Facts) noteHealth(hosts []host) {
 			c := h.check(name)
 			c.listed = slices.Contains(f.HealthSettings.Attributes, name)
 			c.observe(health, f.Now, f.Final)
+			h.noteFencedWithFault(c)
 			switch {
 			case c.hasFault():
 				faulty, named = append(faulty, h.novaName()), named || c.named
@@ -96,6 +114,7 @@ func (f Facts) noteHealth(hosts []host) {
 			c.faulty, c.witnesses, c.named = faulty, witnesses, named && c.hasFault()
 		}
 	}
+	f.noteHealthFencings(hosts)
 }
 
 // check returns the history of one of the host's attributes, which it begins if there is none.
@@ -137,17 +156,29 @@ func (h host) fault() *healthCheck {
 	})
 }
 
+// unhealthyHosts returns Nova's names of the hosts that have a fault, whether or not they are named yet.
+func (f Facts) unhealthyHosts() (names []string) {
+	for _, h := range f.hosts() {
+		if h.fault() != nil {
+			names = append(names, h.novaName())
+		}
+	}
+	return names
+}
+
+// isIdle reports whether Nova is known to have no running instance on the host.
+func (h host) isIdle() bool { return h.count.known() && h.count.running == 0 }
+
 // judgeHealth returns the condition of a host for which all other evidence has yielded c. Guests that may hang precede
 // any warning, and a known outage precedes them.
 func (h host) judgeHealth(c condition) condition {
 	fault := h.fault()
 	named := fault != nil && fault.named && h.isConnected()
-	idle := h.count.known() && h.count.running == 0
 	ownPage := c == guestsMayBeOff && h.condition == unhealthy // judgeEvidence takes any page for a possible boot
 	switch {
 	case h.disarmed, c == recovering && !h.isInService(), c.pages() && !ownPage:
 		return c
-	case named && !idle:
+	case named && !h.isIdle():
 		return unhealthy
 	case c != protected:
 		return c
@@ -163,7 +194,10 @@ func (h host) judgeHealth(c condition) condition {
 
 // healthPollInterval returns the poll interval that the host's health requires, beyond that of its condition.
 func (h host) healthPollInterval() time.Duration {
-	if h.fault() != nil {
+	switch {
+	case h.isOutOfService() && h.record.Power != record.PowerOff && h.fault() == nil && h.awaitedAttribute() != "":
+		return busyInterval // its return may wait for nothing else
+	case h.fault() != nil:
 		return watchInterval
 	}
 	return idleInterval

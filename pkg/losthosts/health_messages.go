@@ -1,6 +1,7 @@
 package losthosts
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -16,14 +17,25 @@ func (h host) healthMessage() record.Message {
 	m := record.Message{
 		Reason:  record.ReasonUnhealthy,
 		Problem: fmt.Sprintf("The health check %s fails on %s.", c.name, h.novaName()),
-		Next:    "Its guests may hang.",
+		Next:    "Its guests may hang. " + h.healthFencing.outlook(),
 		Action:  "Repair the host, or evacuate it: nova-evac host --fence " + h.novaName(),
 	}
-	if h.count.known() && h.count.running == 0 {
+	if h.isIdle() {
 		m.Next = "No instance runs there, but Nova may still start one."
 		m.Action = "Until it is repaired: openstack compute service set --disable " + h.novaName() + " nova-compute"
 	}
 	return m
+}
+
+// outlook says whether nova-evac will fence the host.
+func (f healthFencing) outlook() string {
+	switch v := cmp.Or(f.veto, f.forecast); {
+	case f.after == 0:
+		return "nova-evac does not fence it, because fence_unhealthy_after is not set."
+	case v != noVeto:
+		return "nova-evac does not fence it, because " + string(v) + "."
+	}
+	return "It is fenced and evacuated when the check has kept failing for " + record.FormatDuration(f.after) + "."
 }
 
 // sharedFault reports an attribute that is bad on several hosts.
@@ -45,7 +57,7 @@ func (s subject) libvirtIsLost() record.Message {
 	return record.Message{
 		Reason:  record.ReasonUnprotected,
 		Problem: fmt.Sprintf("nova-compute has lost libvirt on %s.", s),
-		Next:    "Guests keep running, so this is no reason for a fencing. Nova can neither manage them nor start others.",
+		Next:    "Guests keep running, so no host is fenced for this. Nova can neither manage them nor start others.",
 		Action:  "Check libvirt on the host: systemctl status libvirtd",
 	}
 }

@@ -7,9 +7,10 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// This file queries what the decisions about the hosts' health need.
+// This file queries what the decisions about the hosts' health need, and carries out their one action.
 
 // healthAttributes returns the sorted names of the attributes to watch.
 func (m *Monitor) healthAttributes() []string {
@@ -57,4 +58,53 @@ func (m *Monitor) rest(ctx context.Context, delay time.Duration) (woken bool) {
 		delay = min(delay-healthInterval, end.Sub(m.Now())) // the clock may have been set back
 	}
 	return m.await(ctx, delay)
+}
+
+// forecastTime limits the queries of one forecast, which read the inventory of the whole cloud.
+const forecastTime = time.Minute
+
+// forecastEvacuation finds out whether a host that may be fenced for its health could be evacuated. At most one host is
+// eligible at a time.
+func (m *Monitor) forecastEvacuation(ctx context.Context) (err error) {
+	for _, h := range m.facts.hosts() {
+		if !h.healthFencing.needsForecast(m.facts.Now) {
+			continue
+		}
+		h.healthFencing.forecast, err = m.forecast(ctx, h)
+		h.healthFencing.forecastAt = m.Now()
+	}
+	return err
+}
+
+func (m *Monitor) forecast(ctx context.Context, h host) (veto, error) {
+	ctx, cancel := context.WithTimeout(ctx, forecastTime)
+	defer cancel()
+	if !m.State.VersionsAgree(ctx) {
+		return vetoVersions, nil
+	}
+	held, err := m.State.GuardWouldHold(ctx, h.novaName())
+	switch {
+	case err != nil, m.WhyNotMovable == nil:
+		return vetoNoForecast, err
+	case held:
+		return vetoGuard, nil
+	}
+	why, err := m.WhyNotMovable(ctx, h.novaName(), m.facts.unhealthyHosts())
+	if err != nil {
+		return vetoNoForecast, err
+	}
+	return veto(why), nil
+}
+
+// startHealthFencing has a host fenced in the background. Should that fail, its time starts over.
+func (m *Monitor) startHealthFencing(ctx context.Context, h host) {
+	log, node := m.Log.WithField("host", h.novaName()), h.name
+	log.Warnf("the health check %s has failed for %s on this host alone: it is fenced and evacuated",
+		h.fault().name, record.FormatDuration(h.healthFencing.after))
+	h.healthFencing.eligibleSince = time.Time{}
+	m.fencings.Go(func() {
+		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
+			log.Warnf("fence the host: %v", err)
+		}
+	})
 }

@@ -43,6 +43,8 @@ type State interface {
 	VersionsAgree(ctx context.Context) bool
 	// GuardHolds reports whether a new evacuation would be held.
 	GuardHolds(ctx context.Context) (bool, error)
+	// GuardWouldHold is like GuardHolds, if a host that is up were down. host is its name in Nova.
+	GuardWouldHold(ctx context.Context, host string) (bool, error)
 	// TurnDelay returns how long this supervisor leaves a task to the others.
 	TurnDelay(view cluster.View) time.Duration
 	// Fence has a node fenced, and returns when it is off and recorded.
@@ -92,6 +94,8 @@ type Options struct {
 	// Attribute returns the values of a transient node attribute, by node. Optional: without it, no attribute is watched.
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
 	Health    settings.Health
+	// WhyNotMovable is as in package check. Optional: without it, no host is fenced for its health.
+	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
 	// Recovery is optional. Without it, hosts are only named.
 	Recovery Recovery
 	// ManualReturn is true if an operator has to admit each host.
@@ -357,6 +361,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	err = m.publishShutdowns(ctx)
 	err = errors.Join(err, m.recordHostsThatAreOff(ctx))
 	err = errors.Join(err, m.queryHosts(ctx))
+	err = errors.Join(err, m.forecastEvacuation(ctx))
 	err = errors.Join(err, m.act(ctx))
 	m.publish(m.classify(fencings), began)
 	return err

@@ -26,6 +26,8 @@ const (
 	fence
 	// startGuests records a host that has rebooted, so that its return to service starts the guests that are off.
 	startGuests
+	// fenceUnhealthy has a host fenced for a bad attribute: see health_fencing.go.
+	fenceUnhealthy
 )
 
 // plan returns the action that each host needs now, by node.
@@ -50,6 +52,8 @@ func (h host) nextAction() action {
 		return fence
 	case h.hasUnclaimedGuests() && h.guests.complete && h.isHealthy() && h.startVeto() == noVeto:
 		return startGuests
+	case h.healthFencing.isDue(h.now):
+		return fenceUnhealthy
 	}
 	return nothing
 }

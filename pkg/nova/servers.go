@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -61,6 +62,11 @@ type Server struct {
 // each state was tested on Nova 26.2).
 func (s Server) Evacuable() bool {
 	return s.VMState == "active" || s.VMState == "stopped" || s.VMState == "error"
+}
+
+// Running reports whether Nova has the instance in a state with a guest, or does not know its state.
+func (s Server) Running() bool {
+	return s.Partial || slices.Contains([]string{"active", "paused", "rescued", "resized"}, s.VMState)
 }
 
 // Settled reports whether the instance is on a host, and no move of it is in progress or has failed. It then needs no

@@ -13,6 +13,9 @@ const (
 	// FenceGone: it has running instances, and has given no sign of life for ten minutes. If it has left the cluster
 	// cleanly, its power devices must report it as off, or `absence_timeout` must have expired.
 	FenceGone Action = "fence a host that is gone"
+	// FenceUnhealthy: an attribute of `health_attributes` has been bad on it alone for `fence_unhealthy_after`, which is
+	// off by default, and all its running instances can move.
+	FenceUnhealthy Action = "fence a host that does not work"
 	// FenceNoBoot: it was powered on for instances that could move, and gives no sign of life for 15 minutes.
 	FenceNoBoot Action = "fence a host that does not boot"
 	// FenceAfterColdStart: it was powered on at a cold start, and gives no sign of life for 15 minutes and for
@@ -47,6 +50,7 @@ var table = map[Action]row{
 	PowerOn:             {vetoes: handsOff | ShutDown | KeepOff},
 	ColdStart:           {vetoes: handsOff | ShutDown | KeepOff | Disabled},
 	FenceGone:           {vetoes: handsOff | Disabled},
+	FenceUnhealthy:      {vetoes: handsOff | Disabled},
 	FenceNoBoot:         {vetoes: handsOff},
 	FenceAfterColdStart: {vetoes: handsOff | Disabled},
 	Refence: {

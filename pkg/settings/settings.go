@@ -63,4 +63,6 @@ type Flapping struct {
 type Health struct {
 	// Attributes are their names.
 	Attributes []string
+	// FenceAfter is how long one of them must be bad until its host is fenced. Zero disables that.
+	FenceAfter time.Duration
 }

@@ -111,6 +111,22 @@ func (s *Supervisor) guardHolds(ctx context.Context) (bool, error) {
 	return !cause.IsZero(), err
 }
 
+// guardWouldHold is like guardHolds, if one more host were down. host is its name in Nova.
+func (s *Supervisor) guardWouldHold(ctx context.Context, host string) (bool, error) {
+	now, err := s.snapshot(ctx, guardViewMaxAge)
+	if err != nil {
+		return false, err
+	}
+	down := now.down(*s.aliveComputes.Load(), s.Now())
+	if !slices.Contains(down.hosts, host) {
+		down.hosts = append(down.hosts, host)
+	}
+	if !down.storm(s.Guard).IsZero() {
+		return true, nil
+	}
+	return s.guardHolds(ctx)
+}
+
 // inStormCooldown reports whether too many hosts were down less than Guard.Cooldown ago. A supervisor that has seen no
 // storm but finds a host held by the guard assumes that there was one when it started.
 func (s *Supervisor) inStormCooldown(records []cib.Stored) bool {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -28,8 +29,8 @@ type healthSite struct {
 
 func newHealthSite(t *testing.T, test func(s *healthSite), configure ...func(*novasim.Config)) {
 	t.Helper()
-	newSite(t, func(plain *site) {
-		s := &healthSite{site: plain, values: map[string]map[string]string{},
+	newRecoveringSite(t, func(plain *recoveringSite) {
+		s := &healthSite{site: plain.site, values: map[string]map[string]string{},
 			health: settings.Health{Attributes: []string{"storage"}}}
 		s.report("storage", "1", computes...)
 		options := s.options
@@ -43,6 +44,7 @@ func newHealthSite(t *testing.T, test func(s *healthSite), configure ...func(*no
 
 func (s *healthSite) addHealth(o *supervisor.Options) {
 	o.Health = s.health
+	o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "", nil }
 	o.Attribute = func(_ context.Context, name string) (map[string]string, error) {
 		s.reads.Add(1)
 		s.mu.Lock()
@@ -217,6 +219,61 @@ func TestWatchingHealthCostsOneQueryForEachAttribute(t *testing.T) {
 				time.Sleep(time.Hour)
 				if reads, polls := s.reads.Load(), s.polls.Load(); reads > c.reads || polls > 12 {
 					s.Errorf("in an hour: %d queries of attributes, and %d polls", reads, polls)
+				}
+			})
+		})
+	}
+}
+
+func TestAnUnhealthyHostIsRecovered(t *testing.T) {
+	newHealthSite(t, func(s *healthSite) {
+		s.health.FenceAfter = 5 * time.Minute
+		s.supervise()
+		s.report("storage", "0", "compute-1")
+		time.Sleep(5 * time.Minute)
+		if _, offs, _ := s.fakePower.calls(); len(offs) > 0 {
+			s.Fatalf("fenced early: %v", offs)
+		}
+		time.Sleep(40 * time.Second)
+		s.awaitAllArrived(6)
+		s.awaitReason(record.ReasonUnhealthy)
+		time.Sleep(20 * time.Minute)
+		if headline, _ := s.headline("ctl1"); !s.service().ForcedDown || !strings.HasPrefix(headline, "YOU HAVE TO ACT") {
+			s.Errorf("with its fault, its service is %+v, and status says: %s", s.service(), headline)
+		}
+		s.report("storage", "1", "compute-1")
+		s.awaitReturn()
+		if _, offs, _ := s.fakePower.calls(); len(offs) != 1 || s.fakePower.fencedWhileConnected > 0 {
+			s.Errorf("fenced: %v, %d while connected", offs, s.fakePower.fencedWhileConnected)
+		}
+	})
+}
+
+func TestWhatKeepsAnUnhealthyHostFromBeingFenced(t *testing.T) {
+	for want, change := range map[string]func(o *supervisor.Options){
+		"because it would lose a disk": func(o *supervisor.Options) {
+			o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "it would lose a disk", nil }
+		},
+		"could not be determined": func(o *supervisor.Options) {
+			o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "", nova.ErrNotSent }
+		},
+		"its evacuation would be held": func(o *supervisor.Options) { o.Guard.Share = 25 },
+		"different versions": func(o *supervisor.Options) {
+			o.Versions = func(context.Context) (map[string]string, error) {
+				return map[string]string{"ctl1": "0.4.0", "ctl2": "0.3.1", "ctl3": "0.4.0"}, nil
+			}
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			newHealthSite(t, func(s *healthSite) {
+				s.health.FenceAfter = 5 * time.Minute
+				options := s.options
+				s.options = func(o *supervisor.Options) { options(o); change(o) }
+				s.supervise()
+				s.report("storage", "0", "compute-1")
+				time.Sleep(12 * time.Minute)
+				if _, offs, _ := s.fakePower.calls(); len(offs) > 0 || s.timesLogged(want) != 1 {
+					s.Errorf("fenced: %v; the first message says why: %v", offs, s.timesLogged(want) == 1)
 				}
 			})
 		})

@@ -21,7 +21,7 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 	return losthosts.New(losthosts.Options{
 		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
 		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn,
-		Attribute: s.Attribute, Health: s.Health,
+		Attribute: s.Attribute, Health: s.Health, WhyNotMovable: s.WhyNotMovable,
 		AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
 	})
 }

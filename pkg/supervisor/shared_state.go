@@ -42,6 +42,10 @@ func (st sharedState) Ban(ctx context.Context, node string) error {
 
 func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
 
+func (st sharedState) GuardWouldHold(ctx context.Context, host string) (bool, error) {
+	return st.s.guardWouldHold(ctx, host)
+}
+
 func (st sharedState) TurnDelay(view cluster.View) time.Duration {
 	return time.Duration(st.Rank(view)) * loop.TurnDelay
 }

@@ -106,6 +106,8 @@ type Options struct {
 	Uptime func(ctx context.Context, host string) (time.Duration, error)
 	// Attribute returns the values of a transient node attribute, by node. Optional.
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
+	// WhyNotMovable is as in package check. Optional.
+	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
 	// Recovery lets the supervisor recover hosts that the cluster does not fence. Optional.
 	Recovery losthosts.Recovery
 	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.
