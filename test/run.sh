@@ -98,7 +98,7 @@ await_tests() { local name; for name in "${labs[@]}"; do part "on the lab: $name
 if [ -n "$guests" ]; then
     [ -n "$root" ] || { echo "real guests need root" >&2; exit 1; }
     part "install what real guests need" test/lab/guests/install.sh ceph ovn
-    begin_tests TestGuestsOnCeph TestGuestsOnLibvirt; await_tests; summary; exit
+    begin_tests TestGuestsOnCeph TestGuestsLoseTheirStorage TestGuestsOnLibvirt; await_tests; summary; exit
 fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
@@ -177,7 +177,7 @@ fi
 if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
-    begin_tests TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
+    begin_tests TestStorageNetworkExample TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
     site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
     lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
     lab site "${site[@]}" -run '^TestSite$'

@@ -574,31 +574,39 @@ func (l *Lab) dial(ctx context.Context, network, address string) (net.Conn, erro
 	if host, _, err := net.SplitHostPort(address); err != nil || net.ParseIP(host) == nil {
 		return nil, fmt.Errorf("%s: the lab's client reaches IP addresses only", address)
 	}
-	type result struct {
-		conn net.Conn
-		err  error
-	}
-	done := make(chan result, 1)
+	return inCloud(l, func() (net.Conn, error) {
+		return (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, address)
+	})
+}
+
+// Listen listens on a port of the cloud's address, which the nodes reach.
+func (l *Lab) Listen(port string) (net.Listener, error) {
+	return inCloud(l, func() (net.Listener, error) { return net.Listen("tcp", l.net+".250:"+port) })
+}
+
+// inCloud opens a socket in the cloud's network namespace. open must be bounded.
+func inCloud[T any](l *Lab, open func() (T, error)) (socket T, err error) {
+	done := make(chan struct{})
 	go func() {
+		defer close(done)
 		// The thread is never unlocked, and so ends with this goroutine. Nothing else runs
 		// in that namespace by accident.
 		runtime.LockOSThread()
-		ns, err := os.Open("/run/netns/" + l.name + "-cloud")
-		if err != nil {
-			done <- result{err: fmt.Errorf("the cloud of lab %s is not up: %w", l.name, err)}
+		var ns *os.File
+		if ns, err = os.Open("/run/netns/" + l.name + "-cloud"); err != nil {
+			err = fmt.Errorf("the cloud of lab %s is not up: %w", l.name, err)
 			return
 		}
 		err = unix.Setns(int(ns.Fd()), unix.CLONE_NEWNET)
 		ns.Close()
 		if err != nil {
-			done <- result{err: fmt.Errorf("entering the network namespace %s-cloud: %w", l.name, err)}
+			err = fmt.Errorf("entering the network namespace %s-cloud: %w", l.name, err)
 			return
 		}
-		conn, err := (&net.Dialer{Timeout: 10 * time.Second}).DialContext(ctx, network, address)
-		done <- result{conn, err}
+		socket, err = open()
 	}()
-	r := <-done // the dialer is bounded
-	return r.conn, r.err
+	<-done
+	return socket, err
 }
 
 // scripts finds test/lab, from the directory in which the test runs upwards.
