@@ -77,6 +77,14 @@ func (a *accountant) rebooted(ctx context.Context) map[string]operator.Reboot {
 	return hosts
 }
 
+// unhealthyHosts returns the hosts of an account that evacuations avoid.
+func unhealthyHosts(account control.Response) []string {
+	if account.Census == nil {
+		return nil
+	}
+	return account.Census.Unhealthy
+}
+
 // withMonitoring adds what a supervisor needs to account for all compute hosts.
 func (conn connections) withMonitoring(o supervisor.Options) supervisor.Options {
 	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime

@@ -39,7 +39,8 @@ func checkCommand() *cli.Command {
 				return err
 			}
 			if facts.Cluster != nil && facts.Cloud.Reached {
-				facts.StatusHosts = (&accountant{c: c}).query(c.Context, false).Hosts
+				account := (&accountant{c: c}).query(c.Context, false)
+				facts.StatusHosts, facts.Unhealthy = account.Hosts, unhealthyHosts(account)
 			}
 			findings := check.Findings(facts)
 			err = checkOutput(findings, facts).print(c, format)

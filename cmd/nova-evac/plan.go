@@ -26,7 +26,7 @@ func planCommand() *cli.Command {
 			"and the duration. It\n" +
 			"changes nothing. It uses the settings of the supervisors. To try other rules or limits, " +
 			"give them as options.",
-		Flags: append(parameterFlags(config.Login, "domain", "records", config.Planning),
+		Flags: append(parameterFlags(config.Login, "domain", "records", "state_dir", config.Planning),
 			planFormats.flag("")),
 		Action: func(c *cli.Context) error {
 			name, format, err := oneHost(c, planFormats)
@@ -51,7 +51,8 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	warnOfUnknownPolicy(c, conn.cfg)
 	host, settings := h.Service.Host, conn.cfg.Supervisor
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
-	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now)
+	facts.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))
+	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now, facts.Unhealthy...)
 	if err != nil {
 		return plan, err
 	}

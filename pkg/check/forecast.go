@@ -70,6 +70,11 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
+	f.Unhealthy = f.avoidedHosts(host)
+	if len(f.Unhealthy) > 0 {
+		c.Notes = append(c.Notes, "A health check fails on "+abridged(f.Unhealthy)+
+			". Capacity there is not counted, and is used only for instances that no other host accepts.")
+	}
 	obstacleOf := Obstacles(f.Cloud, host)
 	var sent []string
 	for _, i := range predictions {

@@ -43,9 +43,12 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 // destination returns the host that a request names, or "" to let the scheduler choose. candidates are the usable hosts
 // that can have the instance's disk. The first case that applies wins.
 func (r *router) destination(i Verdict, inst history.Instance, candidates []string) string {
+	healthy := r.s.healthyChoices(inst, candidates)
 	switch guest := r.s.guest(inst); {
 	case guest.State == history.GuestHostUsable: // any other destination would cause split brain
 		return guest.Host
+	case len(healthy) > 0:
+		return r.best(inst, healthy)
 	case i.SharedDisk: // the scheduler does not know which hosts have the disk
 		return r.best(inst, candidates)
 	case len(inst.FailedRebuilds()) > 0: // the scheduler prefers the emptiest host, which is the one that fails
@@ -137,7 +140,7 @@ func (s Situation) hasUntriedHost(inst history.Instance) bool {
 	if shared, _ := s.Facts.SharesDiskOf(inst.Server); shared {
 		hosts = s.peers()
 	}
-	return len(s.untried(inst, hosts)) > 0
+	return len(s.untried(inst, s.preferred(hosts))) > 0
 }
 
 // tries counts, by destination, the requests for an instance since the given time, or since the fencing if it is zero.

@@ -22,8 +22,11 @@ const (
 // retries follows the instance of a host in zone a, until it arrives or has had limit requests. The first letter of a
 // host is its zone, and the scheduler chooses the first host that does not reject the instance. It returns each
 // request's host, with a star if the scheduler chose it, and the backoff that followed in seconds.
-func retries(t *testing.T, hosts []string, result func(host string) string, limit int) (tried []string, waits []int) {
+func retries(
+	t *testing.T, hosts []string, result func(host string) string, limit int, unhealthy ...string,
+) (tried []string, waits []int) {
 	s := newScene(func(s *scene) {
+		s.Unhealthy = unhealthy
 		s.ForcedDownConfirmed, s.Snapshot.Servers = true, []nova.Server{server("a")}
 		s.Snapshot.Services = []nova.Service{{Host: "src", Zone: "a", ForcedDown: true, DisabledReason: "nova-evac"}}
 	})
@@ -140,5 +143,36 @@ func TestARetryDoesNotShowTheDeadDestinationOfTheRequestBefore(t *testing.T) {
 	})
 	if i := s.decide(policy).Instances[0]; i.State != Rebuilding || i.Dest != "" {
 		t.Errorf("%+v", i)
+	}
+}
+
+func TestUnhealthyHostsAreAvoided(t *testing.T) {
+	const broken = "libvirtError"
+	hosts := []string{"a1", "a2", "b1"}
+	for _, c := range []struct {
+		name, unhealthy string
+		// results lacks the hosts on which the instance arrives.
+		results     map[string]string
+		want, waits string
+	}{
+		{"all are healthy", "", nil, "*a1", "[]"},
+		{"the scheduler's favourite is not", "a1", nil, "a2", "[]"},
+		{"a healthy host in another zone", "a1", map[string]string{"a2": rejects}, "a2 b1", "[0]"},
+		{"no healthy host takes it", "a1", map[string]string{"a2": rejects, "b1": anotherCell}, "a2 b1 *a1", "[0 5]"},
+		{"all are unhealthy", "a1 a2 b1", nil, "*a1", "[]"},
+		{"Cinder fails the healthy hosts", "a1", map[string]string{"a2": "ClientException", "b1": "ClientException"},
+			"a2 b1 a2 b1 a2 b1", "[5 10 20 40 80 160]"},
+		{"the backoff grows without the unhealthy one", "a1", map[string]string{"a2": broken, "b1": broken},
+			"a2 b1 a2 b1 a2 b1", "[5 5 10 20 40 80]"},
+		{"the healthy ones are asked again", "a1", map[string]string{"a1": broken, "a2": rejects, "b1": rejects},
+			"a2 b1 *a1 a2 b1 a1", "[0 0 5 0 0 10]"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			result := func(host string) string { return cmp.Or(c.results[host], arrives) }
+			tried, waits := retries(t, hosts, result, 6, strings.Fields(c.unhealthy)...)
+			if strings.Join(tried, " ") != c.want || fmt.Sprint(waits) != c.waits {
+				t.Errorf("tried %v with the backoffs %v, want %s with %s", tried, waits, c.want, c.waits)
+			}
+		})
 	}
 }

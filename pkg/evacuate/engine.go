@@ -148,8 +148,9 @@ type Engine struct {
 	obstacles           map[string]Obstacle // by instance; nil before the first check
 	nextObstacleCheck   time.Time
 	placementFailedAt   time.Time
-	forceDownSent       bool // forced_down and our claim were written to Nova
-	forcedDownConfirmed bool // both were read back
+	unhealthy           []string // see Situation
+	forceDownSent       bool     // forced_down and our claim were written to Nova
+	forcedDownConfirmed bool     // both were read back
 	heartbeats          history.Heartbeats
 	heartbeat           history.Liveness
 	tiersBegun          map[int]bool

@@ -143,5 +143,5 @@ func failsEverywhere(i Verdict, inst history.Instance, s Situation) bool {
 		hosts = s.inZoneOf(inst.Last.Dest, s.History.Destinations())
 	}
 	slices.Sort(failed)
-	return len(slices.Compact(failed)) >= maxAttempts || len(s.untried(inst, hosts)) == 0
+	return len(slices.Compact(failed)) >= maxAttempts || len(s.untried(inst, s.preferred(hosts))) == 0
 }

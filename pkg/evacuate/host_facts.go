@@ -15,9 +15,11 @@ import (
 // This file gathers the facts that Decide needs besides Nova's lists. The owner, an Observation and Predict all get
 // them here: a shared decision still gives different answers if each caller assembles its input.
 
-// FencedHosts is what the cluster knows about fenced hosts, and Nova does not. The fields are as in history.Snapshot.
+// FencedHosts is what the cluster knows about fenced and unhealthy hosts, and Nova does not.
 type FencedHosts struct {
+	// These are as in history.Snapshot, and Unhealthy is as in Situation.
 	PoweredOn, MaybeRunning, KeptOff, QueuePurgeable map[string]bool
+	Unhealthy                                        []string
 }
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
@@ -25,6 +27,7 @@ func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
 	if e.OnPoll != nil {
 		hosts := e.OnPoll(snapshot.Services)
 		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
+		e.unhealthy = hosts.Unhealthy
 		e.noteDropped()
 		snapshot.QueuePurgeable, snapshot.Dropped = hosts.QueuePurgeable, maps.Clone(e.dropped)
 		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
@@ -54,7 +57,7 @@ func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s 
 	}
 	e.fetchRootDisks(ctx, snapshot.Servers, e.cloud.Of(service))
 
-	s.Facts = e.cloud.Of(service)
+	s.Facts, s.Unhealthy = e.cloud.Of(service), e.unhealthy
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type
 	}

@@ -31,9 +31,13 @@ type Prediction struct {
 }
 
 // Predict returns what would be done with each instance of a host if the host died now. host is its name in Nova.
-// Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing.
-func Predict(ctx context.Context, n Nova, host string, p Policy, now func() time.Time) ([]Prediction, error) {
+// Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing. unhealthy is as in
+// Situation.
+func Predict(
+	ctx context.Context, n Nova, host string, p Policy, now func() time.Time, unhealthy ...string,
+) ([]Prediction, error) {
 	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
+	e.unhealthy = unhealthy
 	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return nil, err

@@ -381,6 +381,19 @@ func (i Instance) MayBeStoppedByCrash() bool {
 // (nova/conductor/manager.py, rebuild_instance).
 func (i Instance) DestinationRejected() bool { return i.Last != nil && i.Last.destinationRejected() }
 
+// LastRejections returns the destinations that the scheduler has rejected since t (as in NoValidHostCount) and since the
+// last evacuation with any other result, newest first.
+func (i Instance) LastRejections(t time.Time) (hosts []string) {
+	newestFirst := slices.SortedFunc(slices.Values(i.Evacuations), func(a, b Evacuation) int { return b.ID - a.ID })
+	for _, e := range newestFirst {
+		if !i.reader.startedSince(e, t) || !e.destinationRejected() {
+			break
+		}
+		hosts = append(hosts, e.Dest)
+	}
+	return hosts
+}
+
 func (e Evacuation) destinationRejected() bool { return e.Dest != "" && e.Status == nova.StatusError }
 
 // FailedHosts returns the hosts that have failed to rebuild the instance since the fencing, or were rejected for it.

@@ -93,6 +93,7 @@ func Classify(f Facts) Account {
 		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}}
 	hosts := f.hosts()
 	a.ColdStart = coldStartOf(f, hosts)
+	a.Census.Unhealthy = unhealthyHosts(hosts)
 	named := map[condition][]host{}
 	found := map[condition]bool{}
 	for _, h := range hosts {

@@ -157,8 +157,8 @@ func (h host) fault() *healthCheck {
 }
 
 // unhealthyHosts returns Nova's names of the hosts that have a fault, whether or not they are named yet.
-func (f Facts) unhealthyHosts() (names []string) {
-	for _, h := range f.hosts() {
+func unhealthyHosts(hosts []host) (names []string) {
+	for _, h := range hosts {
 		if h.fault() != nil {
 			names = append(names, h.novaName())
 		}

@@ -89,7 +89,7 @@ func (m *Monitor) forecast(ctx context.Context, h host) (veto, error) {
 	case held:
 		return vetoGuard, nil
 	}
-	why, err := m.WhyNotMovable(ctx, h.novaName(), m.facts.unhealthyHosts())
+	why, err := m.WhyNotMovable(ctx, h.novaName(), unhealthyHosts(m.facts.hosts()))
 	if err != nil {
 		return vetoNoForecast, err
 	}

@@ -92,6 +92,7 @@ func (e *evacuator) run() {
 	}
 	e.latency.mark("guard", e.s.Now())
 	<-probed // until then the engine would submit nothing, and poll again only seconds later
+	e.s.awaitHealth(working)
 	background.Go(func() { e.enableReserve(working, host) })
 	engine := e.engine(host, ledger)
 	err := engine.Run(e.ctx)

@@ -1,6 +1,10 @@
 package supervisor
 
-import "slices"
+import (
+	"context"
+	"slices"
+	"time"
+)
 
 // This file passes on what the monitor knows about the hosts' health attributes.
 
@@ -11,4 +15,17 @@ func (s *Supervisor) awaitedAttribute(node string) string {
 		return slices.Min(s.Health.Attributes)
 	}
 	return account.AwaitedAttributes[node]
+}
+
+// firstPollTime limits how long after a supervisor's start its evacuations wait for the monitor.
+const firstPollTime = 15 * time.Second
+
+// awaitHealth waits for the monitor's first poll if health_attributes is set. Until then no host is avoided.
+func (s *Supervisor) awaitHealth(ctx context.Context) {
+	if s.monitor == nil || len(s.Health.Attributes) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, firstPollTime-s.Now().Sub(s.began))
+	defer cancel()
+	_ = s.monitor.AwaitFirstPoll(ctx) // an evacuation matters more
 }

@@ -279,3 +279,46 @@ func TestWhatKeepsAnUnhealthyHostFromBeingFenced(t *testing.T) {
 		})
 	}
 }
+
+func TestEvacuationsAvoidAnUnhealthyHost(t *testing.T) {
+	for name, c := range map[string]struct {
+		unhealthy              []string
+		sharedDisks, lateStart bool
+		want                   []string // the hosts that get instances
+	}{
+		"one host":                        {unhealthy: []string{"compute-2"}, want: []string{"compute-3"}},
+		"shared disks":                    {unhealthy: []string{"compute-2"}, sharedDisks: true, want: []string{"compute-3"}},
+		"the supervisors have just begun": {unhealthy: []string{"compute-2"}, lateStart: true, want: []string{"compute-3"}},
+		"all hosts":                       {unhealthy: computes, want: []string{"compute-2", "compute-3"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newHealthSite(t, func(s *healthSite) {
+				if c.sharedDisks {
+					s.shareDisks(computes...)
+				}
+				if c.lateStart {
+					coverage := s.coverage
+					s.coverage = func(ctx context.Context) (cluster.Coverage, error) {
+						time.Sleep(10 * time.Second)
+						return coverage(ctx)
+					}
+				} else {
+					s.supervise()
+				}
+				s.report("storage", "0", c.unhealthy...)
+				time.Sleep(30 * time.Second)
+				s.must(s.fakePower.fenceHost("compute-1"))
+				if c.lateStart {
+					s.start("ctl1")
+				}
+				s.awaitAllArrived(6)
+				got := slices.DeleteFunc(slices.Clone(computes), func(host string) bool { return len(s.cloud.Servers(host)) == 0 })
+				if !slices.Equal(got, c.want) {
+					s.Errorf("the instances are on %v, want %v", got, c.want)
+				}
+			}, func(cfg *novasim.Config) {
+				cfg.Instances = []novasim.Batch{{Host: "compute-1", Count: 6, FromImage: c.sharedDisks}}
+			})
+		})
+	}
+}
