@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -69,6 +70,9 @@ type site struct {
 	gated                 bool
 
 	libvirtFirst bool // libvirtd stops before nova-compute, as where both are containers
+
+	// configure changes the options of each supervisor. Optional.
+	configure func(*siteProcess, *supervisor.Options)
 
 	stamps sync.Map // see stamp
 

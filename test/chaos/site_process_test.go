@@ -53,6 +53,9 @@ func (s *site) start(node string) {
 	if s.blind {
 		o.Coverage = nil
 	}
+	if s.configure != nil {
+		s.configure(p, &o)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	p.supervisor, p.stop = supervisor.New(o), cancel
 	started := false
