@@ -156,7 +156,7 @@ func (w *world) checkDiskStays(by, id string) {
 func (w *world) checkReboot(by, id string) {
 	i := w.cloud.Instance(id)
 	// The cloud lists the guest of an instance that has arrived stopped, although Nova has powered it off.
-	off := i.CrashStopped && i.VMState == "stopped" && slices.Equal(i.GuestsOn, []string{i.Host})
+	off := (i.ArrivedOff || i.CrashStopped && i.VMState == "stopped") && slices.Equal(i.GuestsOn, []string{i.Host})
 	if len(i.GuestsOn) > 0 && !off {
 		h := w.env.diagnose(guestRebooted, id, fmt.Sprintf("%s reboots it, and it runs on %v", by, i.GuestsOn), w.cloud.Causes(id).Started)
 		if w.cloud.Now().Sub(i.Up) <= apiTime {

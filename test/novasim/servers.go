@@ -144,6 +144,7 @@ func (c *Cloud) turn(id, request, name string) error {
 		}
 		return c.onHost(i, turn.task, func(h *host) {
 			i.vmState, i.crashStopped = turn.to, false
+			i.arrivedOff = i.arrivedOff && turn.to != "active"
 			if turn.to == "active" && h.disks[i.id] && !h.guests[i.id] {
 				c.addGuest(i, h)
 			}

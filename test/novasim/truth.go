@@ -215,6 +215,8 @@ type InstanceState struct {
 	Unplugged bool `json:"unplugged,omitempty"`
 	// CrashStopped is true if it is stopped only because Nova's power sync found its guest off after a power cut.
 	CrashStopped bool `json:"crash_stopped,omitempty"`
+	// ArrivedOff is true if GuestsOn lists a guest that an evacuation has powered off.
+	ArrivedOff bool `json:"-"`
 	// Down is when its guest last lost its power, and Up when a guest was last started.
 	Down time.Time `json:"down,omitzero"`
 	Up   time.Time `json:"up,omitzero"`
@@ -254,8 +256,9 @@ func (c *Cloud) instanceState(i *instance) InstanceState {
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
 		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 		GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
-		Blank: i.blank, CrashStopped: i.crashStopped && i.vmState == "stopped",
-		Unplugged: i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
+		Blank: i.blank, ArrivedOff: i.arrivedOff,
+		CrashStopped: i.crashStopped && i.vmState == "stopped",
+		Unplugged:    i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
 	}
 }
 
