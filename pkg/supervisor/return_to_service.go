@@ -72,9 +72,6 @@ func (c *claim) returnToService() error {
 	if err != nil {
 		return err
 	}
-	if c.stored().Failed == 0 { // otherwise the host has returned before
-		c.logLeakedAllocations(service.Host)
-	}
 	if len(down) > 0 {
 		for _, i := range down {
 			c.log.WithField("instance", i.ID).Warn(i.Why)
