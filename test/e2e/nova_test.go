@@ -591,7 +591,7 @@ func (c *cluster) restartComputeIfAsked(host string, restart func(host string)) 
 	c.Helper()
 	asks := func() bool {
 		h, err := c.record(host)
-		return err == nil && h.Reason == record.ReasonEvacuationsOpen
+		return err == nil && h.Reason == record.ReasonEvacuationsOpen && h.NeedsOperator(time.Now())
 	}
 	if !asks() {
 		return

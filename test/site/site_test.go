@@ -19,6 +19,7 @@ func TestSite(t *testing.T) {
 		{"power cut", powerCut, []string{"compute-2"}},
 		{"the gate blocks a fenced host that boots early", earlyBoot, []string{"compute-3"}},
 		{"the gate does not hang dpkg", reinstallBehindGate, nil},
+		{"a destination dies", deadDestination, computes},
 		{"admit names all hosts of a storm", admit("compute-1 compute-2 compute-3"), computes},
 		{"admit --all", admit("--all"), computes},
 		{"adding a host", addHost, nil},
