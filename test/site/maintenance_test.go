@@ -375,7 +375,8 @@ func shutDownByUPS(s *site) {
 // It was parked and shielded before.
 func dieWithController(s *site) {
 	const host = withoutPackage
-	s.run("ctl1", "crm_resource --resource "+host+" --move --node ctl2; crm_resource --wait --timeout 5min")
+	s.run("ctl1", "crm_resource --resource "+host+" --locate | grep -w ctl2 || crm_resource --resource "+host+" --move --node ctl2")
+	s.run("ctl1", "crm_resource --wait --timeout 5min")
 	s.run("ctl1", "crm_resource --resource "+host+" --clear")
 	defer s.watch().stop()
 	s.migrateAll(host, "compute-3")
