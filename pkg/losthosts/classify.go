@@ -26,6 +26,9 @@ import (
 // less time, and a daemon restarts. Nova shows a host as down after a minute, and is polled every 30 seconds.
 const gracePeriod = 100 * time.Second
 
+// rebootGrace takes its place for a host that has announced a reboot, so that a poll names it within a normal boot.
+const rebootGrace = timing.NormalBoot - 30*time.Second
+
 // Facts are the input of Classify.
 type Facts struct {
 	Now      time.Time
@@ -193,6 +196,8 @@ func (h host) judgeEvidence() condition {
 		return rebooted
 	case h.isInMaintenanceMode() && !h.disarmed && h.mayHaveGuestsDown():
 		return h.judgeSilent()
+	case h.isInMaintenanceMode() && !h.disarmed && h.isUp() && h.pagesUntilInspected():
+		return guestsMayBeOff
 	case h.vetoes.Has(permit.Maintenance) && !h.isHealthy():
 		return inMaintenance
 	case h.wasForgotten():
@@ -207,7 +212,7 @@ func (h host) judgeEvidence() condition {
 		return h.afterGrace(cellDown)
 	case !h.nova.Service.Up:
 		return h.afterGrace(h.judgeSilent())
-	case !h.guests.complete && h.condition.pages() && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown():
+	case h.pagesUntilInspected():
 		return guestsMayBeOff
 	case !h.isMonitored():
 		return h.afterGrace(notMonitored)
@@ -245,6 +250,11 @@ func (h host) mayHaveGuestsDown() bool {
 	return h.novaKnows() && !h.isUp() && !h.wasForgotten() && h.afterGrace(h.judgeSilent()).pages()
 }
 
+// pagesUntilInspected reports whether the host has paged, and is back with guests that have not been inspected yet.
+func (h host) pagesUntilInspected() bool {
+	return !h.guests.complete && h.condition.pages() && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown()
+}
+
 // judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.
 func (h host) judgeUninspected() condition {
 	switch {
@@ -262,7 +272,7 @@ func (h host) judgeUninspected() condition {
 func (h host) afterGrace(c condition) condition {
 	grace := gracePeriod
 	if h.reboots {
-		grace = timing.NormalBoot
+		grace = rebootGrace
 	}
 	if !h.final && h.now.Sub(h.doubtedSince) < grace {
 		return pending

@@ -16,13 +16,13 @@ const (
 	firstActionTime = 2 * time.Minute
 )
 
-// provesConnection reports whether the facts show a connection to the host that precedes its record, if it has one. A
-// remote node that is online proves nothing, and Nova has a host up for a minute after a power cut. An inspection needs a
-// new heartbeat.
+// provesConnection reports whether the facts show a connection to the host that precedes its record, unless it is in
+// service. A remote node that is online proves nothing, and Nova has a host up for a minute after a power cut. An
+// inspection needs a new heartbeat.
 func (h host) provesConnection() bool {
 	began := h.cover.Connection.Began
 	if h.record != nil {
-		return !began.IsZero() && began.Before(h.record.Since)
+		return !began.IsZero() && (began.Before(h.record.Since) || h.record.AwaitsGuests())
 	}
 	return !began.IsZero() || h.node.Live() && (!h.node.Remote || h.isUp() && h.guests.complete)
 }
@@ -58,5 +58,8 @@ func coldStartOf(f Facts, hosts []host) ColdStart {
 // to it.
 func (c ColdStart) HasFenced(r record.Record) bool {
 	fenced := r.FirstFenced().Sub(c.started)
+	if r.Served { // its earlier record was only kept for an instance that does not run
+		fenced = r.Since.Sub(c.started)
+	}
 	return c.awaited[r.NodeName()] && fenced >= -firstActionTime && fenced <= coldStartTime
 }

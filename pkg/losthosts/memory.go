@@ -55,6 +55,8 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
+	// droppedAt is the connection's DroppedAt at that poll.
+	droppedAt time.Time
 	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record, or has
 	// spared it at its start.
 	wasConnected bool
@@ -210,11 +212,11 @@ func (h host) noteAbsence() {
 			h.noteLeft(h.now)
 		}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
-			h.healthyAt = h.now
+			h.healthyAt, h.droppedAt = h.now, h.cover.Connection.DroppedAt
 		}
 		return
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
-		h.healthyAt = h.now
+		h.healthyAt, h.droppedAt = h.now, h.cover.Connection.DroppedAt
 		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
 		h.reboots = false
 		if h.guests.complete && len(h.guests.off) == 0 {
@@ -238,9 +240,11 @@ func (h host) noteAbsence() {
 }
 
 // noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its
-// history and the hook's record may be read a moment later. So it does a remote node whose controller has failed.
+// history and the hook's record may be read a moment later. So it does a remote node whose controller has failed, and
+// one that is being fenced, as soon as its failed connection has been stopped (seen on 2.1.5).
 func (h host) noteShutdown() {
-	h.treatedAsFailure = h.treatedAsFailure || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
+	dropped := !h.isParked() && h.cover.Connection.DroppedAt.After(h.droppedAt)
+	h.treatedAsFailure = h.treatedAsFailure || dropped || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
 		h.nova.Service.ForcedDown
 	h.reboots = (h.reboots || h.cover.Connection.Parked == cluster.Rebooting) && !h.node.Unclean && len(h.fencings) == 0
 	clean := (!h.healthyAt.IsZero() || h.isParked()) && !h.treatedAsFailure && !h.cover.Connection.Banned

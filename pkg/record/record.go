@@ -138,6 +138,8 @@ type Record struct {
 	// Late is true if the cluster has fenced the host at its own start, without ever having reached it. It has not
 	// failed, so its disks are intact.
 	Late bool
+	// Served is true if the host was in service between the record's first generation and this fencing.
+	Served bool
 	// Outage is set if the host was not fenced, but has rebooted; see IsReboot.
 	Outage Outage
 	// ColdStart is the generation in which nova-evac decided to power the host on instead of evacuating it, because the
@@ -221,6 +223,9 @@ func (r Record) Encode() string {
 	}
 	if r.Late {
 		put("late", "yes")
+	}
+	if r.Served {
+		put("served", "yes")
 	}
 	put("rebooted", r.Outage.encode())
 	if r.ColdStart > 0 {
@@ -375,6 +380,8 @@ func (r *Record) set(key, val string) (err error) {
 		r.NoBoot, err = number(val)
 	case "shutdown":
 		r.ShutDown = val == "yes"
+	case "served":
+		r.Served = val == "yes"
 	case "late":
 		r.Late = val == "yes"
 	case "rebooted":

@@ -89,6 +89,7 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status,
 		ShutDown: r.ShutDown && stayedOff || neverCameBack, Late: r.Late && stayedOff || neverCameBack,
+		Served:    r.Served && stayedOff || r.AwaitsGuests() && r.Power != PowerOff,
 		DeletedOn: r.DeletedOn, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
 		Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.

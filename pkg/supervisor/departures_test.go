@@ -107,7 +107,7 @@ func TestParkedHostIsNotProtected(t *testing.T) {
 }
 
 func TestOnlyAnAnnouncedRebootGetsANormalBoot(t *testing.T) {
-	for why, pagesAfter := range map[cluster.Departure]time.Duration{cluster.Rebooting: timing.NormalBoot, cluster.Left: 100 * time.Second} {
+	for why, pagesAfter := range map[cluster.Departure]time.Duration{cluster.Rebooting: 270 * time.Second, cluster.Left: 100 * time.Second} {
 		t.Run(string(why), func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
 				s.supervise()
@@ -219,6 +219,14 @@ func TestHostThatStaysOffAtAColdStartKeepsItsDisks(t *testing.T) {
 			s.park("compute-1", cluster.Left)
 			s.supervise()
 			s.must(s.fakePower.fenceHost("compute-1"))
+		},
+		"an operator holds it at once, and resumes it": func(s *recoveringSite) {
+			s.keepOff = true
+			s.must(s.fakePower.fenceHost("compute-1"))
+			s.must(s.operator().Hold(s.Context(), "compute-1", ""))
+			s.supervise()
+			time.Sleep(time.Minute)
+			s.must(s.operator().Resume(s.Context(), "compute-1"))
 		},
 		"power_on=never": func(s *recoveringSite) {
 			s.keepOff = true

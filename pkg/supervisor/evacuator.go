@@ -90,6 +90,7 @@ func (e *evacuator) run() {
 		background.Wait()
 		return
 	}
+	e.noteIntactIfResumed()
 	e.latency.mark("guard", e.s.Now())
 	<-probed // until then the engine would submit nothing, and poll again only seconds later
 	e.s.awaitHealth(working)

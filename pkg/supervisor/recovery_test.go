@@ -288,6 +288,10 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
 			s.changeHost("compute-1", novasim.HostChange{Power: "off"})
 		},
+		"its monitor has failed, and its fencing is slow": func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
+			s.shutDown("compute-1")
+		},
 		"an operator has it fenced": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
 			s.shutDown("compute-1")

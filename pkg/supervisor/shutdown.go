@@ -3,8 +3,10 @@ package supervisor
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
@@ -50,6 +52,25 @@ func (e *evacuator) noteIntact(g guardResult) (late bool, err error) {
 	defer e.mu.Unlock()
 	note(&e.claimed)
 	return late, nil
+}
+
+// noteIntactIfResumed is noteIntact for a host that an operator has held before its evacuation began, and then resumed.
+// That skips the guard, but gives up no disk: only a resume after the evacuation does.
+func (e *evacuator) noteIntactIfResumed() {
+	if r := e.stored(); r.Hold != record.Resumed || r.Total > 0 || r.ColdStart > 0 || r.Request != "" {
+		return
+	}
+	for e.ctx.Err() == nil {
+		g, err := e.s.guardResults.get(e.ctx)
+		if err == nil {
+			_, err = e.noteIntact(g)
+		}
+		if err == nil {
+			return
+		}
+		e.setStatus(evacuate.ErrorMessage(err))
+		loop.Sleep(e.ctx, time.Second)
+	}
 }
 
 // policyFor returns the policy for the evacuation of r's host.

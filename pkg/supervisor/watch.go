@@ -68,7 +68,9 @@ func (w *watch) poll(ctx context.Context) error {
 	}
 	if w.s.Power != nil && !w.s.inShell() && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
 		// A failure for one host must not keep the others from returning to service.
-		w.connectionErrors.Observe(w.reconnect(ctx, recorded), w.s.Log, "check the connections to fenced hosts")
+		if err := w.reconnect(ctx, recorded); ctx.Err() == nil {
+			w.connectionErrors.Observe(err, w.s.Log, "check the connections to fenced hosts")
+		}
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
 	if len(records) == 0 {

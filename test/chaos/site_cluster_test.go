@@ -62,8 +62,8 @@ func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.da
 // site is one run of TestChaosOutages. It uses a world for its chance, its clocks, its trace, its cloud and its CIB.
 type site struct {
 	*world
-	blind, noProbes, noAuto, noVetoes          bool // guards that are off: see TestOutagesFindTheViolation
-	noParking, noShield, noAway, noPowerStatus bool
+	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
+	noParking, noDrops, noShield, noPowerStatus bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
@@ -155,6 +155,7 @@ func (s *site) runCluster() {
 		for _, name := range due {
 			s.log("the cluster fences %s", name)
 			s.checkFencingByCluster(name)
+			s.checkCrash(name)
 			s.fenceHost(name)
 		}
 	}
@@ -166,8 +167,11 @@ func (s *site) brokerRuns() bool { return !s.clusterDown && time.Now().After(s.b
 func (s *site) monitor(h *siteHost) (fenced bool) {
 	switch {
 	case h.link == unclean:
-		return time.Since(h.linkSince) >= fenceTime
+		return time.Since(h.linkSince) >= fenceTime+time.Duration(max(0, s.chance("slow fencing")-0.7)*float64(2*time.Minute))
 	case s.has(maintenanceMode, h.name): // Pacemaker monitors nothing, and starts and stops nothing
+		if h.member && h.link == connected && !h.power { // corosync still notices
+			h.setLink(offline)
+		}
 	case h.banned, s.has(stoppedConnection, h.name):
 		if h.link != offline {
 			h.setLink(offline)
@@ -177,6 +181,7 @@ func (s *site) monitor(h *siteHost) (fenced bool) {
 	case h.link == connected && (!h.power || h.poweredAt.After(h.linkSince)):
 		if time.Since(h.poweredAt) >= detectTime {
 			h.setLink(unclean)
+			h.droppedAt = time.Now()
 			s.alertOf(h)
 		}
 	case h.daemonRuns() && (h.link == connecting || h.link == offline && h.member):

@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -20,6 +21,8 @@ type departure struct {
 	shielded, away bool
 	// closed is true while the connection's last action is a clean stop. fenced is Pacemaker's node_fenced.
 	closed, fenced bool
+	// droppedAt is when the connection's monitor last failed.
+	droppedAt time.Time
 	// oldDaemonUntil is until when a pacemaker_remote that is being stopped still listens.
 	oldDaemonUntil time.Time
 
@@ -33,7 +36,7 @@ type departure struct {
 
 // connection returns the state of a host's connection resource.
 func (h *siteHost) connection() cluster.Connection {
-	c := cluster.Connection{Banned: h.banned, Parked: h.parked, Shielded: h.shielded, Fenced: h.fenced}
+	c := cluster.Connection{Banned: h.banned, Parked: h.parked, Shielded: h.shielded, Fenced: h.fenced, DroppedAt: h.droppedAt}
 	switch {
 	case h.member:
 		return cluster.Connection{}
@@ -47,6 +50,27 @@ func (h *siteHost) connection() cluster.Connection {
 	return c
 }
 
+// seemsUnclean reports whether Pacemaker shows that it has to fence a host. A remote node whose monitor has failed looks
+// cleanly offline once its connection has been stopped, however long the fencing takes.
+func (h *siteHost) seemsUnclean() bool {
+	return h.link == unclean && (h.member || !h.droppedAt.Equal(h.linkSince) || time.Since(h.linkSince) < time.Second/4)
+}
+
+// checkCrash notes a violation if a host whose monitor has failed is about to be kept off like one that has shut down.
+func (s *site) checkCrash(name string) {
+	mistaken := false
+	s.locked(func() {
+		h := s.compute(name)
+		crashed := !h.member && h.droppedAt.Equal(h.linkSince)
+		for controller := range s.running {
+			mistaken = mistaken || crashed && slices.Contains(s.shutdowns[controller], name)
+		}
+	})
+	if mistaken {
+		s.violate("%s has crashed, and counts as shut down", name)
+	}
+}
+
 // depart has a connected host leave cleanly. With the compute package it parks itself first. The caller has locked the
 // site.
 func (s *site) depart(h *siteHost, why cluster.Departure) {
@@ -56,6 +80,8 @@ func (s *site) depart(h *siteHost, why cluster.Departure) {
 	if s.packaged && !h.member && len(s.running) > 0 {
 		h.parked, h.noticed = why, true
 		s.configurationChanged()
+	} else if s.chance(s.nth("transition after "+h.name)) < 0.3 { // Pacemaker often tries it again within a second
+		s.transition()
 	}
 }
 
@@ -83,11 +109,11 @@ func (s *site) monitorParked(h *siteHost) {
 	}
 }
 
-// stallShutdown has a host with the compute package park itself, and keep running for a while before it reboots.
+// stallShutdown has a remote node with the compute package park itself, and keep running for a while before it reboots.
 func (s *site) stallShutdown(about string, h *siteHost) {
 	stall := time.Duration(s.chance("stall "+about) * float64(90*time.Second))
 	var boot time.Time
-	if !s.packaged || !s.leave(h, cluster.Rebooting, func() { boot, h.oldDaemonUntil = h.poweredAt, time.Now().Add(stall) }) {
+	if !s.packaged || h.member || !s.leave(h, cluster.Rebooting, func() { boot, h.oldDaemonUntil = h.poweredAt, time.Now().Add(stall) }) {
 		return
 	}
 	time.Sleep(stall)
@@ -180,7 +206,7 @@ func (p *siteProcess) Unpark(_ context.Context, node string, _ cluster.Connectio
 
 func (p *siteProcess) SetAway(_ context.Context, node string, away bool) error {
 	return p.inCluster("away "+node, func(s *site) {
-		if h := s.compute(node); h.away != away && !s.noAway {
+		if h := s.compute(node); h.away != away {
 			h.away = away
 			s.configurationChanged()
 		}

@@ -192,7 +192,7 @@ func (p *siteProcess) View(context.Context) (cluster.View, error) {
 			}
 		}
 		for _, h := range s.computes {
-			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.link == unclean,
+			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.seemsUnclean(),
 				Standby: s.shows(standby, h.name)}
 		}
 	})
@@ -225,6 +225,9 @@ func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
 		c.Started = slices.MinFunc([]time.Time{by("ctl1", s.startedAt), by("ctl2", s.startedAt), by("ctl3", s.startedAt)}, time.Time.Compare)
 		for _, h := range s.computes {
 			connection := h.connection()
+			if s.noDrops {
+				connection.DroppedAt = time.Time{}
+			}
 			connection.Stopped, connection.Began = s.shows(stoppedConnection, h.name), by("ctl2", h.connectedAt)
 			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true, Connection: connection}
 			if h.away {

@@ -557,12 +557,12 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		seed   uint64 // to begin with
 	}{
 		{"the account of all hosts", func(s *site) { s.blind = true }, "is down, and status", 2},
-		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 25},
-		{"the vetoes that the cluster shows", func(s *site) { s.noVetoes = true }, "despite a veto", 1},
-		{"parking by the supervisors", func(s *site) { s.noParking, s.packaged = true, false }, "which has left cleanly", 1},
-		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 1},
-		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 1},
-		{"the mark of a host that is away", func(s *site) { s.noAway, s.keepsParked = true, false }, "had shut down", 1},
+		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 46},
+		{"the vetoes that the cluster shows", func(s *site) { s.noVetoes = true }, "despite a veto", 7},
+		{"parking by the supervisors", func(s *site) { s.noParking, s.packaged = true, false }, "which has left cleanly", 9},
+		{"the failure of a connection's monitor", func(s *site) { s.noDrops, s.noParking = true, true }, "counts as shut down", 134},
+		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 6},
+		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 12},
 		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
