@@ -51,8 +51,16 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	if err != nil {
 		return nil, err
 	}
+	before := m.facts.View
 	if err := m.readState(ctx, age); err != nil {
 		return nil, err
+	}
+	// Only the connection shows whether a remote node has failed or left, and only one controller gets its alert.
+	if age != fresh && hasLostRemoteNode(before, m.facts.View) {
+		m.coverageStale.Store(true)
+		if err := m.readConfiguration(ctx, age); err != nil {
+			return nil, err
+		}
 	}
 	m.facts.Health, err = m.readHealth(ctx) // after Nova, which may have taken a while
 	if err != nil {
@@ -82,6 +90,15 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	}
 	m.facts.noteHealth(hosts)
 	return fencings, nil
+}
+
+func hasLostRemoteNode(before, now cluster.View) bool {
+	for name, node := range now.Nodes {
+		if node.Remote && !node.Online && before.Nodes[name].Online {
+			return true
+		}
+	}
+	return false
 }
 
 // readConfiguration rereads the cluster's configuration if it may have changed. If the maintenance windows cannot be

@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -197,6 +198,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			sample: `nova_evac_compute_hosts{state="maintenance"} 1`},
 		"Unused": {cluster: census(status.Census{Unused: one}), sample: `nova_evac_compute_hosts{state="unused"} 1`,
 			silent: "an operator has taken an empty host out of use"},
+		"Unhealthy": {cluster: census(status.Census{Unhealthy: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,
+			silent: "the host's entry reports it"},
 		"NovaUnavailable": {cluster: census(status.Census{NovaUnavailable: true}),
 			sample: `nova_evac_compute_hosts_checked 0`, silent: brief},
 		"Starting": {cluster: census(status.Census{Starting: true}),
@@ -276,6 +279,10 @@ func TestEachStateShowsInEachChannel(t *testing.T) {
 // checkWebhook lets a state begin, last and end. One supervisor sees it begin, and another starts in its middle.
 func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 	records, verifications, shown := s.sources(now)
+	lasts := time.Minute
+	if s.entry.Cause == status.Parked { // a normal reboot is not announced
+		lasts += timing.NormalBoot
+	}
 	var sent []event.Notification
 	var notifications event.Notifications
 	start := func(notify func(event.Notification)) (*event.Observer, *event.Announcer) {
@@ -285,7 +292,7 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 		o.OnRecords(records)
 		o.OnVerifications(verifications)
 		a.Observe(shown, s.degraded, now)
-		a.Observe(shown, s.degraded, now.Add(time.Minute))
+		a.Observe(shown, s.degraded, now.Add(lasts))
 	}
 	observer, announcer := start(func(n event.Notification) { sent = append(sent, n) })
 	observer.Sinks = append(observer.Sinks, func(e event.Event) {
@@ -324,7 +331,7 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 		page.Reason == "") {
 		t.Errorf("an operator has to act: %t, and the webhook gets %+v", mustAct, page)
 	}
-	announcer.Observe(status.Snapshot{}, "", now.Add(2*time.Minute))
+	announcer.Observe(status.Snapshot{}, "", now.Add(lasts+time.Minute))
 	if _, resolved := find(sent, event.Resolved); resolved != mustAct {
 		t.Errorf("an operator had to act: %t, and the webhook gets resolved: %t", mustAct, resolved)
 	}
