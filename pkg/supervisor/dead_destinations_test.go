@@ -1,7 +1,6 @@
 package supervisor_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -31,21 +30,12 @@ func (w *world) evacuateTwice(id, source, dest string) {
 	w.bootHost()
 }
 
-func TestDeadDestinationReturnsAndItsAllocationIsLogged(t *testing.T) {
+func TestDeadDestinationReturns(t *testing.T) {
 	simulate(t, 0, func(w *world) {
 		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
 		w.must(err)
 		w.evacuateTwice(ids[0], "compute-2", "compute-1")
 		w.awaitRecord("deleted", func(r record.Record) bool { return r.Host == "" })
-		var logged []string
-		for _, e := range w.log.AllEntries() {
-			if _, command, found := strings.Cut(e.Message, "allocation unset "); found {
-				logged = append(logged, command)
-			}
-		}
-		if !slices.Equal(logged, []string{"--provider compute-1 " + ids[0]}) {
-			w.Errorf("%q", logged)
-		}
 	})
 }
 

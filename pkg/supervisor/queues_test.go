@@ -205,9 +205,12 @@ func TestHowLongAStartWaitsForThePurge(t *testing.T) {
 				w.start("ctl1")
 				w.must(h.fenceHost("compute-1"))
 				c.fault(w.cloud)
+				h.set(func() { h.computeAtPowerOn = "held" }) // a purge relies on the time that a boot takes
 				if took := w.timeToPowerOn(); took < c.want-5*time.Second || took > c.want+40*time.Second {
 					w.Errorf("the host is powered on after %v, want %v", took, c.want)
 				}
+				time.Sleep(timing.MinBoot)
+				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 				w.awaitReturn()
 				w.requireNoViolations()
 			}, deadConnection)
