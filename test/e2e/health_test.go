@@ -271,7 +271,8 @@ func TestGuestsLoseTheirStorage(t *testing.T) {
 	})
 	c.run("it returns to service only when it is repaired", func(c storageLab) {
 		c.awaitAttribute(sick)
-		if s := c.novaService(sick); !s.Forced {
+		// Without its storage, nova-compute is slow to send a heartbeat. The host may then be only disabled.
+		if s := c.novaService(sick); !s.Forced && s.Status != "disabled" {
 			c.Errorf("it is in service: %+v", s)
 		}
 		c.must(c.Storage(c.Context(), "mend", sick))
