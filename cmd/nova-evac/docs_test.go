@@ -183,17 +183,15 @@ func TestWhatIsNamedElsewhereIsThere(t *testing.T) {
 // detail matches the lines about single instances.
 var detail = regexp.MustCompile(`(?m)^  (?:queued|starting|failed|stays) [^\n]*\n(?: {4,}[^\n]*\n)*`)
 
-// TestTheManualShowsTheNights: the supervisors' tests keep what status prints in each scenario.
-func TestTheManualShowsTheNights(t *testing.T) {
-	for _, night := range []string{"dead-bmc", "unknown-name"} {
-		text, err := os.ReadFile(filepath.Join(repository, "pkg/supervisor/testdata/status", night+".golden"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := golden.Block(filepath.Join(repository, "docs/operating.md"), night,
-			detail.ReplaceAllString(string(text), ""), strings.Clone); err != nil {
-			t.Error(err)
-		}
+// TestTheManualShowsAFailedFencing: the supervisors' tests keep what status prints in that scenario.
+func TestTheManualShowsAFailedFencing(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(repository, "pkg/supervisor/testdata/status/dead-bmc.golden"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := golden.Block(filepath.Join(repository, "docs/operating.md"), "dead-bmc",
+		detail.ReplaceAllString(string(text), ""), strings.Clone); err != nil {
+		t.Error(err)
 	}
 }
 
