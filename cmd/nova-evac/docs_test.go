@@ -195,6 +195,19 @@ func TestTheManualShowsAFailedFencing(t *testing.T) {
 	}
 }
 
+func TestTheDocumentationHasEveryAlert(t *testing.T) {
+	rules, err := os.ReadFile(filepath.Join(repository, "docs/monitoring/nova-evac.rules.yml"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	page := pages(t)["docs/monitoring.md"]
+	for _, match := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(string(rules), -1) {
+		if !strings.Contains(page, "`"+match[1]+"`") {
+			t.Errorf("docs/monitoring.md lacks the alert %s", match[1])
+		}
+	}
+}
+
 func TestTheReferenceHasTheExitCodes(t *testing.T) {
 	rows := [][]string{{"exit code", "means"}}
 	for _, code := range golden.Constants(t, "main.go", "Exit codes") {

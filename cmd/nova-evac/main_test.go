@@ -38,6 +38,7 @@ func TestMain(m *testing.M) {
 //	                    each evacuation takes that long
 //	power off|on HOST   what a BMC would do; off also lets Nova find out
 //	unharmed N          the cloud says that N instances run and no harm was done
+//	untouched           nothing was requested for any instance, and no host is disabled or forced down
 //	exits N COMMAND...  runs a command that has to end with this exit code
 //	wait_for N FILE     waits until a file is there, N seconds at most
 //	log_has FILE TEXT   waits until a file has a text, a minute at most
@@ -73,6 +74,7 @@ func TestScripts(t *testing.T) {
 			"log_has": logHas, "hangup": hangup, "until": until, "password": password,
 			"cluster": startCluster, "edit": edit, "instances": moreInstances, "room": room, "force_down": forceDown, "disable": disable, "quoted": quoted,
 			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout, "later": later,
+			"untouched": untouched,
 		},
 	})
 }
@@ -154,6 +156,18 @@ func power(ts *testscript.TestScript, _ bool, args []string) {
 		}
 		if time.Now().After(deadline) {
 			ts.Fatalf("Nova takes %s for up", args[1])
+		}
+	}
+}
+
+func untouched(ts *testscript.TestScript, _ bool, _ []string) {
+	cloud := cloudOf(ts)
+	if n := cloud.api.Requests().Counts; n["action"]+n["evacuate"]+n["delete"] > 0 {
+		ts.Fatalf("the requests were %v", n)
+	}
+	for _, service := range cloud.Services() {
+		if !service.Enabled || service.ForcedDown {
+			ts.Fatalf("%+v", service)
 		}
 	}
 }
