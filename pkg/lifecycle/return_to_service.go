@@ -27,6 +27,8 @@ func (h *State) planReturn() Step {
 	switch {
 	case h.Match.Service.Partial:
 		return h.waitQuietly(cellDown(name).Transient())
+	case h.holdsGuestsBack():
+		return h.planGuestsWait()
 	case h.awaitsOwnCompute():
 		return h.wait(awaitsCompute(h.Record, name))
 	case !h.admitRequested() && h.isNode() && !h.isLive():
@@ -108,10 +110,12 @@ func (h *State) planForceUp() Step {
 // would start one of them or delete the record.
 func (h *State) planRestart() Step {
 	off := h.resultOf(QueryDownInstances)
-	vetoed := h.StartsAllGuests() && !h.vetoes().Allow(permit.StartGuests)
+	veto := h.vetoes().Against(permit.StartGuests).If(h.StartsAllGuests())
 	switch {
-	case off.Count == 0, off.OK && !vetoed, h.admitRequested():
+	case off.Count == 0, off.OK && veto == permit.None, h.admitRequested():
 		return h.returnStep()
+	case off.OK:
+		off.Blocker = guestsWait(h.Record, veto)
 	case off.Blocker.IsZero():
 		return Step{}
 	}

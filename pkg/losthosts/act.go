@@ -115,7 +115,7 @@ func (m *Monitor) act(ctx context.Context) error {
 			m.startFencing(ctx, h)
 		case fenceUnhealthy:
 			m.startHealthFencing(ctx, h)
-		case startGuests:
+		case recordReboot:
 			errs = append(errs, m.recordAsRebooted(ctx, h))
 		}
 	}
@@ -202,8 +202,7 @@ func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
-	m.Log.WithField("host", h.novaName()).Warnf(
-		"the host has rebooted without a fencing: starting the guests that are off (%d)", off)
+	m.Log.WithField("host", h.novaName()).Warnf("the host has rebooted without a fencing; guests that are off: %d", off)
 	m.noteRecord(stored)
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/timing"
@@ -257,7 +258,8 @@ func (s subject) guestsAreOff() record.Message {
 	next := "nova-evac starts them once the cluster monitors the host."
 	for _, h := range slices.Backward(s) {
 		off += len(h.guests.off)
-		if v := cmp.Or(h.startVeto(), h.attempt.veto); v != noVeto {
+		objection := veto(h.vetoes.Against(permit.StartGuests).String())
+		if v := cmp.Or(h.startVeto(), objection, h.attempt.veto); v != noVeto {
 			next = "nova-evac does not start those of " + h.novaName() + ", because " + string(v) + "."
 		}
 	}

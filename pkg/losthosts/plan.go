@@ -24,8 +24,8 @@ const (
 	reconnect
 	// fence has a host fenced that is gone. The hook then records it.
 	fence
-	// startGuests records a host that has rebooted, so that its return to service starts the guests that are off.
-	startGuests
+	// recordReboot records a host that has rebooted, so that its return to service starts the guests that are off.
+	recordReboot
 	// fenceUnhealthy has a host fenced for a bad attribute: see health_fencing.go.
 	fenceUnhealthy
 )
@@ -50,12 +50,19 @@ func (h host) nextAction() action {
 		return reconnect
 	case h.isOverdue() && h.fencingVeto() == noVeto:
 		return fence
-	case h.hasUnclaimedGuests() && h.guests.complete && h.isHealthy() && h.startVeto() == noVeto:
-		return startGuests
+	case h.hasUnclaimedGuests() && h.guests.complete && h.mayRecordReboot():
+		return recordReboot
 	case h.healthFencing.isDue(h.now):
 		return fenceUnhealthy
 	}
 	return nothing
+}
+
+// mayRecordReboot reports whether the guests that are off may be handed over to a record. Under an operator's veto that
+// only remembers them: without it they would look like instances that were stopped, should the host be fenced meanwhile.
+func (h host) mayRecordReboot() bool {
+	waits := h.isUp() && !h.vetoes.Allow(permit.StartGuests)
+	return (h.isHealthy() || waits) && h.startVeto() == noVeto
 }
 
 // awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.
@@ -104,7 +111,7 @@ func (h host) fencingVeto() veto {
 	return noVeto
 }
 
-// startVeto returns why the guests that are off must not be started, if there is a reason.
+// startVeto returns why only an operator may start the guests that are off, if there is a reason.
 func (h host) startVeto() veto {
 	switch o := h.guests.outage; {
 	case !h.acts:
@@ -113,8 +120,6 @@ func (h host) startVeto() veto {
 		return vetoNoUptime
 	case h.clock.Time(h.now).Sub(o.to) > history.RecentBoot:
 		return vetoOldBoot
-	case !h.vetoes.Allow(permit.StartGuests):
-		return veto(h.vetoes.Against(permit.StartGuests).String())
 	case h.manualReturn:
 		return vetoManualReturn
 	case h.guests.wasRecorded():

@@ -150,21 +150,24 @@ func TestBootOfAHostWithTheRecordOfAFencing(t *testing.T) {
 }
 
 func TestLaterBootWaitsForAdmitLikeTheFirst(t *testing.T) {
-	for name, veto := range map[string]func(*recoveringSite){
-		"it is disarmed": disarm,
-		"a guest may run elsewhere": func(s *recoveringSite) {
+	for name, c := range map[string]struct {
+		veto   func(*recoveringSite)
+		listed string
+	}{
+		"it is disarmed": {disarm, "compute-1 returning rebooted"},
+		"a guest may run elsewhere": {func(s *recoveringSite) {
 			s.must(s.cloud.LiveMigrate(s.guests()[0], "compute-2", "req-1"))
 			time.Sleep(time.Second)
-		},
+		}, "compute-1 unfenced rebooted"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {
 				s.keepRecord("suspended")
 				guests := s.guests()
-				veto(s)
+				c.veto(s)
 				s.reboot("compute-1", time.Minute)
 				time.Sleep(10 * time.Minute)
-				s.expectListed("compute-1 unfenced rebooted")
+				s.expectListed(c.listed)
 				s.expectGuests(false, guests[1:]...)
 				s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
 				s.expectGuests(true, guests[1:]...)

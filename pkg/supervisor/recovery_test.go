@@ -556,8 +556,6 @@ func TestGuestStartVetoes(t *testing.T) {
 	for name, veto := range map[string]func(*recoveringSite){
 		"Nova has no uptime":     func(s *recoveringSite) { s.noUptime.Store(true); s.reboot("compute-1", time.Minute) },
 		"the boot is not recent": func(s *recoveringSite) { s.reboot("compute-1", time.Minute); time.Sleep(61 * time.Minute) },
-		"it is disarmed":         func(s *recoveringSite) { disarm(s); s.reboot("compute-1", time.Minute) },
-		"maintenance mode":       func(s *recoveringSite) { inMaintenanceMode(s); s.reboot("compute-1", time.Minute) },
 		"manual_return":          func(s *recoveringSite) { s.manualReturn = true; s.reboot("compute-1", time.Minute) },
 		"an older supervisor":    func(s *recoveringSite) { withOlderSupervisor(s); s.reboot("compute-1", time.Minute) },
 	} {

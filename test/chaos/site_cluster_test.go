@@ -44,6 +44,7 @@ type siteHost struct {
 	power                         bool
 	poweredAt, kernelAt, daemonAt time.Time
 	computeStarted                bool // since the last boot
+	computeAt                     time.Time
 	link                          link
 	linkSince, connectedAt        time.Time
 	giveUpAt                      time.Time // when the cluster ends its attempt to connect; zero: never
@@ -95,8 +96,8 @@ type site struct {
 	// halted are those that have shut themselves down since. resumes is resume_guests_state_on_host_boot.
 	halted  sync.Map
 	resumes bool
-	// abandoned are the instances that Nova had stopped after a boot when their host was fenced, or lost its power with
-	// the supervisors. They may stay stopped: see stays-stopped in docs/reference/known-problems.md.
+	// abandoned are the instances that Nova had stopped after a boot that could not be recorded, when their host was
+	// fenced or lost its power with the supervisors. See stays-stopped in docs/reference/known-problems.md.
 	abandoned      sync.Map
 	mayLoseDisk    sync.Map // see noteFailure
 	siteViolations []string
@@ -145,7 +146,7 @@ func (s *site) runCluster() {
 				r, recorded := cib.Find(records, h.name)
 				held := s.gated && (h.link != connected || recorded && r.HoldsGate())
 				if h.daemonRuns() && !h.computeStarted && !held && s.brokerRuns() {
-					h.computeStarted = true
+					h.computeStarted, h.computeAt = true, time.Now()
 					_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "start"})
 				}
 				undisturbed := s.lastFaultAt.Before(h.shutDownAt.Add(-3 * time.Minute))
@@ -239,9 +240,17 @@ func (s *site) firmware(about string) time.Duration {
 	return 15*time.Second + time.Duration(s.chance("firmware "+about)*s.chance("slow "+about)*float64(5*time.Minute))
 }
 
-func (s *site) abandonStopped(host string) {
+// abandonStopped excuses the guests of a host that is about to lose its power, unless the supervisors have had the time
+// to record its boot. The caller has locked the site.
+func (s *site) abandonStopped(h *siteHost) {
+	lastTrouble := slices.MaxFunc([]time.Time{h.computeAt, s.lastFaultAt, s.novaDownUntil}, time.Time.Compare)
+	inMaintenance := s.has(disarming, h.name) || s.has(maintenanceMode, h.name)
+	canRecord := !s.noUptime && h.computeStarted && (h.link == connected || inMaintenance)
+	if canRecord && time.Since(lastTrouble) > namingTime {
+		return
+	}
 	for _, i := range s.cloud.State().Instances {
-		if i.Host == host && i.CrashStopped {
+		if i.Host == h.name && i.CrashStopped {
 			s.abandoned.Store(i.ID, true)
 		}
 	}
@@ -252,9 +261,9 @@ func (s *site) fenceHost(name string) {
 	ctx, about := context.Background(), s.nth("fencing "+name)
 	at := siteControllers[int(s.chance(about)*controllers)]
 	novaRuns := false
-	s.abandonStopped(name)
 	s.locked(func() {
 		h := s.compute(name)
+		s.abandonStopped(h)
 		s.setPower(h, false, 0)
 		h.setLink(offline)
 		h.banned, novaRuns = !h.member, s.novaRuns()

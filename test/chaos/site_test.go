@@ -267,7 +267,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 				h.parked = cluster.Left
 			}
 			h.closed, h.fenced, h.leftAt = false, false, time.Time{}
-			s.abandonStopped(h.name)
+			s.abandonStopped(h)
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)

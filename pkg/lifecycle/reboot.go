@@ -1,0 +1,41 @@
+package lifecycle
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file keeps the guests of a rebooted host off while an operator works on it. Its record remembers them.
+
+// holdsGuestsBack reports whether the host has rebooted, and its guests may not be started yet.
+func (h *State) holdsGuestsBack() bool {
+	untried := h.IsReboot() && h.Failed == 0 && !h.admitRequested()
+	return untried && (!h.vetoes().Allow(permit.StartGuests) || h.ComputeAlive && h.hasWaitedTooLong())
+}
+
+// hasWaitedTooLong reports whether the users of the guests may have found another solution.
+func (h *State) hasWaitedTooLong() bool { return h.Now.Sub(h.FencedAt) > history.RecentBoot }
+
+// planGuestsWait reports the guests that wait. If there are none, because somebody has started them, it ends the wait.
+func (h *State) planGuestsWait() Step {
+	if h.ComputeAlive && !h.resultOf(QueryDownInstances).OK {
+		return h.planRestart()
+	}
+	return h.wait(guestsWait(h.Record, h.vetoes().Against(permit.StartGuests)))
+}
+
+// guestsWait reports that a boot has left guests off. Without a veto, they have waited too long.
+func guestsWait(r record.Record, veto permit.Vetoes) blocker {
+	b, because := vetoed(r, veto), veto.String()
+	if veto == permit.None {
+		b.Reason, because = record.ReasonInstancesDown, "the boot was more than an hour ago"
+	}
+	b.Problem = "Guests of " + r.Host + " have been down since it booted."
+	b.Next = "nova-evac does not start them, because " + because + "."
+	b = b.WithCommand("start them", "nova-evac admit "+r.Host)
+	if b.NeedsOperator() {
+		b.Action = record.Steps(b.Action, "To leave them off: nova-evac forget "+r.Host)
+	}
+	return b
+}
