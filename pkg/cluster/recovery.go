@@ -22,18 +22,25 @@ func (r Recovery) Reconnect(ctx context.Context) error {
 	return err
 }
 
-// shutdownsAttribute lists the nodes that a supervisor has seen shut down cleanly. It is private, so that it starts
-// no transition.
-const shutdownsAttribute Attribute = "nova-evac-shut-down"
+// NodeList names a list of nodes that each supervisor keeps for the others. It is a private attribute, so it starts no
+// transition. It outlasts the supervisor, and ends when its controller leaves the cluster.
+type NodeList Attribute
 
-// PublishShutdowns tells the other supervisors which nodes have shut down cleanly.
-func (r Recovery) PublishShutdowns(ctx context.Context, nodes []string) error {
-	return shutdownsAttribute.Set(ctx, r.Node, strings.Join(nodes, ","))
+const (
+	// ShutDownNodes are those that have shut down cleanly.
+	ShutDownNodes NodeList = "nova-evac-shut-down"
+	// ReachedNodes are those that the cluster has reached since its start. The list is kept only shortly after that.
+	ReachedNodes NodeList = "nova-evac-reached"
+)
+
+// Publish replaces this controller's list.
+func (r Recovery) Publish(ctx context.Context, list NodeList, nodes []string) error {
+	return Attribute(list).Set(ctx, r.Node, strings.Join(nodes, ","))
 }
 
-// Shutdowns returns what each controller has last published with PublishShutdowns.
-func (Recovery) Shutdowns(ctx context.Context) (map[string][]string, error) {
-	values, err := shutdownsAttribute.Values(ctx)
+// Published returns the list of each controller, unless it is empty.
+func (Recovery) Published(ctx context.Context, list NodeList) (map[string][]string, error) {
+	values, err := Attribute(list).Values(ctx)
 	all := map[string][]string{}
 	for controller, value := range values {
 		all[controller] = strings.Split(value, ",")

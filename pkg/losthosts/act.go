@@ -22,10 +22,9 @@ type Recovery interface {
 	Reconnect(ctx context.Context) error
 	// PowerStatus asks a node's power devices.
 	PowerStatus(ctx context.Context, node string) (cluster.PowerStatus, error)
-	// PublishShutdowns tells the other supervisors which nodes have shut down cleanly. Shutdowns returns the last list
-	// of each controller.
-	PublishShutdowns(ctx context.Context, nodes []string) error
-	Shutdowns(ctx context.Context) (map[string][]string, error)
+	// Publish replaces this controller's list of nodes. Published returns the last one of each controller.
+	Publish(ctx context.Context, list cluster.NodeList, nodes []string) error
+	Published(ctx context.Context, list cluster.NodeList) (map[string][]string, error)
 }
 
 // retryInterval is the interval between attempts of an action, and fenceRetryInterval that after a request to fence.
@@ -205,23 +204,4 @@ func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
 	m.Log.WithField("host", h.novaName()).Warnf("the host has rebooted without a fencing; guests that are off: %d", off)
 	m.noteRecord(stored)
 	return nil
-}
-
-// publishShutdowns publishes the nodes that have shut down cleanly, if they have changed. Such a host may be fenced at any
-// moment, and any supervisor may claim its record.
-func (m *Monitor) publishShutdowns(ctx context.Context) error {
-	nodes := []string{}
-	for _, h := range m.facts.hosts() {
-		if h.shutDown {
-			nodes = append(nodes, h.name)
-		}
-	}
-	if m.Recovery == nil || m.shutdowns != nil && slices.Equal(nodes, m.shutdowns) {
-		return nil
-	}
-	err := m.Recovery.PublishShutdowns(ctx, nodes)
-	if err == nil {
-		m.shutdowns = nodes
-	}
-	return err
 }

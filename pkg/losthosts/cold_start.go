@@ -10,8 +10,9 @@ import (
 // within a minute of its start, and compute hosts often boot more slowly than controllers.
 
 const (
-	// coldStartTime is how long after the cluster's start a fencing, and the start of a supervisor, belong to it.
-	coldStartTime = 15 * time.Minute
+	// coldStartTime is how long after the cluster's start a fencing, and the start of a supervisor, belong to it. Each is
+	// dated by another controller's clock, which may not be synchronized yet.
+	coldStartTime = 15*time.Minute + record.MaxClockSkew
 	// firstActionTime is how long the cluster may run before its first resource action. It may fence nodes meanwhile.
 	firstActionTime = 2 * time.Minute
 )
@@ -41,13 +42,18 @@ type ColdStart struct {
 	awaited map[string]bool
 }
 
-// coldStartOf returns what the facts show. Pacemaker erases its traces of a connection, so only a supervisor that has
+// followsClusterStart reports whether these are the facts of a supervisor that began soon after the cluster did.
+func (f Facts) followsClusterStart() bool {
+	return f.Acts && !f.Coverage.Started.IsZero() && f.Began.Sub(f.Coverage.Started) <= coldStartTime
+}
+
+// coldStartOf returns what the facts show. Pacemaker erases its traces of a connection, so only supervisors that have
 // run since the cluster's start can tell.
 func coldStartOf(f Facts, hosts []host) ColdStart {
-	c := ColdStart{started: f.Coverage.Started, awaited: map[string]bool{}}
-	if !f.Acts || c.started.IsZero() || f.Began.Sub(c.started) > coldStartTime {
+	if !f.followsClusterStart() {
 		return ColdStart{}
 	}
+	c := ColdStart{started: f.Coverage.Started, awaited: map[string]bool{}}
 	for _, h := range hosts {
 		c.awaited[h.name] = !h.wasConnected && !h.away
 	}

@@ -149,8 +149,8 @@ type Monitor struct {
 	facts                      Facts
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
-	// shutdowns are the nodes that were last published; nil until then.
-	shutdowns []string
+	// nodeLists are the lists as they were last published.
+	nodeLists map[cluster.NodeList][]string
 	// fencings tracks the requests to fence a host.
 	fencings sync.WaitGroup
 	// reported has the entries of the last poll by host; nil before the first poll.
@@ -169,6 +169,7 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
+		nodeLists: map[cluster.NodeList][]string{},
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout},
 	}
@@ -358,7 +359,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 		return err
 	}
 	m.failingSince = time.Time{}
-	err = m.publishShutdowns(ctx)
+	err = errors.Join(m.shareShutdowns(ctx), m.shareReached(ctx))
 	err = errors.Join(err, m.recordHostsThatAreOff(ctx))
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.forecastEvacuation(ctx))

@@ -208,6 +208,38 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 	}
 }
 
+func TestLateHostKeepsItsDisksThoughTheClocksDiffer(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.startWithout()
+		s.config.Started = s.config.Started.Add(-record.MaxClockSkew)
+		s.supervise()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		time.Sleep(5 * time.Minute)
+		s.expectAllRun()
+		if s.accepted() > 0 {
+			s.Errorf("%d evacuations", s.accepted())
+		}
+	}, onVolumes)
+}
+
+func TestRestartedSupervisorsEvacuateAHostThatFailsAfterAColdStart(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.startWithout()
+		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "start"})
+		s.connect("compute-1")
+		s.supervise()
+		time.Sleep(5 * time.Minute)
+		s.endSupervisors()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
+		s.supervise()
+		time.Sleep(5 * time.Minute)
+		if left := s.cloud.OnHost("compute-1"); len(left) > 0 {
+			s.Errorf("%d instances were not evacuated", len(left))
+		}
+	}, onVolumes)
+}
+
 func TestHostThatStaysOffAtAColdStartKeepsItsDisks(t *testing.T) {
 	for name, start := range map[string]func(*recoveringSite){
 		"it was off before the rest of the site": func(s *recoveringSite) {

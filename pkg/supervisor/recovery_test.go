@@ -25,7 +25,7 @@ type recoveringSite struct {
 	*site
 	mu          sync.Mutex
 	transitions int
-	shutdowns   map[string][]string
+	nodeLists   map[cluster.NodeList]map[string][]string
 	older       bool // ctl3 runs an older version
 	// noPowerStatus is true if the fence devices cannot tell whether a machine is on.
 	noPowerStatus  bool
@@ -63,14 +63,20 @@ func (r recovery) PowerStatus(_ context.Context, node string) (status cluster.Po
 	return status, nil
 }
 
-func (r recovery) PublishShutdowns(_ context.Context, nodes []string) error {
-	r.s.set(func() { r.s.shutdowns[r.node] = nodes })
+func (r recovery) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
+	r.s.set(func() { r.s.nodeLists[list][r.node] = nodes })
 	return nil
 }
 
-func (r recovery) Shutdowns(context.Context) (all map[string][]string, _ error) {
-	r.s.set(func() { all = maps.Clone(r.s.shutdowns) })
+func (r recovery) Published(_ context.Context, list cluster.NodeList) (all map[string][]string, _ error) {
+	r.s.set(func() { all = maps.Clone(r.s.nodeLists[list]) })
 	return all, nil
+}
+
+func (s *recoveringSite) clearNodeLists() {
+	s.set(func() {
+		s.nodeLists = map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}}
+	})
 }
 
 func (s *recoveringSite) set(change func()) {
@@ -91,7 +97,8 @@ func (s *recoveringSite) versions(context.Context) (map[string]string, error) {
 func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...func(*novasim.Config)) {
 	t.Helper()
 	newSite(t, func(plain *site) {
-		s, options := &recoveringSite{site: plain, shutdowns: map[string][]string{}}, plain.options
+		s, options := &recoveringSite{site: plain}, plain.options
+		s.clearNodeLists()
 		s.guard = settings.Guard{Share: 50}
 		s.options = func(o *supervisor.Options) {
 			options(o)
@@ -613,6 +620,7 @@ func (s *recoveringSite) blackout() {
 		s.configure(host, func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
 	}
 	time.Sleep(10 * time.Minute)
+	s.clearNodeLists()
 	s.site.mu.Lock()
 	s.config.Started = time.Now()
 	s.site.mu.Unlock()
@@ -691,13 +699,13 @@ func TestColdStartVetoes(t *testing.T) {
 		"the cluster has been running for long": {func(s *recoveringSite) {
 			s.blackout()
 			s.supervise()
-			time.Sleep(20 * time.Minute)
+			time.Sleep(50 * time.Minute)
 			s.fenceAll()
 		}, nil},
 		"the supervisors start much later": {func(s *recoveringSite) {
 			s.blackout()
 			s.fenceAll()
-			time.Sleep(20 * time.Minute)
+			time.Sleep(50 * time.Minute)
 			s.supervise()
 		}, nil},
 		"the hosts were fenced before the blackout": {func(s *recoveringSite) { s.fenceAll(); s.blackout(); s.supervise() }, nil},

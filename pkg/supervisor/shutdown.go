@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -21,7 +22,7 @@ func (s *Supervisor) shutdowns(ctx context.Context) []string {
 	if s.Recovery == nil {
 		return nil
 	}
-	published, err := s.Recovery.Shutdowns(ctx)
+	published, err := s.Recovery.Published(ctx, cluster.ShutDownNodes)
 	if err != nil && ctx.Err() == nil {
 		s.Log.Warnf("read which hosts have shut down cleanly: %v", err)
 	}

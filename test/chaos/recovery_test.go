@@ -30,15 +30,15 @@ func (p *process) PowerStatus(context.Context, string) (cluster.PowerStatus, err
 	return cluster.PowerUnknown, p.awaitRunnable()
 }
 
-func (p *process) PublishShutdowns(_ context.Context, nodes []string) error {
+func (p *process) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
 	err := p.awaitRunnable()
-	if err == nil {
+	if err == nil && list == cluster.ShutDownNodes { // this cluster has no cold start
 		p.w.shutdowns.Store(p.node.name, nodes)
 	}
 	return err
 }
 
-func (p *process) Shutdowns(context.Context) (map[string][]string, error) {
+func (p *process) Published(context.Context, cluster.NodeList) (map[string][]string, error) {
 	all := map[string][]string{}
 	for controller, nodes := range p.w.shutdowns.Range {
 		all[controller.(string)] = nodes.([]string)

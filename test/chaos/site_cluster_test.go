@@ -65,6 +65,7 @@ type site struct {
 	*world
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
+	noReached                                   bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
@@ -88,7 +89,7 @@ type site struct {
 	novaDownUntil          time.Time
 	brokerDownUntil        time.Time
 	fencings               []cluster.Fencing
-	shutdowns              map[string][]string
+	nodeLists              map[cluster.NodeList]map[string][]string
 	// vetoes has the beginning of each veto that is in force.
 	vetoes map[siteVeto]time.Time
 	// stopped are the instances whose guests are meant to be off.

@@ -63,7 +63,7 @@ func (s *site) checkCrash(name string) {
 		h := s.compute(name)
 		crashed := !h.member && h.droppedAt.Equal(h.linkSince)
 		for controller := range s.running {
-			mistaken = mistaken || crashed && slices.Contains(s.shutdowns[controller], name)
+			mistaken = mistaken || crashed && slices.Contains(s.nodeLists[cluster.ShutDownNodes][controller], name)
 		}
 	})
 	if mistaken {

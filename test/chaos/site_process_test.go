@@ -329,13 +329,22 @@ func (p *siteProcess) Reconnect(context.Context) error {
 	return p.inCluster("reconnect", (*site).transition)
 }
 
-func (p *siteProcess) PublishShutdowns(_ context.Context, nodes []string) error {
-	return p.inCluster("publish", func(s *site) { s.shutdowns[p.node] = nodes })
+func (p *siteProcess) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
+	return p.inCluster("publish "+string(list), func(s *site) { s.nodeLists[list][p.node] = nodes })
 }
 
-func (p *siteProcess) Shutdowns(context.Context) (all map[string][]string, err error) {
-	err = p.inCluster("shutdowns", func(s *site) { all = maps.Clone(s.shutdowns) })
+func (p *siteProcess) Published(_ context.Context, list cluster.NodeList) (all map[string][]string, err error) {
+	err = p.inCluster("read "+string(list), func(s *site) {
+		if list != cluster.ReachedNodes || !s.noReached {
+			all = maps.Clone(s.nodeLists[list])
+		}
+	})
 	return all, err
+}
+
+// emptyNodeLists returns the lists of a cluster that has just started.
+func emptyNodeLists() map[cluster.NodeList]map[string][]string {
+	return map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}}
 }
 
 // siteRecords is the CIB as a process reaches it. Each write starts a transition.

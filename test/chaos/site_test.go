@@ -117,7 +117,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 func newSite(t *testing.T, seed uint64, verbose bool) *site {
 	w := &world{t: t, seed: seed, began: time.Now(), records: &cib.Memory{}, counter: map[string]int{}, verbose: verbose}
 	s := &site{world: w, gated: w.chance("gated") < 0.4, noUptime: w.chance("no uptime") < 0.15, running: map[string]*siteProcess{},
-		shutdowns: map[string][]string{}, stopped: map[string]bool{}, faults: map[string]int{}, vetoes: map[siteVeto]time.Time{}}
+		nodeLists: emptyNodeLists(), stopped: map[string]bool{}, faults: map[string]int{}, vetoes: map[siteVeto]time.Time{}}
 	cfg := novasim.Config{Seed: seed, Now: w.clock(novaClock), RebuildTime: 10 * time.Second, ResumeGuests: w.chance("resume") < 0.3}
 	s.startedAt, s.libvirtFirst = w.began.Add(-24*time.Hour), w.chance("libvirt first") < 0.3
 	s.packaged, s.keepsParked = w.chance("packaged") < 0.6, w.chance("keep-parked") < 0.7
@@ -256,7 +256,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 		if dark = s.clusterDown; dark {
 			return
 		}
-		s.clusterDown, s.fencings, s.shutdowns = true, nil, map[string][]string{}
+		s.clusterDown, s.fencings, s.nodeLists = true, nil, emptyNodeLists()
 		for _, h := range s.computes {
 			if h.power {
 				were = append(were, h)
