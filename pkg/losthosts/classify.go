@@ -180,7 +180,7 @@ func (h host) isExcused(c condition) bool {
 	return h.vetoes.Has(permit.Maintenance) || c == lostWithoutFencing && h.count.provesNoneDown()
 }
 
-// judgeEvidence classifies a host whose fencings explain nothing.
+// judgeEvidence classifies a host whose fencings explain nothing. The first case that applies decides.
 func (h host) judgeEvidence() condition {
 	switch {
 	case h.record != nil && !h.isRecovering() && !h.disarmed && h.afterGrace(h.judgeSilent()).pages():
@@ -194,12 +194,10 @@ func (h host) judgeEvidence() condition {
 		return pending // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
-	case h.isInMaintenanceMode() && !h.disarmed && h.mayHaveGuestsDown():
-		return h.judgeSilent()
-	case h.isInMaintenanceMode() && !h.disarmed && h.isUp() && h.pagesUntilInspected():
-		return guestsMayBeOff
-	case h.vetoes.Has(permit.Maintenance) && !h.isHealthy():
+	case h.disarmed && !h.isHealthy():
 		return inMaintenance
+	case h.isInMaintenanceMode() && !h.isHealthy():
+		return h.judgeInMaintenanceMode()
 	case h.wasForgotten():
 		return unused
 	case !h.novaAnswered && h.isAbsent():
@@ -245,9 +243,16 @@ func (h host) judgeSilent() condition {
 	return unexplained
 }
 
-// mayHaveGuestsDown reports whether Nova has had the host down for the grace period, and its guests may be off.
-func (h host) mayHaveGuestsDown() bool {
-	return h.novaKnows() && !h.isUp() && !h.wasForgotten() && h.afterGrace(h.judgeSilent()).pages()
+// judgeInMaintenanceMode classifies a host that is not healthy. Unlike disarm, that mode is no choice that guests wait.
+func (h host) judgeInMaintenanceMode() condition {
+	isSilent := h.novaKnows() && !h.isUp() && !h.wasForgotten()
+	switch c := h.afterGrace(h.judgeSilent()); {
+	case isSilent && (c == pending || c.pages()):
+		return c
+	case h.isUp() && h.pagesUntilInspected():
+		return guestsMayBeOff
+	}
+	return inMaintenance
 }
 
 // pagesUntilInspected reports whether the host has paged, and is back with guests that have not been inspected yet.

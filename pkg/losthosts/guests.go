@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -74,7 +75,9 @@ type inspection struct {
 // session changes whenever a host may have rebooted.
 type session struct {
 	up, connected, unreachable bool
-	connectedAt                time.Time
+	// listens is true if a probe has found pacemaker_remote. Nothing else shows a quick reboot of a parked host.
+	listens     bool
+	connectedAt time.Time
 }
 
 // outage is the interval in which a host's guests went off, on Nova's clock.
@@ -140,7 +143,9 @@ func (c instanceCount) provesNoneDown() bool { return c.known() && c.running+c.s
 // takes care of the guests.
 func (h host) noteSession(monitorBegan time.Time) {
 	g := &h.guests
-	now := session{g.session.up, h.isConnected(), h.unreachable(), cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
+	now := session{up: g.session.up, connected: h.isConnected(), unreachable: h.unreachable(),
+		listens:     !h.isConnected() && h.probe == cluster.Connectable,
+		connectedAt: cmp.Or(h.cover.Connection.Began, g.session.connectedAt)}
 	if h.novaKnows() {
 		now.up = h.isUp()
 	}

@@ -55,7 +55,7 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
-	// droppedAt is the connection's DroppedAt at that poll.
+	// droppedAt is the connection's DroppedAt when it last worked.
 	droppedAt time.Time
 	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record, or has
 	// spared it at its start.
@@ -212,11 +212,11 @@ func (h host) noteAbsence() {
 			h.noteLeft(h.now)
 		}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
-			h.healthyAt, h.droppedAt = h.now, h.cover.Connection.DroppedAt
+			h.noteHealthy()
 		}
 		return
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
-		h.healthyAt, h.droppedAt = h.now, h.cover.Connection.DroppedAt
+		h.noteHealthy()
 		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
 		h.reboots = false
 		if h.guests.complete && len(h.guests.off) == 0 {
@@ -237,6 +237,15 @@ func (h host) noteAbsence() {
 		h.noteLeft(h.doubtedSince)
 	}
 	h.noteShutdown()
+}
+
+// noteHealthy notes that the host is healthy. The cluster's view may be older than a failure of the connection, so only
+// the connection's own state proves that a failure is over.
+func (h host) noteHealthy() {
+	h.healthyAt = h.now
+	if h.cover.Connection.State == cluster.Connected {
+		h.droppedAt = h.cover.Connection.DroppedAt
+	}
 }
 
 // noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its

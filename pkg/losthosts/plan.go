@@ -62,7 +62,9 @@ func (h host) nextAction() action {
 // only remembers them: without it they would look like instances that were stopped, should the host be fenced meanwhile.
 func (h host) mayRecordReboot() bool {
 	waits := h.isUp() && !h.vetoes.Allow(permit.StartGuests)
-	return (h.isHealthy() || waits) && h.startVeto() == noVeto
+	// If the clocks of Nova's APIs differ, the outage ends in the future, and a start would seem to precede the boot.
+	isOver := h.guests.outage.to.Sub(h.clock.Time(h.now)) <= timing.ClockMargin
+	return (h.isHealthy() || waits) && isOver && h.startVeto() == noVeto
 }
 
 // awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.

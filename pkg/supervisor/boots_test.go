@@ -229,8 +229,11 @@ func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
 		})
 	})
 	t.Run("it was started seconds after the boot", func(t *testing.T) {
-		for wait := range 5 { // the supervisors' polls decide how many
+		for wait := range 6 { // the supervisors' polls decide how many
 			newRecoveringSite(t, func(s *recoveringSite) {
+				if wait == 5 {
+					s.skew.Max = 25 * time.Second
+				}
 				guests := s.guests()
 				s.addInstance(novasim.Batch{VMState: "suspended"})
 				s.supervise()

@@ -30,6 +30,8 @@ type site struct {
 	listings atomic.Int64
 	// noUptime makes Nova refuse the uptime, and failing makes it fail.
 	noUptime, failing atomic.Bool
+	// skew is what the clocks of Nova's APIs show.
+	skew nova.Skew
 }
 
 // countingNova counts the requests of a site's supervisors.
@@ -37,6 +39,8 @@ type countingNova struct {
 	supervisor.Nova
 	s *site
 }
+
+func (n countingNova) Skew() nova.Skew { return n.s.skew }
 
 func (n countingNova) Services(ctx context.Context) ([]nova.Service, error) {
 	n.s.listings.Add(1)

@@ -299,6 +299,11 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
 			s.shutDown("compute-1")
 		},
+		"its monitor has failed, and the view is older": func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
+			time.Sleep(time.Second)
+			s.shutDown("compute-1")
+		},
 		"an operator has it fenced": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
 			s.shutDown("compute-1")

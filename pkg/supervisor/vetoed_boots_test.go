@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -96,6 +97,40 @@ func TestDisarmedHostMayGoDownAgainWithoutAPage(t *testing.T) {
 		o.expectNamed(s, true)
 		if ons, offs, _ := s.fakePower.calls(); len(slices.Concat(ons, offs)) > 0 || s.record().Phase != record.Returning {
 			s.Errorf("powered on: %v; fenced: %v; %s", ons, offs, s.record().Encode())
+		}
+	})
+}
+
+// Nova has the host up throughout, and the cluster does not connect to it.
+func TestQuickRebootOfAParkedHostInMaintenanceMode(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		inMaintenanceMode(s)
+		s.park("compute-1", cluster.Rebooting)
+		s.setNode("compute-1", cluster.Node{Remote: true})
+		s.setProbeResult("compute-1", cluster.Connectable)
+		s.supervise()
+		time.Sleep(5 * time.Minute)
+		s.setProbeResult("compute-1", cluster.Reachable)
+		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+		time.Sleep(35 * time.Second)
+		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "start"})
+		s.setProbeResult("compute-1", cluster.Connectable)
+		time.Sleep(2 * time.Minute)
+		if page := s.pageOf(); !strings.Contains(page, "nova-evac admit compute-1") {
+			s.Errorf("page: %q", page)
+		}
+	})
+}
+
+func TestSilentHostInMaintenanceModeIsCheckedBeforeItIsExcused(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		inMaintenanceMode(s)
+		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+		time.Sleep(10 * time.Minute)
+		s.start("ctl1").OnClusterEvent(true)
+		time.Sleep(15 * time.Second)
+		if headline, _ := s.headline("ctl1"); !strings.HasPrefix(headline, "YOU HAVE TO ACT for compute-1") {
+			s.Error(headline)
 		}
 	})
 }

@@ -49,6 +49,8 @@ type siteHost struct {
 	linkSince, connectedAt        time.Time
 	giveUpAt                      time.Time // when the cluster ends its attempt to connect; zero: never
 	banned                        bool
+	// reachedFor is how long the supervisors have seen the host connected since the cluster's start.
+	reachedFor time.Duration
 	// shutDownAt is when an operator shut the host down, and obvious is true once no supervisor can have missed that.
 	shutDownAt      time.Time
 	shutdownIsKnown bool
@@ -65,7 +67,6 @@ type site struct {
 	*world
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
-	noReached                                   bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
@@ -145,6 +146,9 @@ func (s *site) runCluster() {
 					due = append(due, h.name)
 				}
 				r, recorded := cib.Find(records, h.name)
+				if h.link == connected && h.power && len(s.running) > 0 && !recorded {
+					h.reachedFor += time.Second
+				}
 				held := s.gated && (h.link != connected || recorded && r.HoldsGate())
 				if h.daemonRuns() && !h.computeStarted && !held && s.brokerRuns() {
 					h.computeStarted, h.computeAt = true, time.Now()

@@ -262,8 +262,9 @@ func (p *siteProcess) Gate(_ context.Context, node string) (gate cluster.GateSta
 }
 
 func (p *siteProcess) On(ctx context.Context, node string) error {
-	r, obvious := p.s.recordOfHost(node), false
+	r, obvious, wasReached := p.s.recordOfHost(node), false, false
 	if err := p.inCluster("on "+node, func(s *site) {
+		wasReached = s.compute(node).reachedFor > namingTime
 		obvious = s.compute(node).shutdownIsKnown || s.compute(node).wasOffBeforeSite
 		s.setPower(s.compute(node), true, s.firmware(p.drawName(node)))
 	}); err != nil {
@@ -274,6 +275,9 @@ func (p *siteProcess) On(ctx context.Context, node string) error {
 	}
 	if obvious && r.Request != record.RequestAdmit {
 		p.s.violate("%s powers %s on, which an operator had shut down", p.node, node)
+	}
+	if r.IsColdStart() && r.Power == record.PowerOff && wasReached {
+		p.s.violate("%s takes %s for late, although it has failed", p.node, node)
 	}
 	_, _, err := cib.NotePowerOn(ctx, p.s.records, node, "", p.s.clock(p.node)())
 	return err
@@ -334,11 +338,7 @@ func (p *siteProcess) Publish(_ context.Context, list cluster.NodeList, nodes []
 }
 
 func (p *siteProcess) Published(_ context.Context, list cluster.NodeList) (all map[string][]string, err error) {
-	err = p.inCluster("read "+string(list), func(s *site) {
-		if list != cluster.ReachedNodes || !s.noReached {
-			all = maps.Clone(s.nodeLists[list])
-		}
-	})
+	err = p.inCluster("read "+string(list), func(s *site) { all = maps.Clone(s.nodeLists[list]) })
 	return all, err
 }
 

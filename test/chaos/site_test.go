@@ -271,7 +271,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)
-			h.connectedAt = time.Time{}
+			h.connectedAt, h.reachedFor = time.Time{}, 0
 		}
 	})
 	if dark {
@@ -473,7 +473,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		switch {
 		case h.Phase == status.Unfenced && h.Cause == status.Rebooted:
 			commands.Rebooted[h.Host], admitted = operator.Reboot{Outage: h.Outage, Off: h.Total}, append(admitted, h.Host)
-		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off":
+		case h.Cause == status.ShutDown, h.Cause == status.Lost, h.Reason == record.ReasonBooting && h.Power != "off",
+			strings.Contains(h.WaitingFor, "Check the console of "+h.Host):
 			s.locked(func() { s.setPower(s.compute(h.Host), true, s.firmware(p.drawName(h.Host))) })
 		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
 			s.noteFailure(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
