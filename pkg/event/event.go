@@ -36,7 +36,7 @@ const (
 	// Evacuated: every instance is on another host, or remains for a stated reason.
 	Evacuated Name = "evacuated"
 	// Returning: the host is powered on again or admitted, and is not in service yet. With the cause `rebooted`, it has
-	// rebooted without a fencing, and its guests are being started.
+	// rebooted without a fencing, and its guests are to be started.
 	Returning Name = "returning"
 	// Waiting: the host, or its evacuated instances, have been waiting for one reason for a minute, and no operator is
 	// needed.

@@ -83,7 +83,7 @@ func (n Notification) sentences(quote func(string) string) string {
 	case Returning:
 		what = host + " is returning to service."
 		if n.Cause == status.Rebooted {
-			what = host + " has rebooted without a fencing. nova-evac starts the guests that the boot has left off."
+			what = host + " has rebooted without a fencing, which has left guests off."
 		}
 	case ReturnedToService:
 		what = fmt.Sprintf(cmp.Or(deletionTexts[n.Cause], deletionTexts[status.Unknown]), host)
