@@ -298,7 +298,7 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 	for _, node := range slices.Sorted(maps.Keys(results)) {
 		if last, known := results[node]["nova-evacuate"]; known {
 			on = append(on, node)
-			if node == "ctl2" && last != (Result{Action: "monitor"}) {
+			if node == "ctl2" && last != (Result{Action: "monitor", call: 25}) {
 				t.Errorf("%+v", last)
 			}
 		}
@@ -314,14 +314,14 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 		return `<lrm_rsc_op operation="monitor" call-id="10" rc-code="` + code + `" last-rc-change="` + at + `"/>`
 	}
 	for actions, want := range map[string]Result{
-		monitor("0", "300") + monitor("1", "200"): {Action: "monitor"}, // it has recovered
-		monitor("1", "400") + monitor("0", "300"): {Action: "monitor", Code: 1},
+		monitor("0", "300") + monitor("1", "200"): {Action: "monitor", call: 10}, // it has recovered
+		monitor("1", "400") + monitor("0", "300"): {Action: "monitor", Code: 1, call: 10},
 
-		sick + start:        {Action: "monitor", Code: 190, Reason: "logins are refused"}, // by call-id
-		start + sick + stop: {Action: "stop"},
-		failed + stop:       {Action: "stop", Reason: "no password"}, // Pacemaker stops what has failed
-		failed + stop + `<lrm_rsc_op operation="start" call-id="12" rc-code="0"/>`: {Action: "start"},
-		stop + `<lrm_rsc_op operation="start" call-id="-1" rc-code="193"/>`:        {Action: "stop", Starting: true},
+		sick + start:        {Action: "monitor", Code: 190, Reason: "logins are refused", call: 10}, // by call-id
+		start + sick + stop: {Action: "stop", call: 11},
+		failed + stop:       {Action: "stop", Reason: "no password", call: 11}, // Pacemaker stops what has failed
+		failed + stop + `<lrm_rsc_op operation="start" call-id="12" rc-code="0"/>`: {Action: "start", call: 12},
+		stop + `<lrm_rsc_op operation="start" call-id="-1" rc-code="193"/>`:        {Action: "stop", Starting: true, call: 11},
 	} {
 		text := `<cib><status><node_state uname="ctl1"><lrm><lrm_resources><lrm_resource id="other">` + stop +
 			`</lrm_resource><lrm_resource id="s:0">` + actions +

@@ -26,6 +26,8 @@ type Connection struct {
 	Shielded bool
 	// State is what the resource's last actions on the controllers came to.
 	State ConnectionState
+	// Revision changes with each of those actions, whatever the controllers' clocks show.
+	Revision int
 	// StartFailed is true if a controller remembers a failed start. DroppedAt is the time of the last other failure that
 	// one remembers, by its clock: the loss of an established connection.
 	StartFailed bool
@@ -36,6 +38,9 @@ type Connection struct {
 
 // IsParked reports whether the node is parked.
 func (c Connection) IsParked() bool { return c.Parked != NotParked }
+
+// RemembersFailure reports whether a controller remembers any failure of the connection.
+func (c Connection) RemembersFailure() bool { return c.StartFailed || !c.DroppedAt.IsZero() }
 
 // ConnectionState is the state of a connection resource. Pacemaker shows the node as online in the last two.
 type ConnectionState int
@@ -58,13 +63,13 @@ func (c *Connection) noteResults(status *cibconfig.Element, results map[string]m
 		if !known {
 			continue
 		}
-		c.State = max(c.State, last.connectionState())
+		c.State, c.Revision = max(c.State, last.connectionState()), c.Revision+last.call
 		c.StartFailed = c.StartFailed || last.Failure == "start"
 		if last.Failure != "" && last.Failure != "start" && last.FailedAt.After(c.DroppedAt) {
 			c.DroppedAt = last.FailedAt
 		}
 	}
-	if c.State == Closed && (c.StartFailed || !c.DroppedAt.IsZero()) {
+	if c.State == Closed && c.RemembersFailure() {
 		c.State = Disconnected
 	}
 	c.Fenced = cmp.Or(stateOf(status, node).Attr("node_fenced"), "0") != "0"

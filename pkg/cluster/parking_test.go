@@ -52,7 +52,10 @@ func TestStateOfAConnection(t *testing.T) {
 		config := parsed(t, cibWith("", "", `<node_state uname="compute-1" `+c.node+`/><node_state uname="ctl1"><lrm><lrm_resources>
 			<lrm_resource id="compute-1">`+c.actions+`</lrm_resource></lrm_resources></lrm></node_state>`))
 		got := CoverageOf(config).Nodes["compute-1"].Connection
-		got.Began = time.Time{}
+		if (got.Revision == 6) != strings.Contains(c.actions, stopped) {
+			t.Errorf("%s: revision %d", name, got.Revision)
+		}
+		got.Began, got.Revision = time.Time{}, 0
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}

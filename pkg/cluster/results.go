@@ -26,6 +26,8 @@ type Result struct {
 	FailedAt time.Time
 	// probe is true for a one-off monitor, which Pacemaker uses to detect whether the resource runs on the node.
 	probe bool
+	// call is the action's call ID, which grows with each action on the node.
+	call int
 }
 
 // Pending reports whether the action is still in progress (PCMK_OCF_UNKNOWN).
@@ -81,7 +83,7 @@ func last(actions []*cibconfig.Element) (r Result) {
 		if r.Action != "stop" || reason != "" || r.Degraded() {
 			r.Reason = reason
 		}
-		r.Code, _ = strconv.Atoi(a.Attr("rc-code"))
+		r.Code, r.call = number(a, "rc-code"), number(a, "call-id")
 		r.Starting = r.Starting || r.Action == "start" && r.Pending()
 		r.probe = r.Action == "monitor" && a.Attr("interval") == "0"
 		if strings.HasSuffix(a.Attr("id"), "_last_failure_0") && !r.probe {

@@ -74,6 +74,7 @@ func (f *fake) set(change func()) {
 // setState sets the connection's state, as Pacemaker shows it. The caller holds the mutex.
 func (f *fake) setState(state cluster.ConnectionState) {
 	f.connection.State = state
+	f.connection.Revision++
 	f.view.Nodes[host] = cluster.Node{Remote: true, Online: state >= cluster.Connecting}
 }
 

@@ -100,6 +100,7 @@ func TestWhenAHostIsUnparked(t *testing.T) {
 		"its port stays open":             {cluster.Connection{State: cluster.Closed}, nil, noDepartureTime},
 		"it stays connected":              {cluster.Connection{State: cluster.Connected}, nil, noDepartureTime},
 		"the cluster restarted":           {cluster.Connection{State: cluster.Disconnected}, nil, soon},
+		"an earlier start has failed":     {cluster.Connection{State: cluster.Disconnected, StartFailed: true}, nil, noDepartureTime},
 		"a supervisor parked it":          {cluster.Connection{State: cluster.Closed, Shielded: true}, nil, soon},
 		"a shielded start is in progress": {cluster.Connection{State: cluster.Connecting, Shielded: true}, []cluster.ProbeResult{cluster.Reachable}, never},
 	} {
@@ -125,6 +126,25 @@ func TestWhenAHostIsUnparked(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The old pacemaker_remote still listens, and Pacemaker 2.1.5 would fence the host when it stops.
+func TestHostThatParksItselfAgainBetweenTwoPolls(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.keep()
+		f.set(func() {
+			f.connection.Parked, f.probe = cluster.Rebooting, cluster.Reachable
+			f.setState(cluster.Closed)
+		})
+		f.expectWrites(time.Minute)
+		f.set(func() {
+			f.setState(cluster.Connected)
+			f.setState(cluster.Closed)
+			f.probe = cluster.Connectable
+		})
+		f.expectWrites(DepartTimeout)
+		f.expectWrites(noDepartureTime, "unpark")
+	})
 }
 
 func TestNoShieldStaysBehind(t *testing.T) {

@@ -57,6 +57,8 @@ type memory struct {
 	// outSince is since when the node has been parked, or a full member has been offline.
 	outSince time.Time
 
+	// revision is that of the connection to which the following probes belong.
+	revision int
 	// probe is the latest result. listensSince is since when a parked host has accepted connections.
 	probe        cluster.ProbeResult
 	series       cluster.ProbeSeries
@@ -90,8 +92,9 @@ func (n node) noteState() {
 	case n.outSince.IsZero():
 		n.outSince = n.now
 	}
-	if !n.connection.IsParked() || n.inMaintenance {
-		n.series, n.listensSince, n.hasStopped = cluster.ProbeSeries{}, time.Time{}, false
+	// Between two polls, a host may be unparked, be connected, and park itself again.
+	if !n.connection.IsParked() || n.inMaintenance || n.connection.Revision != n.revision {
+		n.revision, n.series, n.listensSince, n.hasStopped = n.connection.Revision, cluster.ProbeSeries{}, time.Time{}, false
 	}
 }
 
@@ -145,7 +148,7 @@ func (n node) isBack() bool {
 		return false
 	case c.Shielded && !n.isOpen(): // it has not parked itself: its port was closed by then, or it was in maintenance
 		return true
-	case c.State == cluster.Disconnected: // the cluster has restarted since
+	case c.State == cluster.Disconnected && !c.RemembersFailure(): // the cluster has restarted since
 		return true
 	}
 	return n.hasStopped && !n.isOpen() || n.now.Sub(n.listensSince) >= noDepartureTime

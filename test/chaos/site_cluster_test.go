@@ -46,6 +46,7 @@ type siteHost struct {
 	computeStarted                bool // since the last boot
 	computeAt                     time.Time
 	link                          link
+	revision                      int
 	linkSince, connectedAt        time.Time
 	giveUpAt                      time.Time // when the cluster ends its attempt to connect; zero: never
 	banned                        bool
@@ -57,7 +58,7 @@ type siteHost struct {
 	departure
 }
 
-func (h *siteHost) setLink(l link) { h.link, h.linkSince = l, time.Now() }
+func (h *siteHost) setLink(l link) { h.link, h.linkSince, h.revision = l, time.Now(), h.revision+1 }
 
 func (h *siteHost) kernelRuns() bool { return h.power && !time.Now().Before(h.kernelAt) }
 func (h *siteHost) daemonRuns() bool { return h.power && !time.Now().Before(h.daemonAt) }
@@ -67,6 +68,7 @@ type site struct {
 	*world
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
+	noRevisions                                 bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool

@@ -125,6 +125,18 @@ func (s *site) stallShutdown(about string, h *siteHost) {
 	})
 }
 
+// rebootTwice has a host begin another shutdown within seconds of its reconnection, as two playbooks do.
+func (s *site) rebootTwice(about string, h *siteHost) {
+	if !s.rebootOnce(about, h) {
+		return
+	}
+	for n, isBack := 0, false; n < 600 && !isBack; n++ {
+		time.Sleep(time.Second + 61*time.Nanosecond)
+		s.locked(func() { isBack = h.link == connected && h.computeStarted })
+	}
+	s.stallShutdown("twice "+about, h)
+}
+
 // updateFirmware keeps a host's power on and its network off for longer than a host may be gone.
 func (s *site) updateFirmware(about string, h *siteHost) {
 	takes := timing.GoneTime + time.Duration(s.chance("update "+about)*float64(15*time.Minute))

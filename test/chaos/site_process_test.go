@@ -228,6 +228,9 @@ func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
 			if s.noDrops {
 				connection.DroppedAt = time.Time{}
 			}
+			if !s.noRevisions && !h.member {
+				connection.Revision = h.revision
+			}
 			connection.Stopped, connection.Began = s.shows(stoppedConnection, h.name), by("ctl2", h.connectedAt)
 			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true, Connection: connection}
 			if h.away {

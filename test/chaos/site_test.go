@@ -209,6 +209,10 @@ func (s *site) shutDown(_ string, h *siteHost) {
 }
 
 func (s *site) reboot(about string, h *siteHost) {
+	if s.chance("twice "+about) < 0.15 {
+		s.rebootTwice(about, h)
+		return
+	}
 	if s.rebootOnce(about, h) {
 		s.delayStorage(about, h)
 		s.rebootAgain(about, h)
@@ -563,6 +567,7 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		{"parking by the supervisors", func(s *site) { s.noParking, s.packaged = true, false }, "which has left cleanly", 9},
 		{"the failure of a connection's monitor", func(s *site) { s.noDrops, s.noParking = true, true }, "counts as shut down", 134},
 		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 6},
+		{"the revision of a connection", func(s *site) { s.noRevisions, s.packaged = true, true }, "about to stop", 8},
 		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 12},
 		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {

@@ -292,7 +292,7 @@ func (d *day) changeCIB(ctx context.Context, o operation) error {
 	return err
 }
 
-// cutPower is a real failure. Nobody powers the host on but nova-evac, or an operator whom status tells to.
+// cutPower is a real failure. Nobody powers the host on but nova-evac, or an operator whom status has paged.
 func (d *day) cutPower(ctx context.Context, o operation) error {
 	state, err := d.cloud.State(ctx)
 	if err != nil {
@@ -304,7 +304,10 @@ func (d *day) cutPower(ctx context.Context, o operation) error {
 			d.mayLoseDisk[i.ID] = d.mayLoseDisk[i.ID] || i.Host == o.target
 		}
 	})
-	if err := errors.Join(d.Power(ctx, "off", o.target), d.awaitMachine(ctx, o.target)); err != nil {
+	repair, stop := context.WithCancel(ctx)
+	go d.repairIfAwaited(repair, o.target)
+	err = errors.Join(d.Power(ctx, "off", o.target), d.awaitMachine(ctx, o.target))
+	if stop(); err != nil {
 		return err
 	}
 	err = lab.Wait(ctx, 10*time.Minute, o.target+" to take instances", func(ctx context.Context) error {
@@ -322,6 +325,18 @@ func (d *day) cutPower(ctx context.Context, o operation) error {
 		}
 	}
 	return err
+}
+
+// repairIfAwaited powers a failed host on once its operator has chosen to wait for it. Status offers that first if the
+// host was parked when it failed.
+func (d *day) repairIfAwaited(ctx context.Context, host string) {
+	for awaited := false; !awaited; d.locked(func() { awaited = d.followUps[host] != "" }) {
+		if pause(ctx, time.Second) != nil {
+			return
+		}
+	}
+	d.locked(func() { delete(d.failed, host) })
+	d.note("the operator powers %s on: %v", host, d.Power(ctx, "on", host))
 }
 
 // shutDownSite shuts the hosts down, and then the controllers. When the power returns, the last host is slow.
