@@ -373,8 +373,11 @@ func (c *Cloud) SetTags(id string, tags ...string) error {
 // SetAggregate makes a host aggregate, or replaces the one of that name.
 func (c *Cloud) SetAggregate(a nova.Aggregate) {
 	defer c.lock()()
-	c.aggregates = slices.DeleteFunc(c.aggregates, func(old nova.Aggregate) bool { return old.Name == a.Name })
-	c.aggregates = append(c.aggregates, a)
+	if at := slices.IndexFunc(c.aggregates, func(old nova.Aggregate) bool { return old.Name == a.Name }); at >= 0 {
+		c.aggregates[at] = a
+	} else {
+		c.aggregates = append(c.aggregates, a)
+	}
 }
 
 // Aggregates gives all host aggregates, oldest first.

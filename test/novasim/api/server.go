@@ -131,6 +131,8 @@ func (s *Server) routes() {
 		"GET /v2.1/os-hypervisors/{id}/uptime":                    {"hypervisors", s.nova(s.showUptime)},
 		"GET /v2.1/os-hypervisors/{id}":                           {"hypervisors", s.nova(s.showHypervisor)},
 		"GET /v2.1/os-aggregates":                                 {"aggregates", s.nova(s.listAggregates)},
+		"POST /v2.1/os-aggregates":                                {"aggregates", s.nova(s.createAggregate)},
+		"POST /v2.1/os-aggregates/{id}/action":                    {"aggregates", s.nova(s.changeAggregate)},
 		"GET /v2.1/os-server-groups":                              {"groups", s.nova(s.listGroups)},
 		"GET /v2.1/flavors/detail":                                {"flavors", s.nova(s.listFlavors)},
 		"GET /v2.1/flavors/{id}/os-extra_specs":                   {"flavors", s.nova(s.listExtraSpecs)},

@@ -7,15 +7,6 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// listAggregates lists an aggregate of all hosts, which is their availability zone, and the aggregates of the cloud.
-func (s *Server) listAggregates(*request) (any, error) {
-	zone := nova.Aggregate{Name: "all", Hosts: []string{}, Metadata: map[string]string{"availability_zone": "nova"}}
-	for _, service := range s.cloud.Services() {
-		zone.Hosts = append(zone.Hosts, service.Host)
-	}
-	return object{"aggregates": append([]nova.Aggregate{zone}, s.cloud.Aggregates()...)}, nil
-}
-
 // listGroups lists the server groups. The groups of other projects are in the list only if the request asks for them.
 func (s *Server) listGroups(r *request) (any, error) {
 	q, groups := r.URL.Query(), []any{}
