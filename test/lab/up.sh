@@ -1,6 +1,6 @@
 #!/bin/bash
 # up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--brokers 3] [--clock SECONDS] [--owner PID]
-# up.sh --systemd [--suite SUITE] [--remotes N] [--ipmi] [--owner PID]
+# up.sh --systemd [--suite SUITE] [--deploy] [--remotes N] [--ipmi] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up controllers ctl1.. and remote nodes compute-1.. (three of each by default) and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
@@ -10,15 +10,17 @@
 # --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
 # --brokers 3 gives the real Nova a RabbitMQ cluster with quorum queues.
 # With --systemd the nodes are machines of Debian 13, or of SUITE, that have no cluster software yet.
+# --deploy gives them Ansible and Podman.
 . "$(dirname "$0")/cluster/lib.sh"
-controllers=3 remotes=3 brokers=1 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= suite=trixie image=
+controllers=3 remotes=3 brokers=1 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= deploy= suite=trixie image=
 while [ $# -gt 0 ]; do case $1 in
     --cloud|--config|--controllers|--remotes|--brokers|--clock|--owner|--suite) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
     --systemd) systemd=1; shift;;
+    --deploy) deploy=deploy; shift;;
     --cloud-only) alone=1; shift;;
-    *) sed -n '2,12s/^# //p' "$0" >&2; exit 2;;
+    *) sed -n '2,13s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
 [[ $controllers =~ ^[1-9]$ ]] && { [ -z "$example" ] || [ "$controllers" = 3 ]; } || die "--controllers $controllers: it can be 1 to 9, and with the example 3"
@@ -37,7 +39,7 @@ n=$controllers
 [ -z "$alone" ] || n=0 remotes=0
 start=; [ -z "$owner" ] || { starttime "$owner" && start=$STARTED; } || die "--owner $owner: there is no such process"
 "$LABDIR/install.sh" || die "install failed"
-[ -z "$systemd" ] || image=$("$LABDIR/systemd/image.sh" "$suite") || die "could not build the image"
+[ -z "$systemd" ] || image=$("$LABDIR/systemd/image.sh" "$suite" $deploy) || die "could not build the image"
 exec 7>"$DIR.lock"; flock -w 5 7 || die "another up.sh of lab $LAB is at work"
 if read -r p st 2>/dev/null <"$DIR/owner" && pid_alive "$DIR/owner" && [ "$p" != "${owner:-}" ]; then
     die "lab $LAB is in use by process $p; take another name (NOVA_EVAC_LAB), or end it with down.sh"

@@ -81,6 +81,8 @@ type Options struct {
 	Systemd bool
 	// Suite replaces Debian 13 by another release, such as bookworm.
 	Suite string
+	// Deploy gives those machines Ansible, Podman and a container image with Pacemaker.
+	Deploy bool
 	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
 	Keep bool
 }
@@ -140,6 +142,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.Systemd {
 		args = append(args, "--systemd")
+	}
+	if o.Deploy {
+		args = append(args, "--deploy")
 	}
 	if o.Suite != "" {
 		args = append(args, "--suite", o.Suite)

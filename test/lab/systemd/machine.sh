@@ -11,6 +11,12 @@ read -r pid _ </proc/self/stat
 pid_save "$d/pid" "$pid"
 mount -t proc proc /proc || exit
 mount -t overlay -o "lowerdir=$image,upperdir=$d/disk,workdir=$d/work" overlay "$d/root" || exit
+# Podman's overlay cannot have its upper layer on another one, and its runtime needs these system calls.
+podman=()
+if [ -x "$image/usr/bin/podman" ]; then
+    mkdir -p "$d/containers"
+    podman=(--bind "$d/containers:/var/lib/containers" --system-call-filter "bpf @keyring")
+fi
 
 boot() {
     local libraries limits=() name soft hard
@@ -27,7 +33,7 @@ boot() {
         env SYSTEMD_LOG_TARGET=console "$libraries"/ld-linux*.so.? --library-path "$libraries:$libraries/systemd" \
         "$image/usr/bin/systemd-nspawn" --boot --directory "$d/root" --machine "$node" --keep-unit --register no \
         --console read-only --link-journal no --resolv-conf off --timezone off --bind-ro "$DIR/shared:/mnt" \
-        --capability CAP_NET_ADMIN,CAP_IPC_LOCK "${limits[@]}"
+        --capability CAP_NET_ADMIN,CAP_IPC_LOCK "${limits[@]}" "${podman[@]}"
 }
 
 while :; do
