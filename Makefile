@@ -51,7 +51,7 @@ uninstall-compat: ## restore those three agents
 	for old in $(COMPAT); do if [ -L $$old ]; then rm $$old; fi; if [ -e $$old.distrib ]; then mv $$old.distrib $$old; fi; done
 
 # make packages DIST=dir GOARCH=arm64
-packages: build ## build Debian and RPM packages, with SHA256SUMS (DIST=dir GOARCH=arm64)
+packages: build ## build Debian and RPM packages and the Ansible collection, with SHA256SUMS (DIST=dir GOARCH=arm64)
 	VERSION='$(VERSION)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' STAMP='$(STAMP)' cmd/nova-evac/packaging/build.sh $(or $(DIST),dist)
 
 demo: build ## evacuate a host of the simulated cloud; needs no root
@@ -60,7 +60,7 @@ demo: build ## evacuate a host of the simulated cloud; needs no root
 help: ## list these targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-18s%s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-lint: ## run gofmt, go vet, staticcheck, shellcheck, flake8 and mypy
+lint: ## run gofmt, go vet, staticcheck, shellcheck, flake8, mypy and ansible-lint
 	@files=$$(gofmt -l .) && [ -z "$$files" ] || { echo "gofmt -w would change:" $$files >&2; exit 1; }
 	go vet ./...
 	go tool staticcheck ./...

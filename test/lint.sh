@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # lint.sh: check the shell files with shellcheck, the Python files with flake8, and the types of
 # those outside the tests with mypy. The files in lint-exempt.txt are older than these checks.
+# ansible-lint checks the collection.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -29,4 +30,11 @@ check() {  # check TOOL ARGUMENT...
 [ ${#python[@]} = 0 ] || check flake8 --max-line-length=120 "${python[@]}"
 # One at a time: mypy refuses two programs of one name.
 for file in "${typed[@]}"; do check mypy --strict --no-error-summary --cache-dir=/dev/null "$file"; done
+# It finds the roles and modules only in an installed collection, and must not download one.
+collections=$(mktemp -d); trap 'rm -rf "$collections"' EXIT
+mkdir -p "$collections/ansible_collections/nova_evac"
+cp -RL ansible "$collections/ansible_collections/nova_evac/ha"
+cd "$collections/ansible_collections/nova_evac/ha"
+ANSIBLE_COLLECTIONS_PATH=$collections XDG_CACHE_HOME=$collections/cache LC_ALL=C.UTF-8 \
+    check ansible-lint --offline --strict -q playbooks roles
 exit $rc

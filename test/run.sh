@@ -113,7 +113,7 @@ long='^Test(NoOrderOfCommandsLosesAnInstance|MonitorSucceedsWhileAHundredHostsAr
 long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBootsOnceMore)$'
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
-[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy ${all:+spin}
+[ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy ansible-lint ${all:+spin}
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 # Go commands that start together do not wait for each other: each would compile the same packages.
 part "compile" tended go list -export -test -f '{{""}}' ./...
@@ -138,8 +138,8 @@ part "go.mod is tidy" tended go mod tidy -diff
 part "go vet" tended go vet ./...
 # `go tool` would ignore -trimpath. With the default GOGC, a third of the time goes to the collector.
 part "staticcheck" tended env GOGC=400 go run honnef.co/go/tools/cmd/staticcheck ./...
-if command -v shellcheck flake8 mypy | wc -l | grep -qx 3; then part "shell and Python files" tended test/lint.sh
-else leave "the shell and Python files: there is no shellcheck, flake8 or mypy"; fi
+if command -v shellcheck flake8 mypy ansible-lint | wc -l | grep -qx 4; then part "shell, Python and Ansible files" tended test/lint.sh
+else leave "the shell, Python and Ansible files: there is no shellcheck, flake8, mypy or ansible-lint"; fi
 if command -v readelf >/dev/null; then part "one static binary" static
 else leave "whether the binary is static: there is no readelf"; fi
 short=-short; [ -z "$all" ] || short=  # only `all` turns each guard off
@@ -184,6 +184,8 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab operations env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ops" "${site[@]}" -run '^TestOperations$'
     lab work-13 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w13" "${site[@]}" -run '^TestMaintenance$'
     lab work-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w12" "${site[@]}" -run '^TestMaintenanceOnDebian12$'
+    lab ansible env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ans" "${site[@]}" -run '^TestAnsible$'
+    lab kolla env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_kolla" "${site[@]}" -run '^TestAnsibleUnderKolla$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
@@ -198,6 +200,8 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: work on healthy hosts" outcome work-13
     part "Debian 12: work on healthy hosts" outcome work-12
     part "Debian 13: drawn operations that overlap" outcome operations
+    part "Debian 13: the Ansible collection on packages" outcome ansible
+    part "Debian 13: the Ansible collection on containers of Kolla's shape" outcome kolla
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi

@@ -18,8 +18,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestKolla follows the kolla-ansible section of docs/deployments.md on a cluster that is configured as the hacluster
-// role leaves it. The lab's nodes stand in for the containers.
+// TestKolla runs nova-evac without crmsh, pcs and systemd, on a cluster that is configured as kolla-ansible's hacluster
+// role leaves it. test/site has the containers.
 func TestKolla(t *testing.T) {
 	k := newKolla(startLabWith(t, lab.Options{Cloud: lab.Novasim, IPMI: true}))
 	k.runRole()
@@ -27,13 +27,14 @@ func TestKolla(t *testing.T) {
 
 	k.createFenceDevices()
 	k.in("ctl1", "crm_resource --wait --timeout 240s")
-	if out := k.follow("crm_mon"); strings.Count(out, "Started") != len(k.addresses)+len(kollaComputes) {
+	if out := k.run("crm_mon -1r"); strings.Count(out, "Started") != len(k.addresses)+len(kollaComputes) {
 		t.Fatalf("not every fence device and remote node is started:\n%s", out)
 	}
-	k.follow("--auth-url")
-	k.follow("log_file")
+	k.run("nova-evac setup --apply --auth-url " + k.CloudURL() + "/v3 --cacert /root/nova-evac/ca.crt --username " +
+		lab.User + " --project-name " + lab.Project + " --password-file /root/nova-evac/password")
+	k.run("nova-evac setup --apply --set log_file=" + kollaLog)
 	k.reset(map[string]int{"compute-1": 5})
-	k.run(strings.TrimSpace(k.take("nova-evac check")) + " || [ $? = 6 ]") // a warning: Nova's compute-4 is not a node
+	k.run("nova-evac check || [ $? = 6 ]") // a warning: Nova's compute-4 is not a node
 	for _, f := range k.findings() {
 		if f.Severity == "broken" || f.Severity == "warning" && f.About != "compute-4" {
 			t.Errorf("check reports %+v", f)
@@ -56,8 +57,8 @@ func TestKolla(t *testing.T) {
 	k.run(k.adviceOfStatus())
 	k.expectRestored()
 
-	// A reconfigure as the page describes it, which restarts containers.
-	k.follow("stonith-enabled")
+	// A reconfigure with fencing off, which restarts containers.
+	k.run("crm_attribute --name stonith-enabled --update false")
 	k.expectFencing("false")
 	k.in("compute-2", "pkill -KILL -x pacemaker-remot; while pgrep -x pacemaker-remot; do sleep 0.1; done; node-svc start")
 	for _, action := range []string{"stop", "start"} {
@@ -72,15 +73,12 @@ func TestKolla(t *testing.T) {
 		return err
 	}))
 	k.must(k.WaitOnline(k.Context()))
-	k.follow("setup --apply")
+	k.run("nova-evac setup --apply")
 	k.expectRestored()
 	for node := range k.addresses {
 		if cuts, err := k.PowerCuts(node); node != "compute-1" && cuts > 0 || err != nil {
 			t.Errorf("%s is healthy, and was powered off %d times: %v", node, cuts, err)
 		}
-	}
-	if len(k.commands) > 0 {
-		t.Errorf("the page has commands that this test does not run: %q", k.commands)
 	}
 }
 
@@ -93,7 +91,6 @@ type kolla struct {
 	*cluster
 	network   string         // the first three numbers of the lab's addresses
 	addresses map[string]int // the last number, by node
-	commands  []string       // the page's commands that have not been run yet
 	undoFiles int
 }
 
@@ -105,13 +102,6 @@ func newKolla(c *cluster) *kolla {
 	for n := range 3 {
 		k.addresses[lab.Controllers[n]], k.addresses[kollaComputes[n]] = 11+n, 101+n
 	}
-
-	page, err := os.ReadFile("../../docs/deployments.md")
-	c.must(err)
-	_, section, _ := strings.Cut(string(page), "\n## kolla-ansible\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	k.commands = slices.DeleteFunc(regexp.MustCompile(`(?m)(?:^ {7}.*\n)+`).FindAllString(section, -1),
-		func(command string) bool { return !strings.Contains(command, "docker exec") })
 
 	for node := range k.addresses {
 		// Each node has its own mount namespace.
@@ -157,53 +147,26 @@ func (k *kolla) runRole() {
 	}
 }
 
-// take returns the first command of the page that contains a text, and marks it as run.
-func (k *kolla) take(text string) string {
-	k.Helper()
-	at := slices.IndexFunc(k.commands, func(command string) bool { return strings.Contains(command, text) })
-	if at < 0 {
-		k.Fatalf("the page has no command with %q; it has %q", text, k.commands)
-	}
-	command := k.commands[at]
-	k.commands = slices.Delete(k.commands, at, at+1)
-	return command
-}
-
-// follow runs the first command of the page that contains a text, and returns its output.
-func (k *kolla) follow(text string) string {
-	k.Helper()
-	return k.run(k.take(text))
-}
-
-var dockerExec = regexp.MustCompile(`docker exec (-it? )?hacluster_pacemaker `)
-
-// run runs an operator's command on a controller, with the lab's credentials. It keeps files out of /etc and /var/lib,
-// which the nodes share with this machine.
+// run runs an operator's command on a controller. It keeps undo files out of /var/lib, which the nodes share with this
+// machine.
 func (k *kolla) run(command string) string {
 	k.Helper()
 	k.undoFiles++
-	command = strings.NewReplacer(
-		"https://keystone.example.org:5000", k.CloudURL(),
-		"--username nova-evac", "--username "+lab.User,
-		"--project-name service", "--project-name "+lab.Project,
-		"/etc/nova-evac/", "/root/nova-evac/",
-		"setup --apply", fmt.Sprintf("setup --apply --yes --save /root/undo-%d.xml", k.undoFiles),
-	).Replace(dockerExec.ReplaceAllString(command, ""))
+	command = strings.ReplaceAll(command, "setup --apply",
+		fmt.Sprintf("setup --apply --yes --save /root/undo-%d.xml", k.undoFiles))
 	out := k.in("ctl1", "cd /root; exec 2>&1\n"+command)
 	k.Logf("%s\n%s", strings.TrimSpace(command), out)
 	return out
 }
 
-// createFenceDevices runs the page's command for each node, with the shipped template.
 func (k *kolla) createFenceDevices() {
 	k.Helper()
-	template, err := os.ReadFile("../../crm-examples/kolla/fence-device.xml")
+	template, err := os.ReadFile("testdata/fence-device.xml")
 	k.must(err)
-	command := k.take("fence-device.xml")
 	for node, address := range k.addresses {
-		k.writeFile("ctl1", "/root/fence-device.xml", strings.NewReplacer(
-			`"623"`, fmt.Sprintf(`"%d"`, 7000+address), "/etc/nova-evac/", "/root/nova-evac/").Replace(string(template)))
-		k.run(strings.NewReplacer("ipmi-compute-1.example.org", k.network+".254", "compute-1", node).Replace(command))
+		k.mustRun("cibadmin", "--create", "--scope", "resources", "--xml-text", strings.NewReplacer(
+			"@NODE@", node, "@BMC@", k.network+".254", `"623"`, fmt.Sprintf(`"%d"`, 7000+address),
+			"/etc/nova-evac/", "/root/nova-evac/").Replace(string(template)))
 	}
 }
 

@@ -133,7 +133,8 @@ func sums(t *testing.T, dir string) map[string]string {
 // checksums verifies SHA256SUMS as a user does, and checks that it omits no package.
 func checksums(t *testing.T, dir string) {
 	var want string
-	for _, path := range slices.Concat(only(t, dir, ".deb"), only(t, dir, ".rpm")) {
+	collection, _ := filepath.Glob(filepath.Join(dir, "nova_evac-ha-*.tar.gz"))
+	for _, path := range slices.Concat(only(t, dir, ".deb"), only(t, dir, ".rpm"), collection) {
 		want += filepath.Base(path) + ": OK\n"
 	}
 	if diff := cmp.Diff(want, run(t, dir, []string{"LC_ALL=C"}, "sha256sum", "--check", "--strict", "SHA256SUMS")); diff != "" {
@@ -178,8 +179,8 @@ func again(t *testing.T, dir string) {
 		variables = append(variables, name+"="+strings.TrimSpace(value))
 	}
 	run(t, copied, []string{"TZ=Asia/Tokyo", "LC_ALL=C"}, append([]string{"sh", "-c", `umask 077; exec make packages "$@"`, "sh"}, variables...)...)
-	if first, second := sums(t, dir), sums(t, filepath.Join(copied, "dist")); len(first) != 9 || !cmp.Equal(first, second) {
-		t.Errorf("not the same nine files:\n%s", cmp.Diff(first, second))
+	if first, second := sums(t, dir), sums(t, filepath.Join(copied, "dist")); len(first) != 10 || !cmp.Equal(first, second) {
+		t.Errorf("not the same ten files:\n%s", cmp.Diff(first, second))
 	}
 }
 
@@ -349,6 +350,7 @@ var (
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-keep-parked.service",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/pacemaker.service.wants/nova-evac-keep-parked.service -> " +
 			"../nova-evac-keep-parked.service",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/ansible.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/automatic-actions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/check.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/configuring.md",
@@ -356,12 +358,6 @@ var (
 		"-rwxr-xr-x root root /usr/share/doc/nova-evac/examples/ceph-locks.sh",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/computes-outside.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/instance-rules.crm",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/fence-device.xml",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/globals.yml",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/kolla-build.conf",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/nova-evac-gate.conf",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/nova-evac-restart.service",
-		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/kolla/template-override.j2",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/moving-over.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/needrestart-pacemaker-remote.conf",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/nova-compute-gate.conf",

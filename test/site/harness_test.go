@@ -50,15 +50,21 @@ type site struct {
 // boot starts the machines, which have no cluster software yet. suite is their Debian release, or "" for Debian 13.
 func boot(t *testing.T, suite string) *site {
 	t.Helper()
+	return bootImage(t, lab.Options{Suite: suite})
+}
+
+// bootImage is boot for the image that Suite and Deploy choose.
+func bootImage(t *testing.T, image lab.Options) *site {
+	t.Helper()
 	lab.RequireRoot(t)
 	s := &site{T: t, manual: readManual(t)}
-	if suite == "bookworm" { // as the manual says
+	if image.Suite == "bookworm" { // as the manual says
 		s.manual.installCluster = strings.Replace(s.manual.installCluster, "fence-agents-ipmilan", "fence-agents", 1)
 	}
 	s.runLocally("make build")
 	var err error
 	s.Lab, err = lab.Up(t.Context(), lab.Options{
-		Systemd: true, Suite: suite, IPMI: true, Remotes: len(computes) + 1, Keep: *keep,
+		Systemd: true, Suite: image.Suite, Deploy: image.Deploy, IPMI: true, Remotes: len(computes) + 1, Keep: *keep,
 	})
 	s.must(err)
 	s.cloud = api.Client{URL: s.CloudURL(), HTTP: s.HTTP()}

@@ -12,12 +12,12 @@ const repository = "../.."
 
 // manual holds the commands that the documentation prints. Each field is one code block.
 type manual struct {
-	// "No cluster yet"
+	// The installation page: a new cluster
 	installCluster, configureCluster, startCluster, showCluster string
 	addFenceDevice, installRemote, addRemoteNode                string
-	// The installation page
+	// Its other sections
 	build, install, writePassword, propose, installGate    string
-	verify, drill, report                                  string
+	exposeMetrics, verify, drill, report                   string
 	protectHost, disconnectHost, stopServices, cleanUpHost string
 	undo, unconfigure, purgeController, purgeCompute       string
 	// The procedure for patching a host
@@ -25,7 +25,9 @@ type manual struct {
 	// The planned shutdown of a site
 	stopSite, startSite string
 	// The README
-	quickStart string
+	quickStart, installCollection, runPlaybook string
+	// The collection's page
+	inventory string
 }
 
 // readManual fails if a page has a code block that the test does not know, so that no command goes untested.
@@ -40,21 +42,24 @@ func readManual(t *testing.T) manual {
 			*fields[n] = block
 		}
 	}
-	_, section, _ := strings.Cut(readPage(t, "docs/deployments.md"), "\n## No cluster yet\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	assign("No cluster yet", codeBlocks(section), &m.installCluster, &m.configureCluster, &m.startCluster,
-		&m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode)
-	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.build, &m.install,
-		&m.writePassword, &m.propose, &m.installGate, &m.verify, &m.drill, &m.report, &m.protectHost,
-		&m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure, &m.purgeController, &m.purgeCompute)
+	var declareSharedDisks string // the site has no OpenStack client
+	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.installCluster, &m.configureCluster,
+		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode, &m.build, &m.install,
+		&m.writePassword, &m.propose, &m.installGate, &declareSharedDisks, &m.exposeMetrics, &m.verify, &m.drill,
+		&m.report, &m.protectHost, &m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure,
+		&m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)
-	_, section, _ = strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
+	_, section, _ := strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
 	assign("A planned shutdown", codeBlocks(section), &m.stopSite, &m.startSite)
+
+	assign("docs/ansible.md", codeBlocks(readPage(t, "docs/ansible.md")), &m.inventory)
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {
 		if strings.Contains(block, "nova-evac setup") {
 			setups = append(setups, block)
+		} else if strings.Contains(block, "ansible-playbook") {
+			m.installCollection, m.runPlaybook, _ = strings.Cut(block, "\n")
 		}
 	}
 	assign("the README's setup", setups, &m.quickStart)

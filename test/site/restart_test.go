@@ -11,10 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// deadDestination cuts the power of a host, and then that of a destination in mid-rebuild. The first host then needs a
+// loseSourceAndDestination cuts the power of a host, and then that of a destination in mid-rebuild. The first host then needs a
 // second start of its nova-compute, and no operator.
-func deadDestination(s *site) {
-	const source, watch = "compute-3", "nova-evac-restart@nova-compute"
+func (s *site) loseSourceAndDestination() (source string) {
+	source = "compute-3"
 	hangRebuilds := func(hang bool) {
 		for _, host := range computes[:2] {
 			s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Hang: &hang}))
@@ -53,7 +53,12 @@ func deadDestination(s *site) {
 		return nil
 	})
 	s.awaitService(computes...)
+	return source
+}
 
+func deadDestination(s *site) {
+	const watch = "nova-evac-restart@nova-compute"
+	source := s.loseSourceAndDestination()
 	journal := s.run(source, "journalctl --boot --output cat --unit nova-compute --unit "+watch)
 	s.Log(journal)
 	if strings.Count(journal, "Started nova-compute.service") != 2 {

@@ -45,9 +45,12 @@ func runSteps(t *testing.T, steps []step) { runStepsOn(t, "", steps) }
 
 // runStepsOn is runSteps for another release of Debian.
 func runStepsOn(t *testing.T, suite string, steps []step) {
-	booted := boot(t, suite)
+	runStepsAt(boot(t, suite), steps)
+}
+
+func runStepsAt(booted *site, steps []step) {
 	for _, step := range steps {
-		passed := t.Run(step.name, func(t *testing.T) {
+		passed := booted.Run(step.name, func(t *testing.T) {
 			s := *booted
 			s.T = t
 			s.cutsBefore = s.powerCuts()

@@ -1,5 +1,5 @@
 #!/bin/bash
-# build.sh DIRECTORY: the Debian and RPM packages of bin/nova-evac. `make packages` calls it,
+# build.sh DIRECTORY: the Debian and RPM packages of bin/nova-evac, and the Ansible collection. `make packages` calls it,
 # with VERSION, SOURCE_DATE_EPOCH and STAMP in the environment.
 set -euo pipefail
 [ $# = 1 ] || { sed -n '2,3s/^# //p' "$0" >&2; exit 2; }
@@ -39,7 +39,9 @@ for package in common controller compute compat; do
     done
 done
 
+./collection.sh "$dist"
+
 # The list covers every package in the directory, so that builds for several architectures can share one.
 cd "$dist"
 LC_ALL=C
-sha256sum -- *.deb *.rpm >SHA256SUMS
+sha256sum -- *.deb *.rpm *.tar.gz >SHA256SUMS

@@ -46,7 +46,6 @@ contents:
   - {src: ../../../crm-examples/pacemaker-remote-depart.conf, dst: /usr/share/doc/nova-evac/examples/pacemaker-remote-depart.conf, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/storage-network.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
-  - {src: "../../../crm-examples/kolla/*", dst: /usr/share/doc/nova-evac/examples/kolla/, file_info: {mode: 0o644}}
 scripts: {postinstall: reload-units.sh, preremove: refuse-removal.sh, postremove: forget-controller.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)", pacemaker, pacemaker-cli-utils], recommends: [logrotate]}

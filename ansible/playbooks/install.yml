@@ -1,0 +1,7 @@
+---
+- name: Install or upgrade nova-evac
+  hosts: hacluster:hacluster-remote
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  roles: [nova_evac.ha.site, nova_evac.ha.install]

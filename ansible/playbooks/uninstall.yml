@@ -1,0 +1,16 @@
+---
+- name: Remove nova-evac
+  hosts: hacluster:hacluster-remote
+  gather_facts: false
+  become: true
+  any_errors_fatal: true
+  roles: [nova_evac.ha.site, nova_evac.ha.uninstall]
+
+- name: Remove its monitoring
+  hosts: hacluster:monitoring
+  gather_facts: false
+  become: true
+  roles: [nova_evac.ha.site]
+  tasks:
+    - name: Remove the files
+      ansible.builtin.import_role: {name: nova_evac.ha.monitoring, tasks_from: remove}

@@ -1,0 +1,134 @@
+"""Reads a Pacemaker cluster. The CIB may hold passwords, so it never leaves the controller."""
+from __future__ import annotations
+
+import re
+from xml.etree import ElementTree
+
+from ansible.module_utils.basic import AnsibleModule  # type: ignore
+
+DOCUMENTATION = """
+module: cluster_info
+short_description: Read the nodes, fence devices and supervisors of a Pacemaker cluster
+description: Runs on a controller, and changes nothing.
+author: nova-evac
+options:
+  prefix:
+    description: The command that runs Pacemaker's tools in their container.
+    type: list
+    elements: str
+    default: []
+"""
+
+RETURN = """
+nodes: {description: All nodes., type: list, returned: success}
+online: {description: The nodes that are online and connected. None are without quorum., type: list, returned: success}
+fencing: {description: Whether fencing is enabled., type: bool, returned: success}
+covered: {description: The nodes that a fence device or a fencing level names., type: list, returned: success}
+versions: {description: The versions of the supervisors., type: list, returned: success}
+clones: {description: The supervisors' resources., type: list, returned: success}
+resources: {description: All resources of nova-evac., type: list, returned: success}
+remove_devices: {description: Those that delete the collection's fence devices., type: list, returned: success}
+unhook: {description: The commands that take nova-evac out of the fencing., type: list, returned: success}
+remove: {description: Those that delete its stopped resources., type: list, returned: success}
+"""
+
+OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience")
+OWN_DEVICE = "created by nova_evac.ha"
+NO_SUCH_ATTRIBUTE = 78
+
+
+def online_nodes(state: ElementTree.Element) -> list[str]:
+    if state.find("summary/current_dc[@with_quorum='true']") is None:
+        return []
+    # Pacemaker shows a remote node as online while its connection is only starting.
+    connected = {r.get("id") for r in state.iterfind("resources//resource[@role='Started'][@failed='false']")
+                 if r.get("pending") is None}
+    return [n.attrib["name"] for n in state.iterfind("nodes/node[@online='true'][@unclean='false'][@pending='false']")
+            if n.get("type") != "remote" or n.get("name") in connected]
+
+
+def covered_nodes(config: ElementTree.Element) -> list[str]:
+    nodes = {level.get("target", "") for level in config.iter("fencing-level")}
+    for device in config.iterfind(".//primitive[@class='stonith']"):
+        if device.get("type") in OWN_FENCE_AGENTS:
+            continue
+        for pair in device.iterfind("instance_attributes/nvpair"):
+            value = pair.get("value", "")
+            if pair.get("name") == "pcmk_host_list":
+                nodes.update(re.split(r"[\s,;]+", value))
+            elif pair.get("name") == "pcmk_host_map":
+                nodes.update(re.split("[:=]", entry)[0] for entry in re.split(r"[\s;]+", value))
+    return sorted(nodes - {""})
+
+
+def resources_of(config: ElementTree.Element, agents: tuple[str, ...]) -> list[str]:
+    """Returns the primitives of these agents, or their clones. A group may have other members, and is left out."""
+    return [top.attrib["id"] for top in config.iterfind("resources/*")
+            if any(p.get("type") in agents for p in [top, *(top.findall("primitive") if top.tag == "clone" else [])])]
+
+
+def delete(xpath: str) -> list[str]:
+    return ["cibadmin", "--delete", "--xpath", xpath]
+
+
+def unhook(config: ElementTree.Element) -> list[list[str]]:
+    hooks = {p.get("id") for p in config.iter("primitive") if p.get("type") in OWN_FENCE_AGENTS}
+    commands = []
+    for level in config.iter("fencing-level"):
+        devices = level.attrib["devices"].split(",")
+        kept = [device for device in devices if device not in hooks]
+        if not kept:
+            commands.append(delete(f"//fencing-level[@id='{level.get('id')}']"))
+        elif kept != devices:
+            changed = ElementTree.Element(level.tag, level.attrib, devices=",".join(kept))
+            commands.append(["cibadmin", "--modify", "--xml-text", ElementTree.tostring(changed, encoding="unicode")])
+    # With this value, nothing would power a fenced host on again.
+    for pair in config.iterfind("crm_config/*/nvpair[@value='off']"):
+        if hooks and pair.get("name") in ("stonith-action", "fencing-action"):
+            commands.append(delete(f"//nvpair[@id='{pair.get('id')}']"))
+    return commands
+
+
+def remove(config: ElementTree.Element, resources: list[str]) -> list[list[str]]:
+    levels = [e for e in config.iter("fencing-level") if set(e.attrib["devices"].split(",")) <= set(resources)]
+    constraints = [c for c in config.iterfind("constraints/*")
+                   if any(c.get(key) in resources for key in ("rsc", "with-rsc", "first", "then"))]
+    return ([delete(f"//{element.tag}[@id='{element.get('id')}']") for element in levels + constraints]
+            + [delete(f"//resources/*[@id='{resource}']") for resource in resources])
+
+
+def main() -> None:
+    module = AnsibleModule({"prefix": {"type": "list", "elements": "str", "default": []}}, supports_check_mode=True)
+
+    def run(*command: str, also_fine: int = 0) -> str:
+        code, out, err = module.run_command(module.params["prefix"] + list(command), handle_exceptions=False)
+        if code not in (0, also_fine):
+            module.fail_json(msg=f"cannot read the cluster: {command[0]} has exited with {code}: {err.strip()}")
+        return str(out)
+
+    try:
+        state = ElementTree.fromstring(run("crm_mon", "--output-as=xml", "--inactive"))
+        config = ElementTree.fromstring(run("cibadmin", "--query", "--scope", "configuration"))
+        versions = run("attrd_updater", "--name", "nova-evac-version", "--all", "--query", also_fine=NO_SUCH_ATTRIBUTE)
+    except (OSError, ElementTree.ParseError) as error:
+        module.fail_json(msg=f"cannot read the cluster: {error}")
+    resources = resources_of(config, ("nova-evacuate", *OWN_FENCE_AGENTS))
+    devices = [p.attrib["id"] for p in config.iterfind(f"resources/primitive[@description='{OWN_DEVICE}']")]
+    module.exit_json(
+        changed=False,
+        nodes=[n.attrib["name"] for n in state.iterfind("nodes/node")],
+        online=online_nodes(state),
+        fencing=state.find("summary/cluster_options[@stonith-enabled='false']") is None,
+        covered=covered_nodes(config),
+        versions=sorted(set(re.findall(r'value="([^"]+)"', versions)) - {"(null)"}),
+        clones=resources_of(config, ("nova-evacuate",)),
+        resources=resources,
+        unhook=unhook(config),
+        remove=[delete(f"//alert[@id='{a.get('id')}']") for a in config.iter("alert")
+                if a.get("path", "").endswith("/nova-evac")] + remove(config, resources),
+        remove_devices=remove(config, devices),
+    )
+
+
+if __name__ == "__main__":
+    main()

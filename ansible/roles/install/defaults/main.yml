@@ -1,0 +1,5 @@
+---
+# meta/argument_specs.yml describes these.
+nova_evac_reconfigure: false
+nova_evac_kolla_command: [kolla-ansible, reconfigure]
+nova_evac_kolla_volumes: []

@@ -1,0 +1,40 @@
+---
+argument_specs:
+  main:
+    short_description: Install or upgrade nova-evac, and create a cluster if there is none
+    options:
+      nova_evac_auth_url:
+        description: Keystone's URL.
+        required: true
+      nova_evac_password:
+        description: The password of nova-evac's OpenStack user.
+        required: true
+        no_log: true
+      nova_evac_cacert:
+        description: The CA certificate of the API endpoints, on the machine that runs Ansible.
+        type: path
+      nova_evac_bmc_password:
+        description: The password of the BMCs. Required with C(nova_evac_bmc).
+        no_log: true
+      nova_evac_transport_url:
+        description: Nova's transport_url, as in nova.conf. Needed only if the controllers have no nova.conf.
+        no_log: true
+      nova_evac_dist:
+        description: The directory with the Debian packages, on the machine that runs Ansible. Required without Kolla.
+        type: path
+      nova_evac_program:
+        description: The program, on the machine that runs Ansible. Required under Kolla.
+        type: path
+      nova_evac_kolla_image:
+        description: Kolla's image hacluster-pacemaker, with the tag that kolla-ansible uses. Required under Kolla.
+      nova_evac_kolla_command:
+        description: The command that runs kolla-ansible. The playbook adds the inventory, the tag and its own options.
+        type: list
+        elements: str
+      nova_evac_kolla_volumes:
+        description: Further volumes of the container hacluster_pacemaker.
+        type: list
+        elements: str
+      nova_evac_reconfigure:
+        description: Run Kolla's role even if the containers are as nova-evac needs them.
+        type: bool

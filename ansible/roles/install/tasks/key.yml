@@ -1,0 +1,49 @@
+---
+# Gives nova_evac_key to the machines that lack it. It is created only if no machine has one.
+- name: Look for the key
+  ansible.builtin.stat: {path: "{{ nova_evac_key }}"}
+  register: nova_evac_key_file
+
+- name: Give the key to the machines that lack it
+  vars:
+    nova_evac_holders: >-
+      {{ ansible_play_hosts | map('extract', hostvars) | selectattr('nova_evac_key_file', 'defined')
+         | selectattr('nova_evac_key_file.stat.exists') | list }}
+    nova_evac_source: "{{ nova_evac_holders[0].inventory_hostname if nova_evac_holders else nova_evac_leader }}"
+  block:
+    # A node with another key cannot connect, and Pacemaker would fence it.
+    - name: Require a single key
+      ansible.builtin.assert:
+        that: nova_evac_holders | map(attribute='nova_evac_key_file.stat.checksum') | unique | list | length <= 1
+        fail_msg: "The machines have different files {{ nova_evac_key }}. Remove the one of a new machine."
+        quiet: true
+      run_once: true
+
+    - name: Create the key's directory
+      ansible.builtin.file:
+        {path: "{{ nova_evac_key | dirname }}", state: directory, group: "{{ nova_evac_key_group }}", mode: "0755"}
+      when: not nova_evac_key_file.stat.exists
+
+    - name: Read or create the key
+      ansible.builtin.command: >-
+        {{ 'base64 --wrap=0 ' ~ nova_evac_key if nova_evac_holders else
+           'sh -c "head -c 1024 /dev/urandom | base64 --wrap=0"' }}
+      register: nova_evac_key_content
+      changed_when: false
+      check_mode: false
+      delegate_to: "{{ nova_evac_source }}"
+      run_once: true
+      no_log: true
+
+    # The module copy cannot write binary content.
+    - name: Write the key
+      ansible.builtin.shell:
+        cmd: >-
+          set -o pipefail; umask 077; key={{ nova_evac_key }};
+          base64 --decode >$key.new && chgrp {{ nova_evac_key_group }} $key.new &&
+          chmod {{ nova_evac_key_mode }} $key.new && mv $key.new $key
+        executable: /bin/bash
+        stdin: "{{ nova_evac_key_content.stdout }}"
+        creates: "{{ nova_evac_key }}"
+      when: not nova_evac_key_file.stat.exists
+      no_log: true

@@ -1,0 +1,64 @@
+---
+# The role restarts corosync and Pacemaker on all controllers together. With fencing on, that has every compute host
+# powered off. cluster.yml enables fencing again, also if the role fails.
+- name: Disable fencing in a cluster that exists
+  when: nova_evac_controllers | map('extract', hostvars, ['nova_evac_containers', 'stdout_lines']) | flatten
+        is contains('hacluster_pacemaker')
+  block:
+    - name: Read the cluster
+      ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
+
+    # Without fencing, the role can do no harm, and may be what brings a node back.
+    - name: Require all nodes to be online
+      ansible.builtin.assert:
+        that: not nova_evac_cluster.fencing or nova_evac_absent | length == 0
+        fail_msg: >-
+          Not online: {{ nova_evac_absent | join(', ') }}. Kolla's role was not run, because fencing could not be
+          enabled again afterwards. Bring these nodes back, or remove them from the cluster.
+        quiet: true
+      vars:
+        nova_evac_absent: "{{ nova_evac_cluster.nodes | difference(nova_evac_cluster.online) }}"
+      run_once: true
+
+    - name: Disable fencing
+      ansible.builtin.command:
+        argv: "{{ nova_evac_prefix + ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'] }}"
+      when: nova_evac_cluster.fencing
+      changed_when: true
+      delegate_to: "{{ nova_evac_leader }}"
+      run_once: true
+
+    # The cluster will restart from these files.
+    - name: Wait until every controller has stored that
+      ansible.builtin.command:
+        argv: >-
+          {{ [nova_evac_engine, 'exec', '--env=CIB_file=/var/lib/pacemaker/cib/cib.xml', 'hacluster_pacemaker',
+              'crm_attribute', '--name', 'stonith-enabled', '--query', '--quiet'] }}
+      register: nova_evac_stored
+      until: nova_evac_stored.stdout == 'false'
+      retries: 12
+      delay: 5
+      changed_when: false
+      when: nova_evac_is_controller and nova_evac_cluster.fencing and nova_evac_running.rc == 0 and not ansible_check_mode
+
+- name: Run kolla-ansible
+  ansible.builtin.command:
+    argv: >-
+      {{ nova_evac_kolla_command + ansible_inventory_sources | map('regex_replace', '^', '--inventory=') | list
+         + ['--configdir', nova_evac_kolla_config, '--tags', 'hacluster', '--extra-vars', 'enable_hacluster=true'] }}
+  register: nova_evac_kolla_run
+  changed_when: true
+  ignore_errors: true
+  delegate_to: localhost
+  become: false
+  run_once: true
+
+- name: Report the role in a dry run
+  ansible.builtin.debug: {msg: Kolla's role would run.}
+  changed_when: true
+  when: ansible_check_mode
+  run_once: true
+
+- name: End the dry run
+  ansible.builtin.meta: end_play
+  when: ansible_check_mode

@@ -1,0 +1,58 @@
+---
+# Each step looks at what is there, and not at what this run has changed. So a second run completes an interrupted one.
+- name: Check the groups
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: whole_site}
+
+- name: Check the variables
+  ansible.builtin.assert:
+    that: "item.holds | bool"
+    fail_msg: "{{ item.otherwise }}"
+    quiet: true
+  loop:
+    - holds: "{{ nova_evac_under_kolla or nova_evac_dist is defined and not nova_evac_reconfigure }}"
+      otherwise: Without nova_evac_engine, set nova_evac_dist, and use the playbook install.
+    - holds: "{{ not nova_evac_under_kolla or nova_evac_program is defined and nova_evac_kolla_image is defined }}"
+      otherwise: Under Kolla, set nova_evac_program and nova_evac_kolla_image.
+    - holds: "{{ nova_evac_bmcs | length == 0 or nova_evac_bmc_password is defined }}"
+      otherwise: With nova_evac_bmc, set nova_evac_bmc_password.
+    - holds: "{{ nova_evac_bmcs | unique | length == nova_evac_bmcs | length }}"
+      otherwise: Two machines have the same nova_evac_bmc. The failure of one would have the other powered off.
+  loop_control: {label: "{{ item.holds }}"}
+  run_once: true
+
+- name: Write the secrets
+  ansible.builtin.include_tasks: secrets.yml
+  when: nova_evac_is_controller
+
+- name: Install the cluster and the program
+  ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
+
+- name: Configure the cluster
+  ansible.builtin.include_tasks: cluster.yml
+
+- name: Install the gate and parking
+  ansible.builtin.include_tasks: "{{ 'kolla_compute.yml' if nova_evac_under_kolla else 'packages.yml' }}"
+  vars: {nova_evac_package: nova-evac-compute}
+  when: not nova_evac_is_controller
+
+- name: Run nova-evac check
+  ansible.builtin.command: /usr/sbin/nova-evac check --output json
+  register: nova_evac_check
+  # A new gate takes some seconds to announce itself.
+  until: >-
+    nova_evac_check.rc != 6 or nova_evac_check.attempts | default(0) >= 3 or
+    (nova_evac_check.stdout | from_json).findings | selectattr('check', 'eq', 'gate')
+    | selectattr('severity', 'eq', 'warning') | list | length == 0
+  retries: 4
+  delay: 5
+  failed_when: nova_evac_check.rc not in [0, 1, 6] or nova_evac_check.stdout == ''
+  changed_when: false
+  check_mode: false
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
+- name: Show its warnings, and fail if something is broken
+  ansible.builtin.debug:
+    msg: "{{ (nova_evac_check.stdout | from_json).findings | selectattr('severity', 'in', ['warning', 'broken']) }}"
+  failed_when: nova_evac_check.rc == 1 and not ansible_check_mode
+  run_once: true

@@ -1,0 +1,48 @@
+---
+# Pacemaker fences a new remote node that it cannot connect to. So cluster.yml gives the host its fence device only
+# once it is online.
+- name: Ask whether a cluster is connected to the new host
+  ansible.builtin.command: timeout 20 cibadmin --query --scope nodes
+  register: nova_evac_connected
+  failed_when: false
+  changed_when: false
+  check_mode: false
+  when: nova_evac_is_new_host
+
+- name: Refuse a host that is a node under another name
+  ansible.builtin.assert:
+    that:
+      - nova_evac_connected.rc != 0
+      - nova_evac_machine.node.split('.')[0] not in nova_evac_cluster.nodes | map('split', '.') | map('first') | list
+    fail_msg: This host seems to be in a cluster, but not as {{ nova_evac_machine.node }}. Set nova_evac_node.
+    quiet: true
+  when: nova_evac_is_new_host
+
+- name: Start pacemaker_remote on a new host
+  ansible.builtin.systemd: {name: pacemaker_remote, state: restarted, enabled: true}
+  when: nova_evac_is_new_host
+
+- name: Require every controller to reach it
+  ansible.builtin.wait_for: {host: "{{ item.address }}", port: 3121, timeout: 30}
+  loop: "{{ nova_evac_computes | rejectattr('node', 'in', nova_evac_cluster.nodes) }}"
+  loop_control: {label: "{{ item.node }}"}
+  when: nova_evac_is_controller and not ansible_check_mode
+
+# Pacemaker starts no resource while it has no fence device at all.
+- name: Create the controllers' fence devices
+  ansible.builtin.import_tasks: fence_devices.yml
+  vars: {nova_evac_fenced: "{{ nova_evac_with_bmc | selectattr('is_controller') }}"}
+
+- name: Create the remote nodes
+  ansible.builtin.command:
+    cmd: cibadmin --create --scope resources --xml-pipe
+    stdin: "{{ lookup('template', 'remote-node.xml.j2') }}"
+  loop: "{{ nova_evac_computes | rejectattr('node', 'in', nova_evac_cluster.nodes) }}"
+  loop_control: {label: "{{ item.node }}"}
+  changed_when: true
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
+- name: End a dry run with new hosts
+  ansible.builtin.meta: end_play
+  when: ansible_check_mode

@@ -1,0 +1,1 @@
+../../../../docs/monitoring/nova-evac.rules.yml

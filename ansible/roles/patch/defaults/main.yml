@@ -1,0 +1,4 @@
+---
+# meta/argument_specs.yml describes these.
+nova_evac_patch_migrate: false
+nova_evac_patch_timeout: 1800

@@ -1,0 +1,14 @@
+---
+argument_specs:
+  main:
+    short_description: Reboot a compute host in a maintenance, and wait until it is protected again
+    options:
+      nova_evac_patch_migrate:
+        description: Live-migrate the host's instances first. Otherwise they are down during the reboot.
+        type: bool
+      nova_evac_patch_tasks:
+        description: A file of your tasks, such as a package upgrade. They run in the maintenance, before the reboot.
+        type: path
+      nova_evac_patch_timeout:
+        description: The seconds that a reboot, or the migration of one instance, may take.
+        type: int

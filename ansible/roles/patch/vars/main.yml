@@ -1,0 +1,9 @@
+---
+nova_evac_limit: "{{ 2 * nova_evac_patch_timeout | int }}s"
+# Ends the maintenance only if it is still this run's. An operator may have begun another one, and opened the machine.
+nova_evac_end:
+  - sh
+  - -c
+  - >-
+    {{ nova_evac_prefix | join(' ') }} cibadmin --query --xpath "//nvpair[contains(@value, '{{ nova_evac_mark }}')]";
+    case $? in 0) exec /usr/sbin/nova-evac maintenance --end {{ nova_evac_machine.node | quote }};; 105) ;; *) exit 1;; esac

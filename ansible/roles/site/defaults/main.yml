@@ -1,0 +1,13 @@
+---
+# meta/argument_specs.yml describes these.
+nova_evac_engine: ""
+nova_evac_address: "{{ ansible_host | default(inventory_hostname) }}"
+nova_evac_bmc: ""
+nova_evac_bmc_port: 623
+nova_evac_bmc_username: fence
+nova_evac_shared_disks: ""
+nova_evac_username: nova-evac
+nova_evac_project_name: service
+nova_evac_parameters: {}
+nova_evac_kolla_config: /etc/kolla
+nova_evac_timeout: 600

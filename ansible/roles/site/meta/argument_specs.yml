@@ -1,0 +1,34 @@
+---
+argument_specs:
+  main:
+    short_description: The variables and tasks that all playbooks share
+    options:
+      nova_evac_engine:
+        description: Kolla's container engine. Empty for Debian packages.
+        choices: ["", docker, podman]
+      nova_evac_node:
+        description: This machine's name in the cluster. The default is its C(uname -n).
+      nova_evac_address:
+        description: The address at which the cluster reaches this machine. The default is C(ansible_host).
+      nova_evac_bmc:
+        description: The address of this machine's BMC, for a new fence_ipmilan device.
+      nova_evac_bmc_port:
+        description: The port of that BMC.
+        type: int
+      nova_evac_bmc_username:
+        description: The user of that BMC.
+      nova_evac_shared_disks:
+        description: The aggregate of the hosts that share this compute host's instance disks.
+      nova_evac_username:
+        description: nova-evac's OpenStack user.
+      nova_evac_project_name:
+        description: The project in which that user has the admin role.
+      nova_evac_parameters:
+        description: Parameters of the resource nova-evacuate. An empty value restores the default.
+        type: dict
+      nova_evac_kolla_config:
+        description: The directory with kolla-ansible's globals.yml, on the machine that runs Ansible.
+        type: path
+      nova_evac_timeout:
+        description: The seconds to wait for nodes to be online, and for hosts to be protected.
+        type: int

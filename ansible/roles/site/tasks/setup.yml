@@ -1,0 +1,13 @@
+---
+# Runs setup with nova_evac_options and the parameters nova_evac_set. online.yml has to come first.
+- name: Run nova-evac setup
+  ansible.builtin.command:
+    argv: >-
+      {{ ['/usr/sbin/nova-evac', 'setup', '--output=json'] + ([] if ansible_check_mode else ['--apply', '--yes'])
+         + nova_evac_options + nova_evac_set.keys() | map('regex_replace', '^', '--set=')
+           | zip(nova_evac_set.values()) | map('join', '=') | list }}
+  register: nova_evac_setup
+  changed_when: nova_evac_setup.stdout != '' and (nova_evac_setup.stdout | from_json).changed
+  check_mode: false
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true

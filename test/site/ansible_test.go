@@ -1,0 +1,328 @@
+package site
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/older"
+)
+
+// deployer is the machine that runs Ansible, and is in the group monitoring.
+const deployer = newHost
+
+// oldRelease is 0.3.0, from which the playbook upgrades.
+const oldRelease = "b3ec667b"
+
+// TestAnsible runs the collection's playbooks on bare machines, with the inventory of docs/ansible.md.
+func TestAnsible(t *testing.T) {
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+		{"a cloud without a cluster", startCloud, nil},
+		{"the collection", func(s *site) {
+			s.runLocally(`rm -f "$DIST"/*.{deb,rpm,gz}; make packages`, "DIST="+s.Shared())
+			s.installCollection("nova_evac_dist: /mnt")
+		}, nil},
+		{"a dry run on bare machines", dryRunOnBareMachines, nil},
+		{"install", installByPlaybook, nil},
+		{"a second run", runAgain, nil},
+		{"monitoring", monitorWith("/etc/prometheus/scrape.d/nova-evac.yml", "/etc/prometheus/rules.d/nova-evac.yml"), nil},
+		{"power cut", powerCut, []string{"compute-2"}},
+		{"patch", patchAll, nil},
+		{"patch with migration", patchWithMigration, nil},
+		{"patch stops at a host that stays away", patchSlowHost, nil},
+		{"patch is interrupted", interruptPatch, nil},
+		{"uninstall", uninstallByPlaybook, nil},
+		{"upgrade on an existing cluster", upgradePackages, nil},
+	})
+}
+
+// installCollection installs the archive in /mnt on the deployer, and writes the manual's inventory
+// there. variables replace its nova_evac_dist.
+func (s *site) installCollection(variables ...string) {
+	s.must(s.StartRabbit(s.Context()))
+	inventory := strings.NewReplacer(
+		"nova_evac_dist: /usr/src/nova-evac/dist", strings.Join(variables, "\n    "),
+		`"{{ vault_openstack_password }}"`, lab.Password, `"{{ vault_bmc_password }}"`, lab.Password,
+		`"{{ vault_transport_url }}"`, lab.RabbitURL, "prometheus-1", deployer,
+	).Replace(s.adapt(s.manual.inventory))
+	for _, node := range slices.Concat(controllers, computes) {
+		bmc := strings.Replace(forNode(node, "ip=ipmi-compute-1.example.org"), "ip=bmc ipport=", "bmc, nova_evac_bmc_port: ", 1)
+		inventory = strings.Replace(inventory, "ipmi-"+node+".example.org", bmc, 1)
+	}
+	s.share("inventory.yml", inventory)
+	s.run(deployer, `printf '[defaults]\ninterpreter_python = /usr/bin/python3\nforks = 7\n[connection]\npipelining = true\n' \
+		>/root/.ansible.cfg; rm -rf /root/.ansible/collections`+"\n"+strings.ReplaceAll(s.manual.installCollection, "dist/", ""))
+}
+
+// share writes a file that the machines see in /mnt.
+func (s *site) share(name, text string) {
+	s.Helper()
+	s.must(os.WriteFile(filepath.Join(s.Shared(), name), []byte(text+"\n"), 0o600))
+}
+
+// startPlaybook runs the README's command with another playbook, and with options. It does not wait.
+func (s *site) startPlaybook(playbook string) {
+	s.Helper()
+	command := strings.Replace(s.manual.runPlaybook, "nova_evac.ha.install", "nova_evac.ha."+playbook, 1)
+	s.share("playbook.sh", command+" >/root/playbook.log 2>&1; echo $? >/root/playbook.exit")
+	s.run(deployer, `rm -f /root/playbook.*
+		systemd-run --collect --unit playbook --same-dir --setenv HOME --setenv LC_ALL sh playbook.sh`)
+}
+
+// tryPlaybook runs a playbook, and returns its output and whether it has succeeded. watch runs every few seconds.
+func (s *site) tryPlaybook(playbook string, watch ...func()) (out string, succeeded bool) {
+	s.Helper()
+	listeners, err := s.ConsumeQueues(s.Context(), computes...) // setup and check look for them
+	s.must(err)
+	defer listeners.Close()
+	began := time.Now()
+	s.startPlaybook(playbook)
+	code := ""
+	s.awaitWithin(20*time.Minute, playbook+" to end", func() error {
+		for _, f := range watch {
+			f()
+		}
+		if code, _ = s.try(deployer, "sleep 2; ! systemctl --quiet is-active playbook && cat /root/playbook.exit"); code == "" {
+			return errors.New("it runs")
+		}
+		return nil
+	})
+	out = s.run(deployer, "cat /root/playbook.log")
+	_, recap, _ := strings.Cut(out, "PLAY RECAP")
+	s.Logf("%s took %.0f s: %s", playbook, time.Since(began).Seconds(), strings.TrimLeft(recap, " *"))
+	return out, code == "0\n"
+}
+
+func (s *site) playbook(playbook string, watch ...func()) string {
+	s.Helper()
+	out, succeeded := s.tryPlaybook(playbook, watch...)
+	if !succeeded {
+		s.Fatalf("%s has failed:\n%s", playbook, out)
+	}
+	return out
+}
+
+// expectFailure runs a playbook that has to fail, and to say why.
+func (s *site) expectFailure(playbook, why string) {
+	s.Helper()
+	if out, succeeded := s.tryPlaybook(playbook); succeeded || !strings.Contains(out, why) {
+		s.Fatalf("%s has not failed with %q:\n%s", playbook, why, out)
+	}
+}
+
+var (
+	changes = regexp.MustCompile(`changed=[1-9]`)
+	secrets = regexp.MustCompile(`\b` + lab.Password + `\b|guest:guest`)
+)
+
+func (s *site) expectNoChange(playbook string) {
+	s.Helper()
+	if out := s.playbook(playbook); changes.MatchString(out) || secrets.MatchString(out) {
+		s.Errorf("%s has changed something, or shows a secret:\n%s", playbook, out)
+	}
+}
+
+func dryRunOnBareMachines(s *site) {
+	if out := s.playbook("install --check --diff"); !changes.MatchString(out) || secrets.MatchString(out) {
+		s.Errorf("the dry run finds nothing to do, or shows a secret:\n%s", out)
+	}
+	s.runOnAll(slices.Concat(controllers, computes), "test ! -e /etc/nova-evac -a ! -e /etc/corosync/corosync.conf")
+	s.expectFailure("install --extra-vars nova_evac_bmc_port=623", "the same nova_evac_bmc")
+}
+
+func installByPlaybook(s *site) {
+	_, findings, _ := strings.Cut(s.playbook("install"), "Show its warnings")
+	s.Log(findings)
+	s.expectRecommended()
+}
+
+// expectRecommended checks the parts of the recommended configuration.
+func (s *site) expectRecommended() {
+	s.Helper()
+	s.expectNothingToSetUp()
+	s.run("ctl1", `nova-evac status --wait-protected 1m
+		crm_resource --resource nova-evacuate --get-parameter transport_url_file
+		version=$(nova-evac version | cut -d ' ' -f 2)
+		for attribute in nova-evac-version nova-evac-gate-version; do
+			test "$(attrd_updater --name $attribute --all --query | grep --count --fixed-strings "\"$version\"")" = 3
+		done`)
+	s.addInstances(novasim.Batch{Host: "compute-3", FromImage: true})
+	if plan := s.run("ctl1", "nova-evac plan compute-3"); !strings.Contains(plan, "a host that shares its disk") {
+		s.Errorf("the instance with a local disk would not stay in its aggregate:\n%s", plan)
+	}
+}
+
+func runAgain(s *site) {
+	const state = "cibadmin --query --scope configuration"
+	before := s.run("ctl1", state)
+	s.expectNoChange("install -vvv")
+	s.expectNoChange("install --check")
+	if s.run("ctl1", state) != before {
+		s.Error("the cluster's configuration has changed")
+	}
+}
+
+// monitorWith has promtool read the files that the playbook writes, and scrapes their targets from another machine.
+func monitorWith(job, rules string) func(*site) {
+	return func(s *site) {
+		s.playbook("monitoring")
+		s.expectNoChange("monitoring")
+		s.share("prometheus.yml", s.run(deployer, "cat "+job)+"rule_files: [rules.yml]")
+		s.share("rules.yml", s.run(deployer, "cat "+rules))
+		s.runLocally(`"$PROMTOOL" check config "$DIR/prometheus.yml"`, "PROMTOOL="+lab.Promtool(), "DIR="+s.Shared())
+		s.awaitScript("three targets to answer", deployer, `for target in $(grep -oE '[0-9.]+:[0-9]+' `+job+`); do
+			python3 -c 'import sys, urllib.request as u; print(u.urlopen(sys.argv[1]).read().decode())' http://$target/metrics
+		done | grep --count '^nova_evac_healthy 1' | grep -x 3`)
+		s.run("ctl1", "systemctl is-active nova-evac-check.timer")
+	}
+}
+
+// bootTimes returns when each compute host has booted.
+func (s *site) bootTimes() map[string]string {
+	times := map[string]string{}
+	for _, host := range computes {
+		times[host] = s.run(host, "systemctl show --property UserspaceTimestamp")
+	}
+	return times
+}
+
+func (s *site) expectRebooted(before map[string]string, hosts ...string) {
+	s.Helper()
+	for host, boot := range s.bootTimes() {
+		if rebooted := boot != before[host]; rebooted != slices.Contains(hosts, host) {
+			s.Errorf("%s has rebooted: %v", host, rebooted)
+		}
+	}
+}
+
+// expectDownAtMost returns a check that the instances of at most so many hosts are down.
+func (s *site) expectDownAtMost(limit int) func() {
+	return func() {
+		state, err := s.cloud.State(s.Context())
+		s.must(err)
+		running, down := map[string]bool{}, map[string]bool{}
+		for _, h := range state.Hosts {
+			for _, id := range h.Guests {
+				running[id] = true
+			}
+		}
+		for _, i := range state.Instances {
+			if !running[i.ID] {
+				down[i.Host] = true
+			}
+		}
+		if len(down) > limit {
+			s.Errorf("instances are down on %v", down)
+		}
+	}
+}
+
+func patchAll(s *site) {
+	s.addInstances(novasim.Batch{Host: "compute-2", Count: 2})
+	s.share("tasks.yml", "- ansible.builtin.file: {path: /root/patched, state: touch}")
+	boots, w := s.bootTimes(), s.watch()
+	s.playbook("patch --check --limit compute-1", s.expectDownAtMost(0))
+	s.expectNoEvacuation(func() {
+		s.playbook("patch --extra-vars nova_evac_patch_tasks=/mnt/tasks.yml", s.expectDownAtMost(1))
+	})
+	s.must(s.allRun())
+	w.expectNoPage()
+	s.expectRebooted(boots, computes...)
+	s.runOnAll(computes, "rm /root/patched")
+	s.expectNothingLeftOfParking()
+}
+
+func patchWithMigration(s *site) {
+	const host = "compute-2"
+	boots := s.bootTimes()
+	s.playbook("patch --limit "+host+" --extra-vars nova_evac_patch_migrate=true", s.expectDownAtMost(0))
+	s.expectRebooted(boots, host)
+	if h := s.host(host); len(h.Guests) > 0 || !inService(h) {
+		s.Errorf("the host is %+v", h)
+	}
+}
+
+// patchSlowHost: the maintenance ends, so that the host's instances are not down without a word.
+func patchSlowHost(s *site) {
+	const host = "compute-1"
+	boots := s.bootTimes()
+	s.setBootDelay(3*time.Minute, host)
+	s.expectFailure("patch --extra-vars nova_evac_patch_timeout=60", "Timed out")
+	s.run("ctl1", "! cibadmin --query --scope crm_config | grep nova-evac-patch")
+	s.awaitBoot(host)
+	s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
+	s.awaitService(host)
+	s.expectRebooted(boots, host)
+}
+
+// interruptPatch kills the playbook during a reboot. The host's guests have to start again without an operator.
+func interruptPatch(s *site) {
+	const host = "compute-3"
+	s.run("ctl1", "nova-evac status --wait-protected 5m")
+	s.startPlaybook("patch --limit " + host + " --extra-vars nova_evac_patch_timeout=60")
+	s.awaitWithin(5*time.Minute, host+" to shut down", func() error { return s.isDown(s.Context(), host) })
+	s.run(deployer, "systemctl kill --signal KILL playbook")
+	s.awaitBoot(host)
+	s.awaitRecord(host, "to be in maintenance", func(h status.Host) bool { return h.Phase == status.Disarmed })
+	s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
+	s.awaitService(host)
+}
+
+func uninstallByPlaybook(s *site) {
+	s.run("ctl1", "nova-evac maintenance --reason repair compute-2")
+	s.expectFailure("uninstall", "Nothing was changed, because of compute-2")
+	s.run("ctl1", "nova-evac maintenance --end compute-2; nova-evac status --wait-protected 5m")
+
+	s.playbook("uninstall")
+	s.expectNoChange("uninstall")
+	s.run("ctl1", `! cibadmin --query --scope configuration | grep -E 'fence[-_]nova|nova-evacuate|nova-evac-alert|stonith-action'`)
+	for _, node := range slices.Concat(controllers, computes, []string{deployer}) {
+		if out := s.run(node, `find /etc /usr /opt /var/lib/grafana -name '*nova[-_]evac*' -not -type d 2>/dev/null || :`); out != "" {
+			s.Errorf("left behind on %s:\n%s", node, out)
+		}
+	}
+	s.awaitIdle(computes...)
+	s.awaitInstances()
+}
+
+// upgradePackages installs the old release manually, on a cluster whose files differ from the collection's.
+func upgradePackages(s *site) {
+	s.runLocally(`cd "$SOURCE"; make packages`, "DIST="+s.Shared()+"/old", "SOURCE="+older.Source(s.T, oldRelease))
+	s.runOnAll(controllers, "cd old\n"+rpmCommand.ReplaceAllString(s.manual.install, "")+
+		"\necho '# by the operator' >>/etc/corosync/corosync.conf")
+	s.runOnAll(controllers, withInput(lab.Password, s.manual.writePassword))
+	s.follow(s.manual.quickStart)
+	s.runOnAll(computes, "cd old; "+noHang+"apt install "+gatePackages)
+	s.awaitOldSupervisors()
+
+	cluster := func() (state string) {
+		for _, node := range slices.Concat(controllers, computes) {
+			state += s.run(node, "cksum /etc/{corosync,pacemaker}/* 2>&1 || :; pidof corosync pacemakerd pacemaker-remoted")
+		}
+		return fmt.Sprint(state, s.run("ctl1", `cibadmin --query --xpath "//primitive[@type='fence_ipmilan']"`))
+	}
+	before := cluster()
+	s.share("renamed.yml", "all: {hosts: {compute-1: {nova_evac_node: another}}}")
+	s.expectFailure("install --inventory renamed.yml", "but not as another")
+	s.playbook("install --extra-vars nova_evac_bmc_username=another")
+	if after := cluster(); after != before {
+		s.Errorf("the cluster was\n%s\nand is now\n%s", before, after)
+	}
+	s.follow(s.manual.exposeMetrics) // the old supervisors would refuse that
+	s.expectRecommended()
+}
+
+func (s *site) awaitOldSupervisors() {
+	s.Helper()
+	s.awaitScript("the old supervisors to run", "ctl1",
+		`attrd_updater --name nova-evac-version --all --query | grep --count '"0.3.0"' | grep -x 3`)
+}

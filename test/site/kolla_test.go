@@ -1,0 +1,212 @@
+package site
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/older"
+)
+
+const (
+	pacemakerUnit = "kolla-hacluster_pacemaker-container"
+	computeUnit   = "kolla-nova_compute-container"
+)
+
+// TestAnsibleUnderKolla runs the playbooks on Podman containers of Kolla's shape. testdata/kolla stands in for
+// kolla-ansible.
+func TestAnsibleUnderKolla(t *testing.T) {
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+		{"the collection", func(s *site) {
+			s.runLocally(`cp bin/nova-evac "$DIR"; VERSION=1.0.0 cmd/nova-evac/packaging/collection.sh "$DIR"`,
+				"DIR="+s.Shared())
+			s.installCollection("nova_evac_engine: podman", "nova_evac_program: /mnt/nova-evac",
+				"nova_evac_kolla_image: registry.example.org/hacluster-pacemaker:1")
+		}, nil},
+		{"a cloud with Kolla's cluster", deployKolla, nil},
+		{"install", installByPlaybook, nil},
+		{"a second run", runAgain, nil},
+		{"monitoring", monitorWith("/etc/kolla/config/prometheus/prometheus.yml.d/nova-evac.yml",
+			"/etc/kolla/config/prometheus/nova-evac.rules"), nil},
+		{"power cut", powerCut, []string{"compute-2"}},
+		{"a plain run of kolla-ansible", runKollaPlainly, nil},
+		{"reconfigure", reconfigure, nil},
+		{"reconfigure with a failing role", reconfigureAndFail, nil},
+		{"patch", patchAll, nil},
+		{"a controller reboots", rebootController, nil},
+		{"the cluster starts while a host is parked", startContainersWhileParked, nil},
+		{"the gate holds the container", holdContainer, []string{"compute-3"}},
+		{"a destination dies", restartContainer, computes},
+		{"upgrade", upgradeProgram, nil},
+		{"uninstall", uninstallUnderKolla, nil},
+	})
+}
+
+// deployKolla also puts Pacemaker's tools on the controllers, for the test. They fail over SSH, so that no playbook
+// can rely on them.
+func deployKolla(s *site) {
+	s.newCloud()
+	s.runLocally(`cp -r test/site/testdata/kolla "$DIR"`, "DIR="+s.Shared())
+	s.share("corosync.sh", strings.Split(s.adapt(s.manual.configureCluster), "\ncorosync-keygen")[0])
+	s.runOnAll(slices.Concat(controllers, computes), `mkdir -p /etc/kolla/{corosync,pacemaker}
+		sed s,/etc/corosync,/etc/kolla/corosync, corosync.sh | sh
+		seq 300 | tee /etc/kolla/corosync/authkey >/etc/kolla/pacemaker/authkey
+		chmod 400 /etc/kolla/corosync/authkey`)
+	s.runOnAll(controllers, `for tool in attrd_updater cibadmin crm_attribute crm_mon crm_resource stonith_admin; do
+			printf '#!/bin/sh\n[ -z "$SSH_CONNECTION" ] && exec podman exec hacluster_pacemaker %s "$@"\n' $tool |
+				install /dev/stdin /usr/sbin/$tool
+		done`)
+	s.run(deployer, `install kolla/kolla-ansible /usr/bin/; mkdir -p /etc/kolla`)
+	s.changeKollaSetting("first")
+	s.run(deployer, plainKollaRun)
+	s.awaitIdle(computes...)
+}
+
+const plainKollaRun = "kolla-ansible reconfigure --inventory inventory.yml"
+
+// changeKollaSetting makes the next run replace every container that it covers.
+func (s *site) changeKollaSetting(value string, more ...string) {
+	s.Helper()
+	s.share("globals.yml", strings.Join(append(more, "enable_hacluster: true", "setting: "+value), "\n"))
+	s.run(deployer, "cp globals.yml /etc/kolla/")
+}
+
+func (s *site) containerOf(node, name string) string {
+	s.Helper()
+	return s.run(node, "podman container inspect --format '{{.Id}} {{.State.StartedAt}}' "+name)
+}
+
+func runKollaPlainly(s *site) {
+	s.changeKollaSetting("second")
+	pacemaker, compute := s.containerOf("ctl1", "hacluster_pacemaker"), s.containerOf("compute-1", "nova_compute")
+	s.run(deployer, plainKollaRun)
+	if s.containerOf("ctl1", "hacluster_pacemaker") != pacemaker || s.containerOf("compute-1", "nova_compute") == compute {
+		s.Error("the run has replaced Pacemaker's container, or not that of nova-compute")
+	}
+	s.awaitService(computes...)
+	s.expectNothingToSetUp()
+}
+
+func reconfigure(s *site) {
+	s.changeKollaSetting("third")
+	s.run("ctl1", "nova-evac maintenance --reason repair compute-2")
+	before := s.containerOf("ctl1", "hacluster_pacemaker")
+	s.expectFailure("reconfigure", "Not online: compute-2")
+	s.expectNothingToSetUp()
+	s.run("ctl1", "nova-evac maintenance --end compute-2; nova-evac status --wait-protected 5m")
+
+	const journal = "podman exec hacluster_pacemaker cat /run/nova-evac/journal.jsonl"
+	events := s.run("ctl1", journal)
+	s.playbook("reconfigure")
+	if s.containerOf("ctl1", "hacluster_pacemaker") == before {
+		s.Error("the container was not replaced")
+	}
+	if !strings.HasPrefix(s.run("ctl1", journal), events) || !strings.Contains(events, "compute-2") {
+		s.Errorf("the new container has lost the journal, or that lacks the power cut:\n%s", events)
+	}
+	s.expectRecommended()
+	s.awaitInstances()
+}
+
+// reconfigureAndFail: the role fails when it has restarted corosync, and Pacemaker has lost it. The first time,
+// a healthy host does not come back to the cluster, and enabling fencing would power it off.
+func reconfigureAndFail(s *site) {
+	s.changeKollaSetting("fourth", "fails: true", "loses: compute-2")
+	s.expectFailure("reconfigure --extra-vars nova_evac_timeout=60", "FENCING IS OFF")
+	s.run("compute-2", "systemctl start kolla-hacluster_pacemaker_remote-container")
+	s.changeKollaSetting("fourth", "fails: true")
+	s.expectFailure("reconfigure", "kolla-ansible has failed, as shown above. All nodes are online, and fencing is on.")
+	s.changeKollaSetting("fourth")
+	s.expectNothingToSetUp()
+	s.awaitService(computes...)
+}
+
+func rebootController(s *site) {
+	w := s.watch()
+	s.shutDownAll([]string{"ctl2"}, "reboot")
+	s.awaitBoot("ctl2")
+	s.awaitService(computes...)
+	w.expectNoPage()
+}
+
+func startContainersWhileParked(s *site) {
+	const host = "compute-1"
+	s.setBootDelay(2*time.Minute, host)
+	s.shutDownAll([]string{host}, "reboot")
+	s.run("ctl1", "cibadmin --query --scope constraints | grep nova-evac-parked-"+host)
+	s.runOnAll(controllers, "systemctl stop "+pacemakerUnit)
+	s.runOnAll(controllers, "systemctl start "+pacemakerUnit)
+	s.awaitBoot(host)
+	s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
+	s.awaitService(computes...)
+	s.run(host, "journalctl --boot -1 --unit nova-evac-depart | grep ': parked$'")
+}
+
+func holdContainer(s *site) {
+	const host = "compute-3"
+	hangRebuilds := func(hang bool) {
+		for _, destination := range computes[:2] {
+			s.must(s.cloud.ChangeHost(s.Context(), destination, novasim.HostChange{Hang: &hang}))
+		}
+	}
+	s.run("ctl1", "nova-evac setup --apply --yes --set refence=no; nova-evac status --wait-protected 5m")
+	hangRebuilds(true)
+	s.run("ctl1", "stonith_admin --fence "+host)
+	s.awaitRecord(host, "to be evacuating", func(h status.Host) bool { return h.Phase == record.Evacuating })
+	s.must(s.Power(s.Context(), "on", host))
+	s.awaitWithin(5*time.Minute, "the gate to read the record", func() error {
+		_, err := s.try(host, "journalctl --boot --unit "+computeUnit+" | grep 'nova-evac admit "+host+"'")
+		return err
+	})
+	s.must(s.WaitOnline(s.Context(), host))
+	if h := s.host(host); h.Compute != "stopped" {
+		s.Fatalf("nova-compute has started during the evacuation: %+v", h)
+	}
+	hangRebuilds(false)
+	s.awaitInstances()
+	s.awaitService(host)
+	s.run("ctl1", "nova-evac setup --apply --yes --set refence=; nova-evac status --wait-protected 5m")
+}
+
+func restartContainer(s *site) {
+	source := s.loseSourceAndDestination()
+	journal := s.run(source, "journalctl --boot --output cat --unit "+computeUnit+" --unit nova-evac-restart")
+	if strings.Count(journal, "Started "+computeUnit) != 2 {
+		s.Errorf("nova-compute has not started exactly twice:\n%s", journal)
+	}
+}
+
+// upgradeProgram goes back to the old release first, which the collection cannot install.
+func upgradeProgram(s *site) {
+	s.runLocally(`cd "$SOURCE"; make bin/nova-evac; cp bin/nova-evac "$DIR/old-nova-evac"`,
+		"DIR="+s.Shared(), "SOURCE="+older.Source(s.T, oldRelease))
+	s.run("ctl1", "nova-evac setup --apply --yes --set metrics= --set metrics_expose=")
+	s.runOnAll(slices.Concat(controllers, computes), "install old-nova-evac /opt/nova-evac/nova-evac")
+	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone")
+	s.awaitOldSupervisors()
+	before := s.containerOf("ctl1", "hacluster_pacemaker")
+	s.playbook("install")
+	if s.containerOf("ctl1", "hacluster_pacemaker") != before {
+		s.Error("the upgrade has restarted Pacemaker")
+	}
+	s.expectRecommended()
+}
+
+// uninstallUnderKolla hands the cluster back to Kolla's role, which replaces the containers.
+func uninstallUnderKolla(s *site) {
+	uninstallByPlaybook(s)
+	s.run(deployer, plainKollaRun)
+	s.awaitWithin(5*time.Minute, "Kolla's cluster to run", func() error {
+		out, err := s.try("ctl1", "crm_mon -1r")
+		if err != nil || strings.Count(out, "Started") != len(computes) || strings.Contains(out, "ipmi") {
+			return fmt.Errorf("%s: %w", out, err)
+		}
+		return nil
+	})
+}
