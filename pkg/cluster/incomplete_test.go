@@ -73,3 +73,20 @@ func TestMissingOutputIsUnknown(t *testing.T) {
 		t.Errorf("output without attributes is read as %v", values)
 	}
 }
+
+// Each boot of a remote node logs this error, so it must not suggest a fault.
+func TestViewOfARemoteNodeBeforeItsConnection(t *testing.T) {
+	const fromPacemaker3 = `<pacemaker-result api-version="2.38" request="crm_mon --output-as=xml">
+  <pacemakerd sys_from="pacemaker-remoted" state="remote" last_updated="2026-12-29 23:11:17Z"/>
+  <status code="0" message="OK">
+    <errors>
+      <error>Could not connect to the CIB: Transport endpoint is not connected</error>
+    </errors>
+  </status>
+</pacemaker-result>`
+	for out, want := range map[string]string{fromPacemaker3: "no controller has connected", "<pacemaker-result/>": "ACLs"} {
+		if _, _, err := parse([]byte(out)); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}

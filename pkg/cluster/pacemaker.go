@@ -122,11 +122,14 @@ func parse(out []byte) (View, []Resource, error) {
 			Standby     bool   `xml:"standby,attr"`
 		} `xml:"nodes>node"`
 		Resources *cibconfig.Element `xml:"resources"`
+		Error     string             `xml:"status>errors>error"`
 	}
 	if err := xml.Unmarshal(out, &m); err != nil {
 		return View{}, nil, fmt.Errorf("%w: crm_mon printed no XML: %w", ErrUnavailable, err)
 	}
 	switch {
+	case len(m.Nodes) == 0 && strings.HasSuffix(m.Error, "is not connected"): // Pacemaker 3.0 exits with 0 then
+		return View{}, nil, fmt.Errorf("%w: no controller has connected to this remote node", ErrUnavailable)
 	case len(m.Nodes) == 0:
 		return View{}, nil, fmt.Errorf("%w: crm_mon lists no nodes; if the cluster has ACLs, "+
 			"run 'nova-evac check' on a controller", ErrUnavailable)
