@@ -9,6 +9,7 @@ import (
 
 // gateRemedy says how to get a current gate, and how to verify one that has not announced itself.
 const gateRemedy = "install or upgrade nova-evac-compute there. " +
+	"If the host has it and has just joined the cluster, wait five minutes. " +
 	"For a current gate without that package, run 'nova-evac gate --announce' on the host"
 
 // checkGates reports the compute hosts that are not known to have a gate of release 0.3.1 or later. An older gate

@@ -17,6 +17,8 @@ func addHost(s *site) {
 	s.awaitRecord(newHost, "to be reported", func(h status.Host) bool { return h.Phase == "unprotected" })
 
 	s.follow(s.manual.protectHost)
+	// The gate's first announcement has preceded the cluster's connection. Its timer repeats it only after five minutes.
+	s.run(newHost, "systemctl start nova-evac-announce-gate.service")
 	s.run("ctl1", `cibadmin --query --xpath "//fencing-level[@target='compute-4'][@devices='ipmi-compute-4,fence-nova']"
 		nova-evac check`)
 	s.awaitService(newHost)
