@@ -351,21 +351,7 @@ func lateSupervisors(c *cluster) {
 	c.powerOnAfterFencing()
 	ids, err := c.Boot(c.Context(), 8, host)
 	c.must(err)
-	_, err = c.execOnAnyController("crm_resource", "--resource", "nova-evacuate-clone", "--meta", "--set-parameter", "target-role", "--parameter-value", "Stopped")
-	c.must(err)
-	start := sync.OnceFunc(func() {
-		_, err := c.Lab.Exec(context.Background(), "ctl1", "crm_resource", "--resource", "nova-evacuate-clone", "--meta",
-			"--delete-parameter", "target-role")
-		c.must(err)
-	})
-	defer start()
-	c.must(lab.Wait(c.Context(), time.Minute, "the supervisors to stop", func(context.Context) error {
-		out, err := c.execOnAnyController("crm_resource", "--resource", "nova-evacuate-clone", "--locate")
-		if err == nil && strings.Contains(out, "is running on") {
-			err = errors.New(out)
-		}
-		return err
-	}))
+	start := c.stopSupervisors()
 	c.extendHookTimeout()
 	c.must(c.Kill(c.Context(), host, "power"))
 	c.awaitGuestsResumed(host, ids)
@@ -375,6 +361,27 @@ func lateSupervisors(c *cluster) {
 	start()
 	c.awaitReturnOnNova(host)
 	c.requireOnlyOn(ids, host)
+}
+
+// stopSupervisors has Pacemaker stop all supervisors, until start is called or the test ends.
+func (c *cluster) stopSupervisors() (start func()) {
+	c.Helper()
+	change := func(args ...string) {
+		clone := []string{"crm_resource", "--resource", "nova-evacuate-clone", "--meta"}
+		_, err := c.Lab.Exec(context.Background(), "ctl1", append(clone, args...)...)
+		c.must(err)
+	}
+	change("--set-parameter", "target-role", "--parameter-value", "Stopped")
+	start = sync.OnceFunc(func() { change("--delete-parameter", "target-role") })
+	c.Cleanup(start)
+	c.must(lab.Wait(c.Context(), time.Minute, "the supervisors to stop", func(context.Context) error {
+		out, err := c.execOnAnyController("crm_resource", "--resource", "nova-evacuate-clone", "--locate")
+		if err == nil && strings.Contains(out, "is running on") {
+			err = errors.New(out)
+		}
+		return err
+	}))
+	return start
 }
 
 // requireOnlyOn checks that each instance runs on its host, and on no other.
