@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -70,6 +71,10 @@ func simulated(t *testing.T, microversion string) {
 		Freeze: func(service string) error { return freeze(service, "freeze") },
 		Thaw:   func(service string) error { return freeze(service, "thaw") },
 		Volume: cloud.SetVolume, SoftDelete: cloud.SoftDelete,
+		DeadCell: func(order string) error {
+			cloud.SetSecondCell(novasim.Cell{Hosts: []string{lab.HostOfDeadCell}, Older: order == "first", Down: order != "none"})
+			return nil
+		},
 		Start: func(host string) error {
 			return change(host, novasim.HostChange{Power: "on", Compute: "start"})
 		},

@@ -54,6 +54,9 @@ type Cloud struct {
 	Knob func(host, knob, value string) error
 	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
 	SoftDelete func(server string) error
+	// DeadCell gives the cloud a second cell with the host [lab.HostOfDeadCell], whose database refuses connections.
+	// Nova queries it "first" or "last". "none" removes it.
+	DeadCell func(order string) error
 	// Guests reports which servers' guests a host runs.
 	Guests func(host string) (map[string]bool, error)
 	// Libvirt: a nova-compute treats a message about a guest that has gone as it does with libvirt's driver. With the
@@ -100,6 +103,8 @@ func Run(t *testing.T, cloud Cloud) {
 		test func(s *suite)
 	}{
 		{"tokens and microversions", (*suite).doors},
+		{"another cell's database is down, and Nova queries it last", func(s *suite) { s.deadCell("last") }},
+		{"the same, and Nova queries it first", func(s *suite) { s.deadCell("first") }},
 		{"a host that is up is not evacuated, and its states once it is down", (*suite).states},
 		{"lists, filters and pages", (*suite).lists},
 		{"placement tells what a host has room for, and Nova which services may be changed", (*suite).room},

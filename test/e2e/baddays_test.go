@@ -27,6 +27,9 @@ func TestBadDays(t *testing.T) {
 	c.scenario("the database is away when a guest has started, and back in time to record a failure", resultIsCutOff)
 	c.scenario("a user starts an instance whose host is dead", userStarts)
 	c.scenario("the sweep repairs what the failure has caused, and nothing else", sweepRepairs)
+	for _, order := range []string{"last", "first"} {
+		c.scenario("another cell is down, and Nova queries it "+order, func(c *cluster) { anotherCellIsDown(c, order) })
+	}
 	c.scenario("a restored database has an instance on the host that it has left", databaseIsRestored)
 	c.scenario("host --fence fences once, and its record comes back with an older CIB", recordIsRestored)
 	c.scenario("the power device lies", deviceLies)

@@ -34,7 +34,8 @@ func TestConformanceOfTheRealNova(t *testing.T) {
 func (c *cluster) conformanceCloud() conformance.Cloud {
 	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
 		Boot: c.Boot, Group: c.BootGroup, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
-		Thaw: c.Thaw, Volume: c.SetVolumeStatus, Knob: c.SetKnob, Guests: c.Guests, SoftDelete: c.SoftDelete}
+		Thaw: c.Thaw, Volume: c.SetVolumeStatus, Knob: c.SetKnob, Guests: c.Guests, SoftDelete: c.SoftDelete,
+		DeadCell: c.DeadCell}
 }
 
 func TestClusterWithRealNova(t *testing.T) {

@@ -481,6 +481,16 @@ func (l *Lab) Control(ctx context.Context, args ...string) error {
 	return err
 }
 
+// HostOfDeadCell is the only host of the cell that [Lab.DeadCell] adds.
+const HostOfDeadCell = "compute-9"
+
+// DeadCell gives the real Nova a second cell, whose database refuses connections. Nova queries it "first" or "last".
+// "none" removes it. Either restarts Nova's API.
+func (l *Lab) DeadCell(order string) error {
+	_, err := l.nova(context.Background(), shortTimeout, "cell.sh", order)
+	return err
+}
+
 // BesideNova runs a command in the network of the real Nova, with the administrator's credentials in its environment,
 // and returns its standard output. A lab without nodes has no other place for it.
 func (l *Lab) BesideNova(ctx context.Context, args ...string) (string, error) {
