@@ -64,8 +64,9 @@ func Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	return clocks, nil
 }
 
-// Keep sets a node's attribute to the result of value, and updates it every minute if that changed, until ctx is
-// done. It then clears the attribute, because the next supervisor may be an older version that does not set it.
+// Keep sets a node's attribute to the result of value every minute, until ctx is done. It then clears the attribute,
+// because the next supervisor may be an older version that does not set it. An unchanged value is set again: if
+// corosync restarts under Pacemaker, the attributes are lost, and the supervisor may survive.
 func (a Attribute) Keep(ctx context.Context, node string, value func() string) {
 	keep(ctx, value, func(ctx context.Context, value string) error { return a.Set(ctx, node, value) })
 }
@@ -74,7 +75,9 @@ func keep(ctx context.Context, value func() string, set func(ctx context.Context
 	tick := time.NewTicker(time.Minute)
 	defer tick.Stop()
 	for published := ""; ; {
-		if current := value(); current != published && set(ctx, current) == nil { // on error, retry at the next tick
+		current := value()
+		isUnset := current == "" && published == ""
+		if !isUnset && set(ctx, current) == nil { // on error, retry at the next tick
 			published = current
 		}
 		select {

@@ -28,7 +28,8 @@ func TestAnAttributeIsKeptFromTheStartToTheEnd(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
-		if want := []string{"a", "b", "a", ""}; !slices.Equal(told, want) {
+		// An unchanged value is set again, because the cluster may have forgotten it.
+		if want := []string{"a", "a", "b", "a", "a", ""}; !slices.Equal(told, want) {
 			t.Errorf("%q", told)
 		}
 	})
