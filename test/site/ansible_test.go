@@ -97,7 +97,7 @@ func (s *site) tryPlaybook(playbook string, watch ...func()) (out string, succee
 		return nil
 	})
 	out = s.run(deployer, "cat /root/playbook.log")
-	_, recap, _ := strings.Cut(out, "PLAY RECAP")
+	_, recap, _ := strings.Cut(out, "\nPLAY RECAP")
 	s.Logf("%s took %.0f s: %s", playbook, time.Since(began).Seconds(), strings.TrimLeft(recap, " *"))
 	return out, code == "0\n"
 }

@@ -125,6 +125,9 @@ func reconfigureAndFail(s *site) {
 	s.changeKollaSetting("fourth")
 	s.expectNothingToSetUp()
 	s.awaitService(computes...)
+	// The supervisors have survived, and Pacemaker has lost their attributes. Without those, no host is parked.
+	s.awaitScript("the supervisors to announce themselves again", "ctl1",
+		`attrd_updater --name nova-evac-version --all --query | grep --count 'value="[0-9]' | grep -x 3`)
 }
 
 func rebootController(s *site) {

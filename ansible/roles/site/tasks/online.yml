@@ -17,7 +17,7 @@
 - name: Require the nodes to be online
   ansible.builtin.fail:
     msg: >-
-      {% if nova_evac_cluster.online is defined %}
+      {% if nova_evac_cluster.online is defined -%}
       Not online: {{ (nova_evac_wanted + nova_evac_cluster.nodes) | difference(nova_evac_cluster.online) | sort
       | join(', ') }}.
       {% else %}
