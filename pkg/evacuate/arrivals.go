@@ -31,7 +31,7 @@ func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 		if e.stopUnknown++; e.stopUnknown > e.Policy.MaxInFlight {
 			return
 		}
-		if power, known := e.power(ctx, id, &unreachable); known {
+		if power, known := e.power(ctx, id, false, &unreachable); known {
 			e.stopKnown[id] = true
 			e.stopUnknown--
 			if power.StaysStopped() {
@@ -41,13 +41,14 @@ func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 	}
 }
 
-// power derives the power state of an instance from its actions. known is false if the query failed.
-func (e *Engine) power(ctx context.Context, id string, unreachable *error) (power history.Power, known bool) {
+// power derives the power state of an instance from its actions. onHost is false if it has moved. known is
+// false if the query failed.
+func (e *Engine) power(ctx context.Context, id string, onHost bool, unreachable *error) (_ history.Power, known bool) {
 	var actions []nova.Action
 	q := query{id, queryActions}
 	e.runQuery(q, unreachable, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
 	_, failed := e.queryFailures[q]
-	return history.ReadPower(actions, e.fencing), !failed
+	return history.ReadPower(history.WithoutLostRebuilds(actions, e.fencing, onHost), e.fencing), !failed
 }
 
 // noteOrphans records the instances that their users deleted during the rebuild. Nova deletes their evacuation records

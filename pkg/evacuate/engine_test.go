@@ -449,6 +449,26 @@ func TestAStoppedInstanceStaysStoppedAlsoAfterARebuildThatFailed(t *testing.T) {
 	})
 }
 
+// Its user rebuilds it because Nova shows it in error. That request waits for the dead host, and starts nothing.
+func TestAStoppedInstanceStaysStoppedThoughItsUserRebuildsItFromError(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: dead, VMState: "stopped"})
+		w.must(err)
+		w.cloud.SetOutage(novasim.Outage{Placement: true})
+		time.AfterFunc(90*time.Second, func() {
+			if i := w.cloud.Instance(ids[0]); i.VMState != "error" || w.cloud.Rebuild(i.ID, "req-user") != nil {
+				w.Errorf("it is not rebuilt from error: %+v", i)
+			}
+			w.cloud.SetOutage(novasim.Outage{})
+		})
+		w.run(nil)
+		time.Sleep(time.Minute)
+		if i := w.cloud.Instance(ids[0]); i.VMState != "stopped" || i.Host == dead {
+			w.Errorf("%+v", i)
+		}
+	})
+}
+
 // Nova starts an instance that it evacuates from error. The owner
 // dies after it has sent the instance, before it can stop it.
 func TestTheNextOwnerStopsWhatTheOneBeforeHadStarted(t *testing.T) {

@@ -34,7 +34,7 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 	var unreachable error
 	for _, send := range plan.Send {
 		if send.CheckCrashStop || send.CheckStopped && !send.Stop && !send.Stopped {
-			power, known := e.power(ctx, send.ID, &unreachable)
+			power, known := e.power(ctx, send.ID, true, &unreachable)
 			if !known {
 				continue // whether it was stopped is not known yet
 			}

@@ -88,6 +88,19 @@ func rebuildsStopped(earlier []nova.Action) bool {
 	return false
 }
 
+// WithoutLostRebuilds returns the actions, newest first, without the rebuilds that were requested of the fenced host.
+// They have started no guest, not even from error. onHost is false if the last evacuation has moved the instance.
+func WithoutLostRebuilds(actions []nova.Action, fenced FencingTime, onHost bool) (rest []nova.Action) {
+	for _, a := range actions {
+		onHost = onHost || a.Name == "evacuate"
+		lost := a.Name == "rebuild" && onHost && fenced.proven && fenced.CertainlyBefore(Stamp(a.Started))
+		if !lost {
+			rest = append(rest, a)
+		}
+	}
+	return rest
+}
+
 // StoppedLast reports whether the latest action that sets the power state is a stop, whoever requested it. actions must
 // be ordered newest first.
 func StoppedLast(actions []nova.Action) bool {

@@ -234,10 +234,27 @@ func (w *world) unaskedStart(i novasim.InstanceState, what string, causes novasi
 		h.cause = newRecord
 	case causes.Stopped.Started.After(w.novaBegan) || slices.Contains([]string{"live-migration", "migrate", "revertResize"}, causes.Started.Action):
 		h.cause = stopInterrupted
-	case causes.Started.Action == "evacuate" && w.env.ledger.userRebuilt(i.ID):
+	case causes.Started.Action == "evacuate" && w.rebuiltBetweenFencings(i):
 		h.cause = userRebuild
 	}
 	return h
+}
+
+// rebuiltBetweenFencings reports whether a user has asked for a rebuild after an evacuation, and a host of the instance
+// was fenced again afterwards. The actions then do not show whether that rebuild has started the guest.
+func (w *world) rebuiltBetweenFencings(i novasim.InstanceState) bool {
+	actions, _ := novasim.Direct{Cloud: w.cloud}.Actions(w.t.Context(), i.ID) // newest first
+	n := slices.IndexFunc(actions, func(a nova.Action) bool { return a.Name == "rebuild" })
+	if n < 0 || !slices.ContainsFunc(actions[n:], func(a nova.Action) bool { return a.Name == "evacuate" }) {
+		return false
+	}
+	asked := time.Now().Add(actions[n].Started.Sub(w.cloud.Now()))
+	return slices.ContainsFunc(i.RanOn, func(host string) bool {
+		owner := w.env.clusterOf(host)
+		owner.mu.Lock()
+		defer owner.mu.Unlock()
+		return owner.fenced[host].After(asked)
+	})
 }
 
 // deleteLost has users delete the instances that were lost by a known limit. It counts them first.

@@ -161,13 +161,6 @@ func (l *ledger) userStarted(id string) bool {
 	return slices.Contains(l.userRequests[id], "start") || slices.Contains(l.userRequests[id], "reboot")
 }
 
-// userRebuilt reports whether a user has asked for an instance to be rebuilt.
-func (l *ledger) userRebuilt(id string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return slices.Contains(l.userRequests[id], "rebuild")
-}
-
 // userEnded reports whether a user's last request for an instance was to end its guest.
 func (l *ledger) userEnded(id string) bool {
 	l.mu.Lock()
