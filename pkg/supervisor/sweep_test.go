@@ -134,6 +134,14 @@ func TestSweepRepairsOnlyWhatTheFailureHasCaused(t *testing.T) {
 			return id
 		}, "active", "stop evacuate reboot", "ran when its host failed"},
 		{"it was stopped, and arrives running", (*world).startUnasked, "stopped", "stop evacuate stop", "stops it again"},
+		{"and had been reset for a request that was lost", func(w *world) string {
+			id := w.failWith("stopped")
+			w.must(w.cloud.Shelve(id, "req-user"))
+			w.must(w.cloud.ResetState(id, "error", ""))
+			w.evacuateUnseen(id)
+			w.purgeQueue()
+			return id
+		}, "stopped", "stop shelve evacuate stop", "stops it again"},
 
 		{"it was stopped, and its user has rebooted it since", func(w *world) string {
 			id := w.startUnasked()
