@@ -396,17 +396,29 @@ func (p healthProcess) Evacuate(ctx context.Context, id, dest string) error {
 	return p.siteProcess.Evacuate(ctx, id, dest)
 }
 
-// ForceUp must wait until the attribute is good, unless an operator admits the host.
+// ForceUp returns a host to service, unless it stays disabled and its nova-compute may be waiting for this request.
 func (p healthProcess) ForceUp(ctx context.Context, service nova.Service) error {
-	broken := false
-	p.s.locked(func() {
-		probe := p.site.probes[service.Host]
-		broken = probe.isBadFor(readRace) || probe.fencedAt.After(probe.goodAt) && p.began.Before(probe.fencedAt)
-	})
-	if broken && p.s.recordOfHost(service.Host).Request != record.RequestAdmit && !p.dead.Load() {
-		p.s.violate("%s returns %s to service without its storage", p.node, service.Host)
+	if h := p.s.cloud.Host(service.Host); h.Status == "enabled" || h.Compute == "running" {
+		p.checkReturn(service.Host)
 	}
 	return p.siteProcess.ForceUp(ctx, service)
+}
+
+func (p healthProcess) Enable(ctx context.Context, service nova.Service) error {
+	p.checkReturn(service.Host)
+	return p.siteProcess.Enable(ctx, service)
+}
+
+// checkReturn requires that the attribute is good, unless an operator admits the host.
+func (p healthProcess) checkReturn(host string) {
+	broken := false
+	p.s.locked(func() {
+		probe := p.site.probes[host]
+		broken = probe.isBadFor(readRace) || probe.fencedAt.After(probe.goodAt) && p.began.Before(probe.fencedAt)
+	})
+	if broken && p.s.recordOfHost(host).Request != record.RequestAdmit && !p.dead.Load() {
+		p.s.violate("%s returns %s to service without its storage", p.node, host)
+	}
 }
 
 // TestChaosHealth runs schedules of hosts that lose their storage, or with -seed one.
