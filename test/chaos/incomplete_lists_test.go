@@ -76,7 +76,7 @@ func (d novaDirect) isQueryLost(kind, about string) bool {
 
 // truncateIfLost returns a list. If a query for it is lost, the list is empty, or ends after some entries.
 func truncateIfLost[T any](d novaDirect, kind, about string, list []T, err error) ([]T, error) {
-	if about = d.w.nth("list " + d.at + " " + kind + " " + about); err != nil || !d.isQueryLost(kind, about) {
+	if about = d.w.nthMoment("list " + d.at + " " + kind + " " + about); err != nil || !d.isQueryLost(kind, about) {
 		return list, err
 	}
 	page := 0
@@ -92,7 +92,7 @@ const singleQuery = "single"
 
 // failIfLost fails if the query for one thing is lost.
 func (d novaDirect) failIfLost(about string) error {
-	if about = d.w.nth("single " + d.at + " " + about); !d.isQueryLost(singleQuery, about) {
+	if about = d.w.nthMoment("single " + d.at + " " + about); !d.isQueryLost(singleQuery, about) {
 		return nil
 	}
 	return &nova.Error{Op: about, Kind: nova.ErrAnswered, Code: 500, Message: "Unexpected API Error"}

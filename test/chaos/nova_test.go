@@ -19,7 +19,7 @@ import (
 // request sends one request to Nova. A request that is on its way can take effect after its process has died.
 func (p *process) request(ctx context.Context, kind, about string, effect func() error) error {
 	w := p.w
-	id := w.nth(p.id + " " + kind + " " + about) // before any wait: several requests may go on at one moment
+	id := w.nthMoment(p.id + " " + kind + " " + about) // before any wait: several requests may go on at one moment
 	if err := p.awaitRunnable(); err != nil {
 		return &nova.Error{Op: kind, Kind: nova.ErrNotSent, Message: err.Error()}
 	}

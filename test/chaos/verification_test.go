@@ -182,7 +182,7 @@ type evidence struct {
 func read[T any](ctx context.Context, p *process, kind, about string, request func(novaDirect) (T, error)) (result T, err error) {
 	w, began := p.w, time.Now()
 	about = "to verify " + about
-	id := w.nth(p.id + " reads " + kind + " " + about)
+	id := w.nthMoment(p.id + " reads " + kind + " " + about)
 	switch w.currentFault(kind, id) {
 	case "missing":
 		err = nova.Refusal(kind, http.StatusNotImplemented, nil)
