@@ -40,9 +40,7 @@ func (s *surroundings) metNeighbour(h harm) bool {
 	case isForeign(h.event), s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
 		return true
 	case !isForeign(h.other):
-		// A collision has left guests on two hosts, and status names only one. The retry there meets the other guest.
-		return h.is(novasim.SplitBrain) && h.event.Action == "evacuate" && s.hasCollided(h, novasim.SplitBrain,
-			func(b novasim.Breach) bool { return slices.ContainsFunc(b.Causes, isForeign) })
+		return false
 	case h.event.Action == novasim.ComputeStart:
 		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
 	case h.kind == novasim.DoubleSend && h.event.Host == "":
