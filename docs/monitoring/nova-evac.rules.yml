@@ -96,9 +96,9 @@ groups:
           summary: "hosts that are not proven to be protected: {{ $value }} ({{ $labels.cause }})"
           description: "Run `nova-evac status` on a controller for the hosts and the fix."
       # Every other case that needs an operator: held, on again, unknown to Nova, out of capacity.
+      # It has no "for": the supervisors have already waited for troubles that end by themselves.
       - alert: NovaEvacNeedsOperator
         expr: host:nova_evac_host_needs_operator:last > 0
-        for: 2m
         labels:
           severity: critical
         annotations:

@@ -85,6 +85,8 @@ func TestAlerts(t *testing.T) {
 			[]samples{up("a"), up("b"), onAll("a", "nova_evac_quorum", "1x20"), onAll("b", "nova_evac_quorum", "0x20"),
 				finding("b", "quorum", "1x20")},
 			firing{"10m": "NoQuorum/b"}},
+		"a need pages without a second wait": {
+			[]samples{up(""), onAll("", needs, "0x4 1x10")}, firing{"4m": "", "5m": "NeedsOperator"}},
 		"two clusters have a host of one name": {
 			[]samples{up("a"), up("b"), onAll("a", needs, "1x20"), onAll("b", needs, "1x20")},
 			firing{"10m": "NeedsOperator/a NeedsOperator/b"}},
