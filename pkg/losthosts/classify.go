@@ -63,6 +63,8 @@ type Account struct {
 	Named []status.Host
 	// Census accounts for the other hosts.
 	Census status.Census
+	// NovaFailedAt is since when Nova has not listed its services; zero if it does.
+	NovaFailedAt time.Time
 	// ShutDown are the nodes that have shut down cleanly and have been off since, are parked, or are marked as away.
 	ShutDown []string
 	// ColdStart knows the hosts that the cluster has not reached since its start.
@@ -94,6 +96,9 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, conditions: map[string]condition{},
 		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}}
+	if f.NovaErr != nil {
+		a.NovaFailedAt = f.NovaFailedAt
+	}
 	hosts := f.hosts()
 	a.ColdStart = coldStartOf(f, hosts)
 	a.Census.Unhealthy = unhealthyHosts(hosts)

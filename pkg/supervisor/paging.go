@@ -18,7 +18,10 @@ func (e *evacuator) statusOf(p evacuate.Progress) record.Status {
 	// An error of Nova's replaces the engine's other messages, so it must not delay the page for either of these.
 	dangerous := source.On() && !gateDue
 	failedForLong := !p.AlertAt.IsZero() && !now.Before(p.AlertAt)
-	if dangerous || failedForLong {
+	// An outage that has preceded the host's failure has had its time, or a part of it.
+	novaFailedAt := e.s.account().NovaFailedAt
+	outageLasts := !novaFailedAt.IsZero() && now.Sub(novaFailedAt) >= record.Patience
+	if dangerous || failedForLong || outageLasts {
 		return record.Join(p.Messages...)
 	}
 	messages := slices.Clone(p.Messages)

@@ -52,6 +52,13 @@ func (n failingNova) Servers(ctx context.Context, host string) ([]nova.Server, e
 	return n.Nova.Servers(ctx, host)
 }
 
+func (n failingNova) Services(ctx context.Context) ([]nova.Service, error) {
+	if err := n.fault.of("services"); err != nil {
+		return nil, err
+	}
+	return n.Nova.Services(ctx)
+}
+
 func (n failingNova) Enable(ctx context.Context, s nova.Service) error {
 	if err := n.fault.of("enable"); err != nil {
 		return err
@@ -116,6 +123,23 @@ func TestWhenAnErrorOfNovaPages(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestAnOutageOfNovaCountsFromItsBeginning(t *testing.T) {
+	for before, want := range map[time.Duration]time.Duration{time.Hour: 0, time.Minute: record.Patience - time.Minute} {
+		newSite(t, func(s *site) {
+			fault := s.withFault("services", serverError, 2*time.Hour)
+			s.supervise()
+			fault.armed.Store(true)
+			s.awaitRecord("without Nova", func(record.Record) bool { return fault.began.Load() != nil })
+			time.Sleep(before)
+			s.must(s.fakePower.fenceHost("compute-1"))
+			fenced := time.Now()
+			if paged := s.firstPage(5 * time.Minute); (paged.Sub(fenced) - want).Abs() > 20*time.Second {
+				s.Errorf("Nova has failed for %v: paged after %v, want %v", before, paged.Sub(fenced), want)
+			}
+		})
 	}
 }
 

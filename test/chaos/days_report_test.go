@@ -20,8 +20,8 @@ var dayNames = flag.String("days", "",
 // The ceilings, in percent: of the days with two failures that need an operator, and of all days that page without need.
 const maxNeedingOperator, maxPagedWithoutNeed = 7, 2
 
-// TestOrdinaryDays fails for a day with harm that no exemption covers, or with a need that status does not report. It
-// also fails if the days exceed a ceiling.
+// TestOrdinaryDays fails for a day with harm that no exemption covers, with a need that status does not report, or with
+// a late page for a lasting outage. It also fails if the days exceed a ceiling.
 func TestOrdinaryDays(t *testing.T) {
 	kinds := selectedDays(t)
 	var mu sync.Mutex
@@ -33,6 +33,7 @@ func TestOrdinaryDays(t *testing.T) {
 			if len(o.day.damaged) > 0 && len(o.day.listed) == 0 && len(o.harms) == 0 {
 				o.violations = append(o.violations, fmt.Sprint("status lists nothing, and: ", o.day.damaged))
 			}
+			o.violations = append(o.violations, o.day.lateness()...)
 			if len(o.violations) > 0 {
 				t.Errorf("%s\nreplay it: go test ./test/chaos -run TestOrdinaryDays -v -days %s -seed %d",
 					strings.Join(o.violations, "\n"), kind, seed)
@@ -90,6 +91,8 @@ func (r daysReport) where(is func(*day) bool) daysReport {
 	return slices.DeleteFunc(slices.Clone(r), func(d seededDay) bool { return !is(d.day) })
 }
 
+func (d *day) isOrdinary() bool { return d.kind.lasting == nil }
+
 func (d *day) hasTwoFailures() bool { return d.kind.second != nil }
 
 // exceeded returns a line for each ceiling that the days exceed.
@@ -102,11 +105,13 @@ func (r daysReport) exceeded() (lines []string) {
 	}
 	check("days with two failures need an operator", r.where((*day).hasTwoFailures), (*day).needsOperator,
 		maxNeedingOperator)
-	check("days page without need", r, (*day).pagedWithoutNeed, maxPagedWithoutNeed)
+	check("days page without need", r.where((*day).isOrdinary), (*day).pagedWithoutNeed, maxPagedWithoutNeed)
 	return lines
 }
 
-func (r daysReport) String() string { return tables(r.writeKinds, r.writePages) }
+func (r daysReport) String() string {
+	return tables(r.where((*day).isOrdinary).writeKinds, r.writeLasting, r.writePages)
+}
 
 func (r daysReport) writeKinds(w io.Writer) {
 	fmt.Fprintln(w, "DAY\tDAYS\tNEED AN OPERATOR\tFIRST PAGE\tLASTING PAGE\tPAGE WITHOUT NEED\tONLY LISTED")
@@ -127,15 +132,20 @@ func (r daysReport) writeRow(w io.Writer, name string) {
 		return fmt.Sprintf("%d (%.1f%%)", len(part), 100*float64(len(part))/float64(len(r)))
 	}
 	needy := r.where((*day).needsOperator)
-	var first, lasting []time.Duration
-	for _, d := range needy {
+	first, lasting := needy.pageTimes()
+	listed := r.where(func(d *day) bool { return len(d.listed) > 0 && !d.needsOperator() })
+	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, len(r), share(needy), medianAndMost(first),
+		medianAndMost(lasting), share(r.where((*day).pagedWithoutNeed)), len(listed))
+}
+
+// pageTimes returns the times of the first page and of the one that lasts, for the days that page at their end.
+func (r daysReport) pageTimes() (first, lasting []time.Duration) {
+	for _, d := range r {
 		if d.pagingSince > 0 {
 			first, lasting = append(first, d.pages[0].at), append(lasting, d.pagingSince)
 		}
 	}
-	listed := r.where(func(d *day) bool { return len(d.listed) > 0 && !d.needsOperator() })
-	fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%s\t%s\t%d\n", name, len(r), share(needy), medianAndMost(first),
-		medianAndMost(lasting), share(r.where((*day).pagedWithoutNeed)), len(listed))
+	return first, lasting
 }
 
 func medianAndMost(times []time.Duration) string {
