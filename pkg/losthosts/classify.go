@@ -213,10 +213,10 @@ func (h host) judgeEvidence() condition {
 		return h.afterGrace(unknownToNova)
 	case h.nova.Service.Partial && !h.isAbsent():
 		return h.afterGrace(cellDown)
+	case h.pagesUntilInspected() && (h.nova.Service.Up || h.afterGrace(h.judgeSilent()) == pending):
+		return guestsMayBeOff
 	case !h.nova.Service.Up:
 		return h.afterGrace(h.judgeSilent())
-	case h.pagesUntilInspected():
-		return guestsMayBeOff
 	case !h.isMonitored():
 		return h.afterGrace(notMonitored)
 	case !h.guests.complete:

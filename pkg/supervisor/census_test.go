@@ -316,6 +316,23 @@ func TestAccountHasOneMessageForOneCause(t *testing.T) {
 	})
 }
 
+// A few heartbeats after the boot must not give the host a new grace period.
+func TestAHostStaysNamedUntilItsGuestsAreInspected(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.supervise()
+		s.failing.Store(true)
+		s.reboot("compute-1", 5*time.Minute)
+		time.Sleep(time.Minute)
+		s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
+		for range 30 {
+			if headline, hosts := s.headline("ctl1"); len(hosts) != 1 || hosts[0].Phase != status.Unfenced {
+				s.Fatalf("%s", headline)
+			}
+			time.Sleep(5 * time.Second)
+		}
+	})
+}
+
 func TestAccountOfABoot(t *testing.T) {
 	const named = "compute-1 unfenced rebooted"
 	resumes := func(s *site) { s.changeHost("compute-1", novasim.HostChange{ResumeGuests: new(true)}) }
