@@ -179,11 +179,11 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 }
 
 // neverOff reports whether the host appears to have kept running since its fencing. A gate that holds proves that it
-// has rebooted.
+// has rebooted. For a machine that cannot be probed, the fencing counts.
 func (e *evacuator) neverOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.canProbe() && !e.power.gate.Holds() && e.s.probes.neverOff(e.record.Record)
+	return e.canProbe() && !e.power.unprobeable && !e.power.gate.Holds() && e.s.probes.neverOff(e.record.Record)
 }
 
 // controlsPower reports whether the supervisors power r's host on after its evacuation. Under a veto they do not, and

@@ -73,7 +73,9 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 func (e *evacuator) isComputeStopped() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return !e.record.PowerOverridden() && e.power.source(e.record.Record, e.canProbe()).Safe()
+	source := e.power.source(e.record.Record, e.canProbe())
+	assumed := source == evacuate.SourceOff && e.power.unprobeable && !isStampedByFencing(e.record.Record)
+	return !e.record.PowerOverridden() && source.Safe() && !assumed
 }
 
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.

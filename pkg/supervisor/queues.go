@@ -148,12 +148,18 @@ func (s *Supervisor) isComputeStopped(ctx context.Context, r record.Record) bool
 		return err == nil && gateKeeps(r, gate)
 	}
 	if !s.probes.isOff(node, s.Now()) {
-		if round, err := s.sendProbes(ctx, r, cluster.MinProbes); err != nil || round.result.On() {
+		round, err := s.sendProbes(ctx, r, cluster.MinProbes)
+		assumed := round.result == cluster.NotProbed && !s.isMember(node) && !isStampedByFencing(r)
+		if err != nil || round.result.On() || assumed {
 			return false
 		}
 	}
 	return !s.memberOnline(ctx, node)
 }
+
+// isStampedByFencing reports whether r was written when its host was fenced. A record that was restored later, or that
+// admit has made, has the host as off without any evidence.
+func isStampedByFencing(r record.Record) bool { return r.StampedBy != "" }
 
 // gateKeeps reports whether a gate in the given state will keep holding nova-compute for as long as r is unchanged.
 func gateKeeps(r record.Record, gate cluster.GateState) bool {

@@ -1,0 +1,56 @@
+package supervisor_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// withoutAddress leaves the supervisors no way to probe compute-1.
+func (h *fakePower) withoutAddress() {
+	h.set(func() { h.probeResults = map[string]cluster.ProbeResult{"compute-1": cluster.NotProbed} })
+}
+
+// The instance is put in error once its host is known to have been off, which no probe ever shows here.
+func TestALiveMigrationDoesNotKeepAnUnprobeableHostOff(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		h.withoutAddress()
+		w.rules = rules.Set{LocalDisks: rules.Leave}
+		id := w.addInstance(novasim.Batch{Host: "compute-1", FromImage: true})
+		w.start("ctl1")
+		w.must(w.cloud.LiveMigrate(id, "compute-2", "req-operator"))
+		time.Sleep(10500 * time.Millisecond)
+		w.must(h.fenceHost("compute-1"))
+		time.Sleep(10 * time.Minute)
+		w.requireNoViolations()
+		if !w.cloud.Powered("compute-1") || w.instance(id).VMState != "error" {
+			w.Errorf("%s: %+v", w.record().Encode(), w.instance(id))
+		}
+	})
+}
+
+// admit gives a forgotten host a new record, which has it as off.
+func TestTheQueueOfAnUnprobeableHostIsPurgedOnlyAfterAFencing(t *testing.T) {
+	simulateWithPower(t, 2, func(w *world, h *fakePower) {
+		h.withoutAddress()
+		w.keepOff = true
+		broker := w.withBroker()
+		w.start("ctl1")
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+		w.must(err)
+		w.awaitRecord("evacuated", func(r record.Record) bool { return isFinished(r) && len(broker.purges()) > 0 })
+		w.must(w.operator().Forget(w.Context(), "compute-1"))
+		time.Sleep(time.Minute)
+		w.bootHost()
+		time.Sleep(time.Minute)
+		w.must(w.operator().Admit(w.Context(), "compute-1"))
+		w.awaitReturn()
+		w.requireNoViolations()
+	})
+}
