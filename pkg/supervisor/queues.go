@@ -149,12 +149,21 @@ func (s *Supervisor) isComputeStopped(ctx context.Context, r record.Record) bool
 	}
 	if !s.probes.isOff(node, s.Now()) {
 		round, err := s.sendProbes(ctx, r, cluster.MinProbes)
-		assumed := round.result == cluster.NotProbed && !s.isMember(node) && !isStampedByFencing(r)
-		if err != nil || round.result.On() || assumed {
+		if err != nil || round.result.On() {
 			return false
+		}
+		if round.result == cluster.NotProbed && !s.isMember(node) {
+			return s.isRecordedAsOff(ctx, r.Host)
 		}
 	}
 	return !s.memberOnline(ctx, node)
+}
+
+// isRecordedAsOff stands in for the probe of a machine without an address. The cached record may be a minute old.
+func (s *Supervisor) isRecordedAsOff(ctx context.Context, host string) bool {
+	records, err := s.Records.Query(ctx)
+	r, found := cib.Find(records, host)
+	return err == nil && found && r.Err == nil && r.Power == record.PowerOff && isStampedByFencing(r.Record)
 }
 
 // isStampedByFencing reports whether r was written when its host was fenced. A record that was restored later, or that

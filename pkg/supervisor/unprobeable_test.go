@@ -34,23 +34,38 @@ func TestALiveMigrationDoesNotKeepAnUnprobeableHostOff(t *testing.T) {
 	})
 }
 
-// admit gives a forgotten host a new record, which has it as off.
-func TestTheQueueOfAnUnprobeableHostIsPurgedOnlyAfterAFencing(t *testing.T) {
-	simulateWithPower(t, 2, func(w *world, h *fakePower) {
-		h.withoutAddress()
-		w.keepOff = true
-		broker := w.withBroker()
-		w.start("ctl1")
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
-		w.must(err)
-		w.awaitRecord("evacuated", func(r record.Record) bool { return isFinished(r) && len(broker.purges()) > 0 })
-		w.must(w.operator().Forget(w.Context(), "compute-1"))
-		time.Sleep(time.Minute)
-		w.bootHost()
-		time.Sleep(time.Minute)
-		w.must(w.operator().Admit(w.Context(), "compute-1"))
-		w.awaitReturn()
-		w.requireNoViolations()
-	})
+func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
+	for name, returns := range map[string]func(w *world, purges []time.Time){
+		"admit gives the forgotten host a record that has it as off": func(w *world, _ []time.Time) {
+			w.must(w.operator().Forget(w.Context(), "compute-1"))
+			time.Sleep(time.Minute)
+			w.bootHost()
+			time.Sleep(time.Minute)
+			w.must(w.operator().Admit(w.Context(), "compute-1"))
+		},
+		"a supervisor misses the notification of its power-on": func(w *world, purges []time.Time) {
+			last, before := purges[len(purges)-1], purges[len(purges)-2]
+			time.Sleep(time.Until(last.Add(last.Sub(before) - time.Second/2))) // the next purge is about to begin
+			w.powerOnManually()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateWithPower(t, 2, func(w *world, h *fakePower) {
+				h.withoutAddress()
+				w.keepOff, w.noNotifications = true, true
+				broker := w.withBroker()
+				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				w.must(err)
+				w.start("ctl1").OnClusterEvent(true)
+				time.Sleep(10 * time.Minute)
+				if !isFinished(w.record()) || len(broker.purges()) < 2 {
+					w.Fatalf("purges: %v; %s", broker.purges(), w.record().Encode())
+				}
+				returns(w, broker.purges())
+				time.Sleep(2 * time.Minute)
+				w.requireNoViolations()
+			})
+		})
+	}
 }
