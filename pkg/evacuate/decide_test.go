@@ -757,6 +757,15 @@ func TestDecide(t *testing.T) {
 			want: "a:failed", wait: "its cell is unreachable",
 		},
 		{
+			name: "it keeps the slot of an evacuation from before a second fencing",
+			s: newScene(func(s *scene) {
+				earlier := evacuation(1, "a", "pre-migrating", "d1")
+				earlier.Created = t0.Add(-10 * time.Second)
+				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{{ID: "a", Partial: true}}, []nova.Migration{earlier}
+			}),
+			want: "a:rebuilding", wait: "1 starting",
+		},
+		{
 			name: "after the death of an owner everything waits that Nova does not show as under way",
 			s: newScene(func(s *scene) {
 				s.InFlight = history.InFlightWindow{Since: t0, Until: s.Now.Add(time.Second)}

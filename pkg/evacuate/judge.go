@@ -22,7 +22,7 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	case tried && a.newerThan(s.History.Began):
 		i.State = Sent
 		return i
-	case inst.Server.Partial && (tried && !a.Finished || inst.Last != nil && inst.Last.Open()):
+	case inst.Server.Partial && (tried && !a.Finished || inst.LastIsOpen()):
 		i.State = Rebuilding // as far as is known, so it keeps its slot
 		return i
 	case inst.Server.Partial:

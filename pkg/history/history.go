@@ -371,6 +371,17 @@ func (i Instance) Requests(t time.Time) map[string]int {
 	return to
 }
 
+// LastIsOpen reports whether the instance's last evacuation from the host is open. If it has none since the fencing,
+// one from shortly before counts: the host may have been fenced twice.
+func (i Instance) LastIsOpen() bool {
+	if i.Last != nil {
+		return i.Last.Open()
+	}
+	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		return e.Source == i.reader.Host && e.Open() && i.reader.fenced.recent(e)
+	})
+}
+
 // MayBeStoppedByCrash reports whether the instance is stopped, possibly by Nova's power sync after an earlier boot of
 // the host. Only its actions can settle that (see Power).
 func (i Instance) MayBeStoppedByCrash() bool {
