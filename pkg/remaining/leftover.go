@@ -107,6 +107,11 @@ func (l leftover) isReplayed() bool {
 		(l.VMState == "error" || l.TaskState == "" || l.isQuiet())
 }
 
+// isInUnexplainedError reports whether the instance is in error on a host, and no stale step has left a second guest.
+func (l leftover) isInUnexplainedError() bool {
+	return l.VMState == "error" && l.Host != "" && l.staleGuestOn == ""
+}
+
 // isCutOffResize reports whether the outage has ended a resize after the instance had its disks on the host.
 func (l leftover) isCutOffResize() bool {
 	return l.interrupted && l.VMState == "active" && l.TaskState == "resize_finish"

@@ -180,13 +180,15 @@ func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err e
 	if one.Remedy == 0 || one.Remedy == ByWaiting {
 		return one, nil
 	}
-	if one.Remedy == ByReboot {
+	// The advice for an error ends with a reboot, too.
+	if one.Remedy == ByReboot || one.Remedy == ByOperator && l.isInUnexplainedError() {
 		evacuations, err := in.Nova.EvacuateActions(ctx, l.ID, time.Time{})
 		if err != nil {
 			return Instance{}, err
 		}
 		if guestOn := history.GuestElsewhere(l.Host, evacuations); guestOn != "" {
-			one.Remedy, one.Why = ByOperator, mayRunOn(l.Server, guestOn, false)
+			wasStopped := one.Remedy == ByOperator && l.isMeantToBeOff()
+			one.Remedy, one.Why = ByOperator, mayRunOn(l.Server, guestOn, wasStopped)
 		}
 	}
 	current, err := in.Nova.Server(ctx, l.ID)

@@ -257,6 +257,22 @@ func TestSweepNamesWhatItDoesNotRepair(t *testing.T) {
 	}
 }
 
+// The advice for an error ends with a reboot, which must not start a guest beside the other one.
+func TestSweepNamesTheSecondGuestOfAnInstanceInError(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		id := w.failWith("active")
+		w.must(w.cloud.Evacuate(id, "compute-2", false, "req-owner"))
+		w.awaitInstance(id, func(i novasim.InstanceState) bool { return i.TaskState == "rebuild_spawning" })
+		w.must(w.cloud.ResetState(id, "error", ""))
+		w.must(w.cloud.Evacuate(id, "compute-3", false, "req-masakari"))
+		time.Sleep(time.Minute)
+		w.must(w.cloud.ResetState(id, "error", ""))
+		w.evacuateAndBoot()
+		other := map[string]string{"compute-2": "compute-3", "compute-3": "compute-2"}[w.instance(id).Host]
+		w.awaitDownInstanceText("On " + other + ": virsh destroy " + id)
+	})
+}
+
 // The host resumes the guest, and no nova-compute ends the task. Only a proven time of the fencing shows that the step
 // has not begun after the boot.
 func TestSweepEndsAResizeThatTheOutageHasCutOff(t *testing.T) {
