@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // ---- an operator who follows the advice of status
@@ -69,6 +70,12 @@ var adviceTable = []advice{
 	{"check a host that does not respond", regexp.MustCompile(`Check the console of \S+, which does not respond`), 15 * time.Minute,
 		func(w *world, r cib.Stored, host string, _ []string) {
 			w.switchOn(w.nth("console "+r.Host), host, byOperator, false)
+		}},
+	{"check a host for which an instance waits", regexp.MustCompile(`minutes: check the console of `), 15 * time.Minute,
+		func(w *world, r cib.Stored, host string, _ []string) {
+			if r.Phase == record.Returning && !w.isPoweredOn(host) {
+				w.switchOn(w.nth("awaited "+r.Host), host, byOperator, false)
+			}
 		}},
 	{"fence a destination", regexp.MustCompile(`Start nova-compute on (\S+), or power it off: nova-evac host --fence`), 30 * time.Minute,
 		func(w *world, r cib.Stored, _ string, match []string) {

@@ -87,7 +87,7 @@ func (w *world) repairInstances(r cib.Stored) {
 		case m[1] == "resize confirm":
 			err = w.cloud.ConfirmResize(id, request)
 		default:
-			if strings.Contains(text, "If no other host has a guest of it") {
+			if strings.Contains(strings.ToLower(text), "if no other host has a guest of it") {
 				w.removeOtherGuests(id)
 			}
 			if m[1] == "stop" {
