@@ -34,27 +34,32 @@ func (s *surroundings) collisionCause(h harm) cause {
 	return metEvacuator
 }
 
-// metNeighbour reports whether a supervisor's request or power-on has met a neighbour's evacuation, or its remains.
+// metNeighbour reports whether a supervisor's request or power-on has met a neighbour's evacuation that it could not
+// see. One that Nova had listed is no excuse, unless it had already collided: the arrival of one evacuation says nothing
+// about the other.
 func (s *surroundings) metNeighbour(h harm) bool {
 	switch {
-	case isForeign(h.event), s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
+	case s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
 		return true
+	case isForeign(h.event):
+		return s.hasCollided(h.instance, h.event, h.other)
 	case !isForeign(h.other):
 		return false
 	case h.event.Action == novasim.ComputeStart:
 		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
-	case h.kind == novasim.DoubleSend && h.event.Host == "":
-		// If the neighbour has two evacuations in progress, the arrival of one says nothing about the other.
-		return s.hasCollided(h, novasim.DoubleSend, func(b novasim.Breach) bool { return isForeign(b.Causes[0]) })
 	}
-	return h.event.Action == "evacuate"
+	return h.event.Action == "evacuate" && s.hasCollided(h.instance, h.other, h.event)
 }
 
-// hasCollided reports whether the other event of some harm has had a part in a breach of a kind that fits.
-func (s *surroundings) hasCollided(h harm, kind string, fits func(novasim.Breach) bool) bool {
-	isOther := func(c novasim.Cause) bool { return c.Request == h.other.Request && c.Accepted.Equal(h.other.Accepted) }
+// hasCollided reports whether a neighbour's evacuation has had a part in a breach in which ours has had none.
+func (s *surroundings) hasCollided(instance string, theirs, ours novasim.Cause) bool {
+	involves := func(b novasim.Breach, event novasim.Cause) bool {
+		return slices.ContainsFunc(b.Causes, func(c novasim.Cause) bool {
+			return c.Request == event.Request && c.Accepted.Equal(event.Accepted)
+		})
+	}
 	return s.first != nil && slices.ContainsFunc(s.first.cloud.Report().Breaches, func(b novasim.Breach) bool {
-		return b.Kind == kind && b.Instance == h.instance && slices.ContainsFunc(b.Causes, isOther) && fits(b)
+		return b.Instance == instance && involves(b, theirs) && !involves(b, ours)
 	})
 }
 
@@ -103,6 +108,8 @@ func TestACollisionIsBlamedOnTheLaterRequest(t *testing.T) {
 		{"and its guest starts first", novasim.SplitBrain, theirs, sent("blind", 11), metEvacuator, "own-request-collides"},
 		{"ours has hung", novasim.DoubleSend, sent("hung", 11), theirs, overdueMetEvacuator, "own-request-collides"},
 		{"ours follows theirs, which was listed", novasim.DoubleSend, sent("ours", 50), theirs, unexplained, ""},
+		{"and starts a second guest", novasim.SplitBrain, sent("ours", 50), theirs, unexplained, ""},
+		{"or the first one", novasim.SplitBrain, theirs, sent("ours", 50), unexplained, ""},
 		{"status is silent", unreported, theirs, novasim.Cause{}, otherEvacuator, ""},
 		{"two guests remain", leftTwoGuests, theirs, sent("ours", 0), otherEvacuator, ""},
 	} {
