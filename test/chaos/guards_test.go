@@ -155,7 +155,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 37},
 		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 42},
 		{"the keys of a newer version", guards{noUnknownKeys: true}, "drops lanes, which it does not know", 2},
-		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 45},
+		{"the refusal of an old password", guards{noRefusal: true}, "is said to be evacuated", 7},
 		{"the question whether a guest runs that was left", guards{noGuestCheck: true}, "reboots", 17},
 		{"the doubt about what a dead owner has sent", guards{noInFlightWindow: true}, "double_send", 4},
 		{"the turns of tiers", guards{noTierOrder: true}, "has not come back", 6},
@@ -166,11 +166,11 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the end of the connection before a second fencing", guards{noDisconnect: true}, "fences it once more", 13},
 		{"whether somebody else evacuates from a host that is to be powered on", guards{noNeighbourCheck: true, config: "off,nogate"}, "lost", 1},
 		{"whether instances are on their way from a host that an operator wants back", guards{noArrived: true}, "not finished", 102},
-		{"the wait for a message that a dead destination may still take", guards{noQueue: true, config: "nogate"}, "double_send", 4},
+		{"the wait for a message that a dead destination may still take", guards{noQueue: true, config: "nogate"}, "double_send", 3},
 		{"the look at evacuations between other hosts", guards{noOtherEvacuations: true, config: "off,nogate"}, "split_brain", 1},
 		{"whether a user had stopped an instance", guards{noStopped: true}, "and its user had stopped it", 4},
 		{"the bound of what is under way of all hosts", guards{noSlots: true}, "slots for all hosts", 2},
-		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noQueuedRPCCheck: true}, "is stopped by a message", 98},
+		{"whether users' messages wait for a host that is to be powered on: a stop", guards{noQueuedRPCCheck: true}, "is stopped by a message", 31},
 		{"whether users' messages wait for a host that is to be powered on: a start", guards{noQueuedRPCCheck: true}, "split_brain", 108},
 		{"the look at a machine whose fence device may have lied", guards{noMachineProbe: true}, "source_alive", 7},
 		{"where an instance runs that was being live-migrated", guards{noLiveMigrationCheck: true}, "split_brain", 203},
@@ -208,7 +208,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the note of an executed restart", guards{noRestartNote: true, config: "off,broker,gate"}, "twice for one request", 1},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 12},
 		{"the lists of migrations beside a dead cell", guards{noCellFallback: true}, "not finished", 1},
-		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 1},
+		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
