@@ -151,13 +151,27 @@ func (l leftover) decide() (Remedy, record.Message) {
 	return ByOperator, unexplained(l.Server, l.isMeantToBeOff())
 }
 
-func (l leftover) isMeantToBeOff() bool { return l.VMState == "stopped" || l.mayStop() }
+func (l leftover) isMeantToBeOff() bool {
+	stoppedBefore := l.VMState == "error" && !l.stopped.IsZero() && l.endsWithRebuild() &&
+		l.beforeRebuild().wasStoppedByUser()
+	return l.VMState == "stopped" || l.mayStop() || stoppedBefore
+}
+
+func (l leftover) endsWithRebuild() bool { return len(l.actions) > 0 && l.actions[0].Name == "rebuild" }
+
+// beforeRebuild returns l without its newest action if that is a rebuild. One that is lost or has failed starts nothing.
+func (l leftover) beforeRebuild() leftover {
+	if l.endsWithRebuild() {
+		l.actions = l.actions[1:]
+	}
+	return l
+}
 
 // decideLost cancels a rebuild that Nova has cast to the old host. No nova-compute has touched the instance's disks.
 func (l leftover) decideLost() (Remedy, record.Message) {
 	switch {
 	case l.TaskState != "rebuilding" || !l.askedOnArrival:
-	case l.VMState == "stopped":
+	case l.VMState == "stopped", l.VMState == "active" && l.beforeRebuild().mayStop():
 		return ByStop, rebuildLost(l.Server, serverCommand(l.Server, "stop"))
 	case l.VMState == "active" && l.runs:
 		return ByReset, rebuildLost(l.Server, resetCommand(l.Server))

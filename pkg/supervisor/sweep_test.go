@@ -108,6 +108,13 @@ func TestSweepRepairsOnlyWhatTheFailureHasCaused(t *testing.T) {
 	}{
 		{"a rebuild is lost at the arrival", loseRebuild("active"), "active", "evacuate rebuild", "repeat the rebuild"},
 		{"that of a stopped instance", loseRebuild("stopped"), "stopped", "stop evacuate rebuild stop", "repeat the rebuild"},
+		{"that of one that its evacuation has started", func(w *world) string {
+			id := w.failWith("stopped")
+			w.must(w.cloud.ResetState(id, "error", ""))
+			w.askOnArrival(id, (*novasim.Cloud).Rebuild)
+			w.purgeQueue()
+			return id
+		}, "stopped", "stop evacuate rebuild stop", "repeat the rebuild"},
 		{"a reboot is lost at the arrival, without broker access", func(w *world) string {
 			id := w.failWith("active")
 			w.askOnArrival(id, (*novasim.Cloud).Reboot)
@@ -214,6 +221,14 @@ func TestSweepNamesWhatItDoesNotRepair(t *testing.T) {
 			w.must(w.cloud.ResetState(id, "error", "req-operator"))
 			return id
 		}, "is in error on compute-2", record.ActionRequired},
+		{"a stopped instance is in error after its user's rebuild", func(w *world) string {
+			id := w.failWith("stopped")
+			w.evacuateUnseen(id)
+			w.must(w.cloud.Rebuild(id, "req-user"))
+			time.Sleep(time.Minute)
+			w.must(w.cloud.ResetState(id, "error", ""))
+			return id
+		}, "openstack server stop", record.ActionRequired},
 		{"another client has evacuated it stopped", func(w *world) string {
 			id := w.failWith("active")
 			w.must(w.cloud.EvacuateStopped(id, "compute-2", "req-operator"))
