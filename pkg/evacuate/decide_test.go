@@ -761,7 +761,8 @@ func TestDecide(t *testing.T) {
 			s: newScene(func(s *scene) {
 				earlier := evacuation(1, "a", "pre-migrating", "d1")
 				earlier.Created = t0.Add(-10 * time.Second)
-				s.Snapshot.Servers, s.Snapshot.Evacuations = []nova.Server{{ID: "a", Partial: true}}, []nova.Migration{earlier}
+				s.Snapshot.Servers = []nova.Server{{ID: "a", Partial: true}}
+				s.Snapshot.Evacuations = []nova.Migration{earlier}
 			}),
 			want: "a:rebuilding", wait: "1 starting",
 		},

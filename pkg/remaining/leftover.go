@@ -159,7 +159,7 @@ func (l leftover) isMeantToBeOff() bool {
 
 func (l leftover) endsWithRebuild() bool { return len(l.actions) > 0 && l.actions[0].Name == "rebuild" }
 
-// beforeRebuild returns l without its newest action if that is a rebuild. One that is lost or has failed starts nothing.
+// beforeRebuild returns l without its newest action if that is a rebuild. A lost or failed one starts nothing.
 func (l leftover) beforeRebuild() leftover {
 	if l.endsWithRebuild() {
 		l.actions = l.actions[1:]

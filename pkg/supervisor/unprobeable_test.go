@@ -55,7 +55,8 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 				w.keepOff, w.noNotifications = true, true
 				broker := w.withBroker()
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				stamp := record.Stamp{At: time.Now(), By: "ctl1"}
+				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", stamp)
 				w.must(err)
 				w.start("ctl1").OnClusterEvent(true)
 				time.Sleep(10 * time.Minute)

@@ -35,8 +35,8 @@ func (s *surroundings) collisionCause(h harm) cause {
 }
 
 // metNeighbour reports whether a supervisor's request or power-on has met a neighbour's evacuation that it could not
-// see. One that Nova had listed is no excuse, unless it had already collided: the arrival of one evacuation says nothing
-// about the other.
+// see. One that Nova had listed is no excuse, unless it had already collided: the arrival of one evacuation says
+// nothing about the other.
 func (s *surroundings) metNeighbour(h harm) bool {
 	switch {
 	case s.ledger.request(h.event).blind, s.ledger.request(h.other).blind:
