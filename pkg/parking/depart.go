@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,9 +19,8 @@ const (
 	// transition, in which a start or a fencing may take a minute. pacemaker_remote before 2.1.6 exits without waiting
 	// for the cluster, which then fences the host.
 	DepartTimeout = 90 * time.Second
-	// disconnectPoll is the interval at which Depart checks the connection, and disconnectQueryTime limits each check:
-	// a query that is in progress when the connection ends gets no reply.
-	disconnectPoll, disconnectQueryTime = 200 * time.Millisecond, 2 * time.Second
+	// disconnectPoll is the interval at which Depart checks the connection.
+	disconnectPoll = 200 * time.Millisecond
 )
 
 // Host is what a remote node can do to park itself. cluster.Parking has the contracts.
@@ -30,6 +30,7 @@ type Host interface {
 	OwnNode(ctx context.Context, token string) (string, error)
 	Announce(ctx context.Context, node string, why cluster.Departure) (refused bool, err error)
 	IsDisconnected(ctx context.Context) bool
+	Peers() ([]string, error)
 }
 
 // ErrNotConnected means that the cluster has no connection to this host, so that there is nothing to announce.
@@ -59,6 +60,15 @@ func Depart(ctx context.Context, h Host, why cluster.Departure, token string) (s
 	}
 	// In maintenance mode the cluster keeps the connection, and takes its end for a clean stop.
 	staysConnected := view.Maintenance || view.Nodes[node].Maintenance
+	// After the ban, no tool of Pacemaker's may run here. A client that connects just as the cluster stops the
+	// connection crashes pacemaker-controld (remote_config_check, seen on 3.0.0), and that controller is fenced.
+	peers, err := h.Peers()
+	if err == nil && len(peers) == 0 {
+		err = errors.New("the cluster is not connected to the port of PCMK_remote_port")
+	}
+	if err != nil {
+		return node, err
+	}
 	refusals := make(chan error, 1)
 	go func() {
 		if refused, err := h.Announce(ctx, node, why); refused || staysConnected {
@@ -71,10 +81,8 @@ func Depart(ctx context.Context, h Host, why cluster.Departure, token string) (s
 			return node, err
 		default:
 		}
-		query, cancel := context.WithTimeout(ctx, disconnectQueryTime)
-		disconnected := h.IsDisconnected(query)
-		cancel()
-		if disconnected {
+		now, err := h.Peers()
+		if err == nil && !slices.ContainsFunc(now, func(peer string) bool { return slices.Contains(peers, peer) }) {
 			return node, nil
 		}
 	}

@@ -16,6 +16,7 @@ type departing struct {
 	// disconnectsAfter is how long after the ban the cluster disconnects. hangs is true if the write gets no reply.
 	disconnectsAfter time.Duration
 	hangs, refuses   bool
+	hasOtherPort     bool
 	bannedAt         time.Time
 }
 
@@ -34,9 +35,24 @@ func (d *departing) Announce(ctx context.Context, _ string, why cluster.Departur
 
 func (d *departing) IsDisconnected(context.Context) (is bool) {
 	d.locked(func() {
-		is = d.connection.State != cluster.Connected || !d.bannedAt.IsZero() && time.Since(d.bannedAt) >= d.disconnectsAfter
+		if is = d.connection.State != cluster.Connected; !d.bannedAt.IsZero() {
+			d.Error("a client after the ban may crash the controller")
+		}
 	})
 	return is
+}
+
+// Peers always has a supervisor's probe, each time from another port.
+func (d *departing) Peers() (peers []string, _ error) {
+	d.locked(func() {
+		if d.bannedAt.IsZero() || time.Since(d.bannedAt) < d.disconnectsAfter {
+			peers = append(peers, "the controller")
+		}
+	})
+	if d.hasOtherPort {
+		return nil, nil
+	}
+	return append(peers, time.Now().String()), nil
 }
 
 func TestDepart(t *testing.T) {
@@ -53,6 +69,7 @@ func TestDepart(t *testing.T) {
 		"maintenance mode":           {func(d *departing) { d.view.Maintenance, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
 		"the write is refused":       {func(d *departing) { d.refuses = true }, false, 0, "permission denied"},
 		"it is not connected":        {func(d *departing) { d.setState(cluster.Closed) }, false, 0, "not connected"},
+		"it listens on another port": {func(d *departing) { d.hasOtherPort = true }, false, 0, "PCMK_remote_port"},
 		"there is no quorum":         {func(d *departing) { d.view.Quorum = false }, false, 0, "no quorum"},
 		"a supervisor cannot unpark": {func(d *departing) { d.older = true }, false, 0, "too old"},
 		"it is a full member":        {func(d *departing) { d.view.Nodes[host] = cluster.Node{Online: true} }, false, 0, "full member"},
