@@ -55,6 +55,11 @@ func TestPatching(t *testing.T) {
 
 	run("ctl1", steps[0])
 	run("compute-1", steps[1])
+	// The restart returns before the daemon listens, and step 3 does not wait for one that refuses connections.
+	c.must(lab.Wait(t.Context(), time.Minute, "pacemaker_remote to listen", func(ctx context.Context) error {
+		_, err := c.Exec(ctx, "compute-1", "sh", "-c", "ss --no-header --listening --tcp sport = :3121 | grep .")
+		return err
+	}))
 	if out := run("ctl1", steps[2]); !strings.Contains(out, "compute-1: the maintenance is over\n") {
 		t.Errorf("the cluster is not connected to the host: %s", out)
 	}
