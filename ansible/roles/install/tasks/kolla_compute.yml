@@ -22,8 +22,3 @@
   ansible.builtin.systemd: {name: "{{ item }}", state: started}
   loop: [nova-evac-depart.service, nova-evac-announce-gate.timer]
   ignore_errors: "{{ ansible_check_mode }}"
-
-# A cluster that has restarted has forgotten the gate, and the timer would come too late for the check.
-- name: Announce the gate
-  ansible.builtin.command: /usr/sbin/nova-evac gate --announce
-  changed_when: false

@@ -35,16 +35,15 @@
   vars: {nova_evac_package: nova-evac-compute}
   when: not nova_evac_is_controller
 
+# The unit's timer would come too late for the check.
+- name: Announce the gate
+  ansible.builtin.command: systemctl start nova-evac-announce-gate.service  # noqa: command-instead-of-module
+  changed_when: false
+  when: not nova_evac_is_controller
+
 - name: Run nova-evac check
   ansible.builtin.command: /usr/sbin/nova-evac check --output json
   register: nova_evac_check
-  # A new gate takes some seconds to announce itself.
-  until: >-
-    nova_evac_check.rc != 6 or nova_evac_check.attempts | default(0) >= 3 or
-    (nova_evac_check.stdout | from_json).findings | selectattr('check', 'eq', 'gate')
-    | selectattr('severity', 'eq', 'warning') | list | length == 0
-  retries: 4
-  delay: 5
   failed_when: nova_evac_check.rc not in [0, 1, 6] or nova_evac_check.stdout == ''
   changed_when: false
   check_mode: false
