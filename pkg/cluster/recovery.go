@@ -29,7 +29,8 @@ type NodeList Attribute
 const (
 	// ShutDownNodes are those that have shut down cleanly.
 	ShutDownNodes NodeList = "nova-evac-shut-down"
-	// ReachedNodes are those that the cluster has reached since its start. The list is kept only shortly after that.
+	// ReachedNodes are those that the cluster has reached since its start. Only a supervisor that began soon after
+	// the cluster keeps this list.
 	ReachedNodes NodeList = "nova-evac-reached"
 )
 
