@@ -64,21 +64,27 @@ func Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	return clocks, nil
 }
 
-// Keep sets a node's attribute to the result of value every minute, until ctx is done. It then clears the attribute,
-// because the next supervisor may be an older version that does not set it. An unchanged value is set again: if
-// corosync restarts under Pacemaker, the attributes are lost, and the supervisor may survive.
-func (a Attribute) Keep(ctx context.Context, node string, value func() string) {
-	keep(ctx, value, func(ctx context.Context, value string) error { return a.Set(ctx, node, value) })
+// RenewalInterval is the least time after which an unchanged private attribute is set again. If corosync restarts under
+// Pacemaker, the attributes are lost, and the supervisor may survive.
+const RenewalInterval = time.Minute
+
+// Keep keeps a node's attribute at the result of value, until ctx is done. It then clears the attribute, because the
+// next supervisor may be an older version that does not set it.
+//
+// changes counts the changes in the cluster. The attribute is renewed after each, so that an idle supervisor starts no
+// process.
+func (a Attribute) Keep(ctx context.Context, node string, value func() string, changes func() uint64) {
+	keep(ctx, value, changes, func(ctx context.Context, value string) error { return a.Set(ctx, node, value) })
 }
 
-func keep(ctx context.Context, value func() string, set func(ctx context.Context, value string) error) {
-	tick := time.NewTicker(time.Minute)
+func keep(ctx context.Context, value func() string, changes func() uint64, set func(context.Context, string) error) {
+	tick := time.NewTicker(RenewalInterval)
 	defer tick.Stop()
-	for published := ""; ; {
-		current := value()
-		isUnset := current == "" && published == ""
-		if !isUnset && set(ctx, current) == nil { // on error, retry at the next tick
-			published = current
+	for published, seen := "", uint64(0); ; {
+		current, count := value(), changes()
+		due := current != published || current != "" && count != seen
+		if due && set(ctx, current) == nil { // on error, retry at the next tick
+			published, seen = current, count
 		}
 		select {
 		case <-tick.C:

@@ -13,11 +13,12 @@ func TestAnAttributeIsKeptFromTheStartToTheEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		// The attribute's value in each minute. In a minute with an empty text, the cluster does not answer.
-		minutes := []string{"", "a", "a", "b", "", "a", "a"}
+		minutes := []string{"", "a", "a", "b", "", "a", "a", "a", "a"}
 		began := time.Now()
 		minute := func() string { return minutes[int(time.Since(began)/time.Minute)] }
 		var told []string
-		go keep(ctx, minute, func(ctx context.Context, value string) error {
+		changes := func() uint64 { return uint64(time.Since(began) / (7 * time.Minute)) }
+		go keep(ctx, minute, changes, func(ctx context.Context, value string) error {
 			if minute() == "" {
 				return errors.New("the cluster does not answer")
 			}
@@ -28,8 +29,8 @@ func TestAnAttributeIsKeptFromTheStartToTheEnd(t *testing.T) {
 		synctest.Wait()
 		cancel()
 		synctest.Wait()
-		// An unchanged value is set again, because the cluster may have forgotten it.
-		if want := []string{"a", "a", "b", "a", "a", ""}; !slices.Equal(told, want) {
+		// An unchanged value is set again only after the change in the cluster, which may have forgotten it.
+		if want := []string{"a", "b", "a", "a", ""}; !slices.Equal(told, want) {
 			t.Errorf("%q", told)
 		}
 	})

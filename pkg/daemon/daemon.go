@@ -95,12 +95,12 @@ func (d Daemon) Run(ctx context.Context) error {
 	attributes.Go(func() {
 		warmUp(ctx, d.Nova, log)
 		if inCluster {
-			cluster.ClockAttribute.Keep(ctx, node, skewAttribute(d.Nova.Skew))
+			cluster.ClockAttribute.Keep(ctx, node, skewAttribute(d.Nova.Skew), s.Changes)
 		}
 	})
 	if inCluster {
-		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }) })
-		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, func() string { return "yes" }) })
+		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }, s.Changes) })
+		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, func() string { return "yes" }, s.Changes) })
 	}
 	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
 	group.Go(func() error { events.run(ctx); return nil })

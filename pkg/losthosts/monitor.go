@@ -150,7 +150,7 @@ type Monitor struct {
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
 	// nodeLists are the lists as they were last published.
-	nodeLists map[cluster.NodeList][]string
+	nodeLists map[cluster.NodeList]publishedList
 	// fencings tracks the requests to fence a host.
 	fencings sync.WaitGroup
 	// reported has the entries of the last poll by host; nil before the first poll.
@@ -169,7 +169,7 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		nodeLists: map[cluster.NodeList][]string{},
+		nodeLists: map[cluster.NodeList]publishedList{},
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout},
 	}

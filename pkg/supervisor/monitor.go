@@ -58,6 +58,7 @@ func (s *Supervisor) OnFencingEnded() {
 
 // changed signals that the cluster's configuration or membership may have changed.
 func (s *Supervisor) changed() {
+	s.changes.Add(1)
 	if s.monitor != nil {
 		s.monitor.OnChange()
 	}
@@ -65,6 +66,10 @@ func (s *Supervisor) changed() {
 		s.keeper.OnChange()
 	}
 }
+
+// Changes returns how often the cluster's configuration or membership may have changed. A restart of the cluster counts:
+// it sends alerts, and writes the CIB.
+func (s *Supervisor) Changes() uint64 { return s.changes.Load() }
 
 // account returns the monitor's latest result, which is empty if there is no monitor.
 func (s *Supervisor) account() losthosts.Account {

@@ -288,6 +288,20 @@ func TestShutDownHostThatPacemakerFences(t *testing.T) {
 	}
 }
 
+func TestNodeListsOutliveARestartOfCorosync(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.shutDown("compute-1")
+		time.Sleep(2 * time.Minute)
+		s.clearNodeLists()
+		time.Sleep(2 * time.Minute)
+		lists, _ := recovery{s: s}.Published(s.Context(), cluster.ShutDownNodes)
+		if !slices.Equal(lists["ctl1"], []string{"compute-1"}) {
+			s.Errorf("shut down: %v", lists)
+		}
+	})
+}
+
 func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 	offline := cluster.Node{Remote: true}
 	for name, fail := range map[string]func(*recoveringSite){

@@ -147,6 +147,8 @@ type Supervisor struct {
 	wake loop.Wakeup
 	// lastBeat is the time of the main loop's last heartbeat, in Unix nanoseconds.
 	lastBeat atomic.Int64
+	// changes is the result of Changes.
+	changes atomic.Uint64
 
 	lease    quorumLease
 	cluster  viewCache
