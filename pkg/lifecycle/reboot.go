@@ -15,7 +15,7 @@ func (h *State) holdsGuestsBack() bool {
 }
 
 // hasWaitedTooLong reports whether the users of the guests may have found another solution.
-func (h *State) hasWaitedTooLong() bool { return h.Now.Sub(h.FencedAt) > history.RecentBoot }
+func (h *State) hasWaitedTooLong() bool { return h.Now.Sub(h.BootedAt) > history.RecentBoot }
 
 // planGuestsWait reports the guests that wait. If there are none, because somebody has started them, it ends the wait.
 func (h *State) planGuestsWait() Step {

@@ -50,6 +50,7 @@ type State struct {
 	ComputeSilent    bool      // Nova has received no heartbeat from it lately
 	UnreachableSince time.Time // zero if its machine is reachable, or is not being probed
 	FencedAt         time.Time // the earliest moment at which it can have been fenced
+	BootedAt         time.Time // the latest moment at which it can have booted, if its record is that of a reboot
 	// FencedAtColdStart is true if the record is Late, or losthosts.ColdStart finds that it should be.
 	FencedAtColdStart bool
 	// AwaitedAttribute is a health attribute that must be good before the host returns to service, or empty.

@@ -62,6 +62,24 @@ func TestGuestsWaitForAdmitAfterALongVeto(t *testing.T) {
 	})
 }
 
+func TestTheHourForAStartCountsFromTheBoot(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		guests := s.guests()
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(45 * time.Minute)
+		inMaintenanceMode(s)
+		s.supervise()
+		s.awaitRecord("recorded", record.Record.IsReboot)
+		time.Sleep(30 * time.Minute)
+		s.members.set(func(v *cluster.View) { v.Maintenance = false })
+		time.Sleep(10 * time.Minute)
+		s.expectGuests(false, guests...)
+		if page := s.pageOf(); !strings.Contains(page, "more than an hour ago") {
+			s.Errorf("page: %q", page)
+		}
+	})
+}
+
 // Nova has stopped these instances before the fencing, like ones whose guests have shut themselves down.
 func TestGuestsThatAVetoKeptOffRunAfterAFencing(t *testing.T) {
 	afterVetoedBoot(t, func(s *recoveringSite, o objection, guests []string) {

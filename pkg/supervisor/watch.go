@@ -219,6 +219,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		UnreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
 		Ownership:        w.s.ownership(r.Record, now.view),
 		FencedAt:         w.s.fencedAt(r.Record),
+		BootedAt:         now.cloud.Clock.Local(history.Stamp(r.Outage.To)),
 		Disarmed:         w.configuration.disarmed,
 		Results:          map[lifecycle.Query]lifecycle.Result{},
 	}
