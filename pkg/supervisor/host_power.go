@@ -100,21 +100,25 @@ func (p sourcePower) source(r record.Record, canProbe bool) evacuate.SourceState
 		}
 		return evacuate.SourceOff
 	}
+	gateMayHold := p.gate.Holds() || canProbe && (!p.gateQueried || p.gate == cluster.GateHeard)
 	switch {
 	case power == record.ComputeRunning:
 		return evacuate.SourceRuns
-	case p.liveness == history.StampChanged, p.liveness == history.RecentlyUp && p.unprobeable:
+	case power == record.PowerOn && !gateMayHold: // a first heartbeat must not end the page for this
+		return evacuate.SourceOn
+	case p.computeMayRun():
 		return evacuate.SourceUnknown
 	case power == record.PowerOn && p.gate.Holds():
 		return evacuate.SourceGated
-	case power == record.PowerOn && canProbe && (!p.gateQueried || p.gate == cluster.GateHeard):
-		return evacuate.SourceUnknown
-	case power == record.PowerOn:
-		return evacuate.SourceOn
-	case canProbe && p.probes < cluster.MinProbes:
+	case power == record.PowerOn, canProbe && p.probes < cluster.MinProbes:
 		return evacuate.SourceUnknown
 	}
 	return evacuate.SourceOff
+}
+
+// computeMayRun reports whether Nova shows what may be a heartbeat of the host.
+func (p sourcePower) computeMayRun() bool {
+	return p.liveness == history.StampChanged || p.liveness == history.RecentlyUp && p.unprobeable
 }
 
 // off reports whether at least cluster.MinProbes consecutive probes got no response.

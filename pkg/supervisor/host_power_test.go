@@ -30,6 +30,9 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		{"its machine has answered", record.Record{}, sourcePower{probes: cluster.MinProbes, gateQueried: true, power: record.PowerOn},
 			history.Silent, false, evacuate.SourceOn},
 		{"the record says that it is on", on, asked, history.Silent, false, evacuate.SourceOn},
+		{"and its service has changed once", on, asked, history.StampChanged, false, evacuate.SourceOn},
+		{"and its service has changed behind its gate", on, sourcePower{gateQueried: true, gate: cluster.GateHolds},
+			history.StampChanged, false, evacuate.SourceUnknown},
 		{"and its gate was not asked yet", on, sourcePower{probes: cluster.MinProbes}, history.Silent, false, evacuate.SourceUnknown},
 		{"and its gate holds", on, sourcePower{gateQueried: true, gate: cluster.GateHolds}, history.Silent, false, evacuate.SourceGated},
 		{"and its gate was heard before", on, sourcePower{gateQueried: true, gate: cluster.GateHeard}, history.Silent, false, evacuate.SourceUnknown},
@@ -75,6 +78,7 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		{"that owner died long ago, and the host has booted", func(s *state) { s.record.Refenced, s.boots = 2, false }, false},
 		{"its gate holds", func(s *state) { s.seen.gate = cluster.GateHolds }, false},
 		{"its gate was not asked", func(s *state) { s.seen.gateQueried = false }, false},
+		{"its nova-compute may have started", func(s *state) { s.seen.liveness = history.StampChanged }, false},
 		{"its nova-compute runs", func(s *state) { s.now.Source = evacuate.SourceRuns }, false},
 	} {
 		s := state{seen: sourcePower{gateQueried: true}, record: record.Record{Gen: 2, Power: record.PowerOn}, boots: true, quick: true,

@@ -57,7 +57,7 @@ func (p sourcePower) shouldRefence(r record.Record, now evacuate.Progress, booti
 	switch {
 	case !may: // the host was fenced again once already, in an earlier generation
 		return false
-	case !p.gateQueried, p.gate != cluster.NoGate, now.Source != evacuate.SourceOn:
+	case !p.gateQueried, p.gate != cluster.NoGate, now.Source != evacuate.SourceOn, p.computeMayRun():
 		return false
 	case now.Held+now.Unanswered == 0: // no instance may run there, and no request is unanswered
 		return false
