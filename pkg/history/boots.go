@@ -76,6 +76,12 @@ func FailedToResume(i nova.Server, actions []nova.Action, outage FencingTime) bo
 	return i.VMState == "error" && changed && !requested && !ReadPower(actions, outage).StaysStopped()
 }
 
+// FailedToRebuild reports whether an instance is in error after a rebuild or an evacuation. That request is then no sign
+// that its guest has run.
+func FailedToRebuild(i nova.Server, actions []nova.Action) bool {
+	return i.VMState == "error" && len(actions) > 0 && (actions[0].Name == "rebuild" || actions[0].Name == "evacuate")
+}
+
 // LastStopByNova returns when Nova last stopped an instance because its guest was off. It is zero if it never has.
 func LastStopByNova(actions []nova.Action) Time {
 	for _, a := range actions {

@@ -504,7 +504,7 @@ func (m *Monitor) guestState(
 		return started, nil
 	case err != nil, !history.LeftOff(i, actions, outage):
 		return unaffected, nil
-	case recorded == nil:
+	case recorded == nil, history.FailedToRebuild(i, actions):
 	case history.HandledSince(actions, *recorded),
 		history.StartedAsItEnded(actions, *recorded) && !history.StartedAsItEnded(actions, outage):
 		return crashedAgain, nil

@@ -51,8 +51,8 @@ func (s *site) expectNamed(id, text string) {
 	}
 }
 
-func (s *site) endSupervisors() {
-	for _, p := range s.running {
+func (w *world) endSupervisors() {
+	for _, p := range w.running {
 		p.stop()
 		<-p.ended
 	}
@@ -145,6 +145,28 @@ func TestBootOfAHostWithTheRecordOfAFencing(t *testing.T) {
 		s.expectNamed(broken, "openstack port set")
 		if n := s.reboots(broken); n > 0 {
 			s.Errorf("it was started %d times without its port", n)
+		}
+	})
+}
+
+// The evacuation is a request since the fencing, but no guest has run that a second boot could have left off.
+func TestFailedEvacuationIsNoSignOfAnotherBoot(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		broken := s.addInstance(novasim.Batch{RebuildFault: "Image 6f0c could not be found."})
+		s.delay = time.Minute // so that the request certainly follows the fencing
+		s.supervise()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.awaitRecord("failing", func(r record.Record) bool { return r.Failed > 0 })
+		s.must(s.operator().Hold(s.Context(), "compute-1", "repair"))
+		time.Sleep(10 * time.Minute)
+		s.must(s.operator().Admit(s.Context(), "compute-1"))
+		s.awaitDownInstanceText("openstack port set")
+		s.endSupervisors()
+		s.supervise()
+		time.Sleep(10 * time.Minute)
+		s.expectNamed(broken, "openstack port set")
+		if r := s.record(); r.IsReboot() {
+			s.Error(r.Encode())
 		}
 	})
 }
