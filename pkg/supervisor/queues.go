@@ -159,11 +159,19 @@ func (s *Supervisor) isComputeStopped(ctx context.Context, r record.Record) bool
 	return !s.memberOnline(ctx, node)
 }
 
-// isRecordedAsOff stands in for the probe of a machine without an address. The cached record may be a minute old.
+// isRecordedAsOff stands in for the probe of a machine without an address. The cached record may be a minute old. A
+// rollback of the CIB can bring back an older one still, so the cluster and Nova must agree with it.
 func (s *Supervisor) isRecordedAsOff(ctx context.Context, host string) bool {
 	records, err := s.Records.Query(ctx)
 	r, found := cib.Find(records, host)
-	return err == nil && found && r.Err == nil && r.Power == record.PowerOff && isStampedByFencing(r.Record)
+	if err != nil || !found || r.Err != nil || r.Power != record.PowerOff || !isStampedByFencing(r.Record) {
+		return false
+	}
+	if view, err := s.view(ctx, busyPollInterval); err != nil || view.Nodes[r.NodeName()].Online {
+		return false
+	}
+	service, err := s.serviceOf(ctx, r.Record)
+	return err == nil && service.ForcedDown
 }
 
 // isStampedByFencing reports whether r was written when its host was fenced. A record that was restored later, or that

@@ -43,6 +43,15 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 			time.Sleep(time.Minute)
 			w.must(w.operator().Admit(w.Context(), "compute-1"))
 		},
+		"the CIB goes back to its record": func(w *world, _ []time.Time) {
+			old := w.record().WithPhase(record.Evacuating)
+			w.must(w.operator().Admit(w.Context(), "compute-1"))
+			w.awaitReturn()
+			w.endSupervisors() // they would recognize the record
+			_, err := w.records.Create(w.Context(), old)
+			w.must(err)
+			w.start("ctl1").OnClusterEvent(true)
+		},
 		"a supervisor misses the notification of its power-on": func(w *world, purges []time.Time) {
 			last, before := purges[len(purges)-1], purges[len(purges)-2]
 			time.Sleep(time.Until(last.Add(last.Sub(before) - time.Second/2))) // the next purge is about to begin
