@@ -151,7 +151,8 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 			lost = append(lost, one)
 			continue
 		}
-		r := hostRecords[0]
+		// Of a host's several records, the marker describes the one that was evacuated last.
+		r := hostRecords[max(0, slices.IndexFunc(hostRecords, func(r cib.Stored) bool { return r.ID == marker.ID }))]
 		nameless := r.Node == "" && marker.Node != "" && marker.Node != r.Host && marker.SameFencing(r.NovaMarker())
 		if r.Err == nil && (nameless || laterInNova(marker, r.Record)) {
 			one.stored = &r

@@ -589,6 +589,26 @@ func (w *world) accepted() int {
 	return n
 }
 
+func TestTheMarkerOfOneRecordDoesNotReplaceAnother(t *testing.T) {
+	for _, plugs := range [][]string{{"compute-1", "COMPUTE-1"}, {"COMPUTE-1", "compute-1"}} {
+		simulateWithPower(t, 3, func(w *world, _ *fakePower) {
+			w.keepOff = true
+			w.cutPower("compute-1")
+			for _, plug := range plugs {
+				w.runOlderHook(plug, "compute-1")
+				time.Sleep(time.Second)
+			}
+			before := w.allRecords()
+			w.start("ctl1")
+			time.Sleep(10 * time.Minute)
+			sameID := func(a, b cib.Stored) bool { return a.ID == b.ID }
+			if after := w.allRecords(); !slices.EqualFunc(before, after, sameID) {
+				w.Errorf("%v have become %v", before, after)
+			}
+		})
+	}
+}
+
 func TestARecordThatIsGoneIsWrittenAgain(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.start("ctl1")
