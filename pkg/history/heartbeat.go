@@ -1,6 +1,7 @@
 package history
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -73,6 +74,14 @@ func (h Heartbeats) Observe(service nova.Service, fencing, now time.Time) Livene
 		return StampChanged
 	}
 	return Silent
+}
+
+// RecentlyHeard reports whether a nova-compute may still be running: the last heartbeat of none of all the services is
+// more than timing.DownDetection newer than its own. Heartbeats advance updated_at even while a service is forced down.
+func RecentlyHeard(service nova.Service, all []nova.Service) bool {
+	return !slices.ContainsFunc(all, func(other nova.Service) bool {
+		return other.Updated.Sub(service.Updated) > timing.DownDetection
+	})
 }
 
 // changedByRequest reports whether an API request changed a service between two polls.

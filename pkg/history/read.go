@@ -428,16 +428,9 @@ func (r *reader) startedAfterFencing(e Evacuation) bool {
 	return r.PoweredOn[e.Dest] || r.recentlyHeard(e.Dest)
 }
 
-// recentlyHeard reports whether a host's nova-compute may still be running: no other service's last heartbeat is more
-// than timing.DownDetection newer than its own. Heartbeats advance updated_at even while a service is forced down.
+// recentlyHeard is RecentlyHeard for a host of the snapshot.
 func (r *reader) recentlyHeard(host string) bool {
-	last := Stamp(r.services.Of(host).Updated)
-	for _, other := range r.Services {
-		if Stamp(other.Updated).Sub(last) > timing.DownDetection {
-			return false
-		}
-	}
-	return true
+	return RecentlyHeard(r.services.Of(host), r.Services)
 }
 
 // allocatedHost returns the only host besides the source on which an instance has an allocation, or "".

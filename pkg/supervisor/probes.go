@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -23,6 +24,8 @@ type probeHistory struct {
 	mu sync.Mutex
 	// failures are the current series of failed probes, by node.
 	failures map[string]cluster.ProbeSeries
+	// unprobeable are the nodes for which the cluster has no address.
+	unprobeable map[string]bool
 	// off is when the machine of a fenced host was last seen off. An entry with the zero time means that the machine
 	// has been reachable ever since the fencing, starting before it could have rebooted: the fence device powered off
 	// another machine, or none.
@@ -32,7 +35,9 @@ type probeHistory struct {
 }
 
 func newProbeHistory() probeHistory {
-	return probeHistory{failures: map[string]cluster.ProbeSeries{}, off: map[fencing]time.Time{}}
+	return probeHistory{
+		failures: map[string]cluster.ProbeSeries{}, unprobeable: map[string]bool{}, off: map[fencing]time.Time{},
+	}
 }
 
 // probeConcurrency is the maximum number of concurrent probes. A probe of a machine that is off blocks until its
@@ -154,6 +159,7 @@ func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.Prob
 func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	m.unprobeable[node] = outcome == cluster.NotProbed
 	series := m.failures[node]
 	switch gap := now.Sub(series.Last); {
 	case outcome == cluster.Unreachable && gap.Abs() < probeSpacing:
@@ -163,6 +169,12 @@ func (m *probeHistory) observe(node string, outcome cluster.ProbeResult, now tim
 	}
 	series.Observe(outcome, now)
 	m.failures[node] = series
+}
+
+func (m *probeHistory) isUnprobeable(node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.unprobeable[node]
 }
 
 // isOff reports whether the probes of the last seconds show a node's machine as off. If it has been powered on since,
@@ -254,8 +266,15 @@ func (s *Supervisor) maybeRunning(cloud hostname.Directory) map[string]bool {
 	for _, r := range s.cache.all() {
 		for _, service := range servicesOf(cloud, r.Record) {
 			running[service.Host] = r.Err == nil && !s.probes.wasOff(r.Record) &&
-				s.probes.gateOf(r.Record, s.Now()) == noGateSeen
+				s.probes.gateOf(r.Record, s.Now()) == noGateSeen && !s.isSilentSinceFencing(r.Record, service, cloud)
 		}
 	}
 	return running
+}
+
+// isSilentSinceFencing stands in for the probe of a machine without an address, as it does for that host's own
+// evacuation. Otherwise no fencing could ever free an instance that was being rebuilt there.
+func (s *Supervisor) isSilentSinceFencing(r record.Record, service nova.Service, cloud hostname.Directory) bool {
+	return s.probes.isUnprobeable(r.NodeName()) && r.Power == record.PowerOff && isStampedByFencing(r) &&
+		!history.RecentlyHeard(service, cloud.Services)
 }

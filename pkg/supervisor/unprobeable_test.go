@@ -79,3 +79,28 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 		})
 	}
 }
+
+func TestARebuildOnAnUnprobeableDestinationIsRetriedOnceThatIsSilent(t *testing.T) {
+	for power, wantRequests := range map[string]int{"off": 2, "on": 1} { // its fence device may have lied
+		t.Run(power, func(t *testing.T) {
+			simulateWithPower(t, 1, func(w *world, h *fakePower) {
+				h.set(func() { h.probeResults = map[string]cluster.ProbeResult{"compute-2": cluster.NotProbed} })
+				w.keepOff, w.guard.Share = true, 100
+				w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(true)}))
+				w.start("ctl1")
+				w.must(h.fenceHost("compute-1"))
+				w.awaitRecord("sent", func(record.Record) bool { return w.sentTo("compute-2") > 0 })
+				time.Sleep(10 * time.Second)
+				if power == "off" {
+					w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
+				}
+				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				w.must(err)
+				time.Sleep(3 * time.Minute)
+				if w.requireNoViolations(); w.accepted() != wantRequests {
+					w.Errorf("%d requests: %s", w.accepted(), w.record().Encode())
+				}
+			})
+		})
+	}
+}
