@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file is the last look at every instance that has had a migration from or to the host since its failure, wherever
@@ -182,13 +183,12 @@ func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err e
 	}
 	// The advice for an error ends with a reboot, too.
 	if one.Remedy == ByReboot || one.Remedy == ByOperator && l.isInUnexplainedError() {
-		evacuations, err := in.Nova.EvacuateActions(ctx, l.ID, time.Time{})
+		obstacle, err := in.startObstacle(ctx, l.Server, one.Remedy == ByOperator && l.isMeantToBeOff())
 		if err != nil {
 			return Instance{}, err
 		}
-		if guestOn := history.GuestElsewhere(l.Host, evacuations); guestOn != "" {
-			wasStopped := one.Remedy == ByOperator && l.isMeantToBeOff()
-			one.Remedy, one.Why = ByOperator, mayRunOn(l.Server, guestOn, wasStopped)
+		if !obstacle.IsZero() {
+			one.Remedy, one.Why = ByOperator, obstacle
 		}
 	}
 	current, err := in.Nova.Server(ctx, l.ID)
@@ -196,4 +196,27 @@ func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err e
 		one.Remedy, one.Why = ByWaiting, mayBeBusy(l.Server)
 	}
 	return one, err
+}
+
+// startObstacle returns what an earlier evacuation has left that forbids a start of the instance, or the zero Message.
+// Its present host may have failed too.
+func (in Inspection) startObstacle(ctx context.Context, i nova.Server, wasStopped bool) (record.Message, error) {
+	evacuations, err := in.Nova.EvacuateActions(ctx, i.ID, time.Time{})
+	if err != nil {
+		return record.Message{}, err
+	}
+	if guestOn := history.GuestElsewhere(i.Host, evacuations); guestOn != "" {
+		return mayRunOn(i, guestOn, wasStopped), nil
+	}
+	failedElsewhere := func(a nova.EvacuateAction) bool { return a.Failed && a.Dest != "" && a.Dest != i.Host }
+	if !slices.ContainsFunc(evacuations, failedElsewhere) {
+		return record.Message{}, nil
+	}
+	switch stale, err := in.Nova.StaleBindings(ctx, i); {
+	case err != nil:
+		return bindingsUnknown(i, err, wasStopped), nil
+	case !stale.IsZero():
+		return misplaced(i, stale, wasStopped), nil
+	}
+	return record.Message{}, nil
 }

@@ -221,6 +221,22 @@ func TestSweepNamesWhatItDoesNotRepair(t *testing.T) {
 			w.must(w.cloud.ResetState(id, "error", "req-operator"))
 			return id
 		}, "is in error on compute-2", record.ActionRequired},
+		{"a reboot is lost after a failed evacuation from its new host", func(w *world) string {
+			id := w.addInstance(novasim.Batch{FromImage: true})
+			w.failWith("active")
+			w.evacuateUnseen(id)
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
+			w.must(w.cloud.SetService("compute-2", nova.Down("")))
+			w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Fail: new("Image could not be found.")}))
+			w.must(w.cloud.Evacuate(id, "compute-3", false, "req-other"))
+			time.Sleep(time.Minute)
+			w.must(w.cloud.Reboot(id, "req-user"))
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Queue: "purge"}))
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "on"}))
+			time.Sleep(5 * time.Minute)
+			w.must(w.cloud.SetService("compute-2", nova.ServiceChange{ForcedDown: new(false)}))
+			return id
+		}, "openstack port set", record.ActionRequired},
 		{"a stopped instance is in error after its user's rebuild", func(w *world) string {
 			id := w.failWith("stopped")
 			w.evacuateUnseen(id)
