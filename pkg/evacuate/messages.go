@@ -420,7 +420,7 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		}
 	case NoPeer:
 		m.Problem = noPeer(name, s)
-		if !s.CanReturn || !intact(inst, s) {
+		if m.NeedsOperator() || !s.CanReturn || !intact(inst, s) {
 			m = m.Requiring(providePeer(s))
 		}
 	case QueryFailed:
