@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // novaClock is the name of Nova's clock; a controller's is that of its node.
@@ -28,23 +27,10 @@ func (w *world) clock(name string) func() time.Time {
 	}
 }
 
-// hasClockSkew reports whether the clocks of this cloud are apart: in half of the clouds, and always with noIDs.
-func (w *world) hasClockSkew() bool { return w.guards.noIDs || w.chance("clocks apart") < 0.5 }
-
-// killReturnedHost has a host die, with new instances, that returned a while ago. By some clocks it dies before it was
-// fenced.
-func (w *world) killReturnedHost(about string) {
-	host := w.hosts[0]
-	for began := time.Now(); time.Since(began) < 20*time.Minute; time.Sleep(time.Second + 31*time.Nanosecond) {
-		w.mu.Lock()
-		fenced := !w.fenced[host].IsZero()
-		w.mu.Unlock()
-		if _, recorded := w.recordOf(host); fenced && !recorded && w.hasBooted(host) {
-			_, _ = w.cloud.AddInstances(novasim.Batch{Count: 2, Host: host})
-			w.hostDies(about, host)
-			return
-		}
-	}
+// hasClockSkew reports whether the clocks of this cloud are apart: in half of the clouds, and in the scenarios about that.
+func (w *world) hasClockSkew() bool {
+	faults := w.guards.requiredFaults()
+	return faults == stoppedAtBoot || faults == earlierRecord || w.chance("clocks apart") < 0.5
 }
 
 // hasAPIClockSkew reports whether Nova's APIs have clocks that are apart, as in some clouds.

@@ -116,6 +116,10 @@ func (g guards) requiredFaults() string {
 		return oldNoteUnseen
 	case g.noNames:
 		return twoRecords
+	case g.noIDs:
+		return earlierRecord
+	case g.noUnlisted:
+		return neighbourBetweenLists
 	case g.noNeighbourCheck:
 		return neighbourTakesRest
 	case g.noOtherEvacuations:
@@ -147,11 +151,11 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the takeover rule", guards{noTakeover: true}, "double_send", 1},
 		{"the look before a second send", guards{noUnconfirmed: true}, "double_send", 26},
 		{"the look at the source's power", guards{noSource: true}, "split_brain", 24},
-		{"the look at a host's other names", guards{noNames: true, config: "off,nogate"}, "double_send", 4},
-		{"whose clock has stamped a fencing", guards{oneClock: true}, "not finished", 240},
-		{"what a fencing is known by", guards{noIDs: true}, "not finished", 816},
+		{"the look at a host's other names", guards{noNames: true, config: "off,nogate"}, "double_send", 1},
+		{"whose clock has stamped a fencing", guards{oneClock: true, extraFaults: stoppedAtBoot}, leftStopped, 22},
+		{"what a fencing is known by", guards{noIDs: true, config: "off,nogate"}, "is taken for the first", 6},
 		{"the look at whose a fenced host is", guards{noClusterScope: true}, "does not belong to the cluster, is evacuated", 53},
-		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 18},
+		{"the wait for the record of a task", guards{noUnlisted: true}, "double_send", 1},
 		{"the look at what a role shows: the filter by host", guards{noRoles: true}, "never was on a host of the cluster that died", 37},
 		{"the look at what a role shows: where evacuations come from", guards{noRoles: true}, "double_send", 42},
 		{"the keys of a newer version", guards{noUnknownKeys: true}, "drops lanes, which it does not know", 2},

@@ -143,14 +143,18 @@ func (w *world) neighbourEvacuates(about string) {
 // before it lists the instances: as soon as it has the records, or as late as can be.
 func (p *process) neighbourEvacuatesBetweenLists(ctx context.Context, host, when string) {
 	w, s := p.w, p.w.env
+	share := 0.05
 	s.mu.Lock()
 	may := s.neighbourBudget > 0 && ctx.Value(outsideEvacuationKey{}) == nil
 	s.mu.Unlock()
+	if w.guards.requiredFaults() == neighbourBetweenLists {
+		share = 1
+	}
 	if !may {
 		return
 	}
 	about := w.nth(p.id + " " + when + " between the lists of " + host)
-	if w.chance(about) < 0.05 && w.sendForeign(about, host) {
+	if w.chance(about) < share && w.sendForeign(about, host) {
 		s.mu.Lock()
 		s.neighbourBudget--
 		s.mu.Unlock()
@@ -248,7 +252,7 @@ func (p *process) servers(ctx context.Context, host string) ([]nova.Server, erro
 	servers, err := p.direct().Servers(ctx, host)
 	for n := range servers {
 		if p.w.guards.noUnlisted && strings.HasPrefix(servers[n].TaskState, "rebuild") {
-			servers[n].Updated = p.w.novaBegan
+			servers[n].Updated = p.w.novaBegan.Add(-time.Hour)
 		}
 	}
 	return servers, err

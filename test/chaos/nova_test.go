@@ -160,7 +160,8 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if p.w.guards.noWriteStallCheck && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
 		}
-		if found, ours := record.ParseMarker(s.DisabledReason); p.w.guards.noTakeover && ours && !strings.HasPrefix(found.Claim, p.node.name+"/") {
+		hidesClaims := p.w.guards.noTakeover || p.w.guards.noNames // the marker would stand in for either guard
+		if found, ours := record.ParseMarker(s.DisabledReason); hidesClaims && ours && !strings.HasPrefix(found.Claim, p.node.name+"/") {
 			found.Claim = ""
 			services[n].DisabledReason = found.DisabledReason()
 		}

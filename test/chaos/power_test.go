@@ -352,7 +352,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	w.fenced[host] = time.Now()
 	m.banned = m.banned || w.chance("apart "+about) < 0.9 && w.guards.requiredFaults() != "eager" && !w.config.noProbes
 	w.mu.Unlock()
-	if w.chance("told "+about) < 0.7 {
+	if w.chance("told "+about) < 0.7 && w.guards.requiredFaults() != stoppedAtBoot { // the hook's marker dates the fencing
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
 		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {

@@ -130,9 +130,6 @@ func (s *surroundings) begin(schedule func(about string, after time.Duration, do
 	w.beginOrdinary(some)
 	w.arrivalsFail(some)
 	w.beginDisarming(schedule)
-	if w.guards.noIDs {
-		schedule("dies later", 0, func() { w.killReturnedHost("dies later") })
-	}
 	if s.second != nil {
 		s.second.startSecondCluster(schedule)
 	}

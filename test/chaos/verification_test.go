@@ -63,11 +63,10 @@ func (a *arrivals) noteFault() { a.update(func() { a.lastFaultAt = time.Now() })
 func (w *world) verifies() bool { return w.env.arrivals.on }
 
 // bootGuests gives the guests a boot time, which is well within verify_timeout. It enables the verification in only
-// some worlds, to save CPU. The tests of other guards do without it, except one whose only known seed has it.
+// some worlds, to save CPU. The tests of other guards do without it.
 func (w *world) bootGuests(cfg *novasim.Config) {
-	eligible := w.guards.areOn() || w.guards.noIDs
 	w.env.arrivals.on = w.guards.requiredFaults() == "arrivals" || ordinaryFlag == "arrivals" ||
-		eligible && w.hasOrdinaryFault("arrivals") && w.chance("verifies") < 0.4
+		w.guards.areOn() && w.hasOrdinaryFault("arrivals") && w.chance("verifies") < 0.4
 	cfg.GuestBootTime = time.Duration(w.chance("guests boot") * float64(2*time.Minute))
 	w.env.arrivals.bootTime = cfg.GuestBootTime
 }
