@@ -43,23 +43,23 @@ func (s *surroundings) metNeighbour(h harm) bool {
 		return true
 	case isForeign(h.event):
 		return s.hasCollided(h.instance, h.event, h.other)
-	case !isForeign(h.other):
-		return false
-	case h.event.Action == novasim.ComputeStart:
+	case isForeign(h.other) && h.event.Action == novasim.ComputeStart:
 		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
 	}
-	return h.event.Action == "evacuate" && s.hasCollided(h.instance, h.other, h.event)
+	resumed := h.event.Action == novasim.ComputeStart && h.is(novasim.SplitBrain)
+	return (h.event.Action == "evacuate" || resumed) && s.hasCollided(h.instance, h.other, h.event)
 }
 
-// hasCollided reports whether a neighbour's evacuation has had a part in a breach in which ours has had none.
-func (s *surroundings) hasCollided(instance string, theirs, ours novasim.Cause) bool {
+// hasCollided reports whether an earlier evacuation has had a part in a breach in which a neighbour has had one, and ours
+// has had none.
+func (s *surroundings) hasCollided(instance string, earlier, ours novasim.Cause) bool {
 	involves := func(b novasim.Breach, event novasim.Cause) bool {
 		return slices.ContainsFunc(b.Causes, func(c novasim.Cause) bool {
 			return c.Request == event.Request && c.Accepted.Equal(event.Accepted)
 		})
 	}
 	return s.first != nil && slices.ContainsFunc(s.first.cloud.Report().Breaches, func(b novasim.Breach) bool {
-		return b.Instance == instance && involves(b, theirs) && !involves(b, ours)
+		return b.Instance == instance && involves(b, earlier) && slices.ContainsFunc(b.Causes, isForeign) && !involves(b, ours)
 	})
 }
 

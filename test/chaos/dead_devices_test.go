@@ -219,12 +219,13 @@ func (w *world) noteFailedPowerOn(host string) {
 	}
 }
 
-// hungSince reports whether a host was powered on in vain since began, and nova-evac still has time to try again.
+// hungSince reports whether a host was powered on in vain since began, and nova-evac still has time to try again. It
+// does so only for a host that it finds unreachable.
 func (w *world) hungSince(began time.Time, host string) bool {
 	w.mu.Lock()
 	hung := w.machines[host].hungAt
 	w.mu.Unlock()
-	if hung.Before(began) {
+	if hung.Before(began) || w.config.noProbes {
 		return false
 	}
 	if time.Since(hung) > timing.MaxBoot {

@@ -81,7 +81,7 @@ func (w *world) returnAllHosts() string {
 			missing = append(missing, "not let in: "+r.Host+" "+r.Encode())
 			// The cluster cannot power a host on that only an operator has recorded, under a name that no node has. It
 			// does not power a host on whose record says that it is on. An earlier record may have said so.
-			if host := w.novaName(r.Host); (r.Phase == record.Returning && !w.guards.noIDs || r.Phase == record.Evacuated &&
+			if host := w.novaName(r.Host); (r.Phase == record.Returning || r.Phase == record.Evacuated &&
 				r.NodeName() != w.names[host].node) && !w.isPoweredOn(host) && !w.hungSince(began, host) {
 				w.powerOnManually(w.nth("return "+host), host)
 			}
@@ -186,7 +186,7 @@ func (w *world) stuckTask(i novasim.InstanceState, what string, causes novasim.C
 	switch {
 	case causes.Evacuated.Accepted.After(causes.Asked.Accepted):
 		return w.env.diagnose(leftInTask, i.ID, what, causes.Evacuated, w.rivalOf(causes.Evacuated))
-	case w.awaitsStoppedCompute(i):
+	case w.awaitsStoppedCompute(i, causes):
 		h.cause = noFailover
 	case causes.Dropped != causes.Asked || causes.Dropped.Action == "" || !w.hasBooted(i.Host):
 	case i.TaskState == "resize_reverting":

@@ -55,6 +55,10 @@ var exemptions = []exemption{
 	{"live-migration-remains", 3, func(h harm) bool {
 		return h.by(userRequest) && h.is(novasim.SplitBrain) && h.other.Action == "live-migration"
 	}},
+	{"user-start-early-boot", 2, func(h harm) bool {
+		return h.by(userRequest) && h.is(novasim.SplitBrain) && h.other.Action == "evacuate" &&
+			h.executedAfter.unsupervised() && h.executedAfter.at.After(h.other.Accepted)
+	}},
 	{"early-boot-deletes-disk", 60, func(h harm) bool {
 		return h.by(earlyBoot) && h.is(novasim.DeletedEarly, novasim.Lost) && h.start.unsupervised()
 	}},

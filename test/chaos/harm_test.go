@@ -65,6 +65,8 @@ type harm struct {
 	event, other novasim.Cause
 	// start is the start of nova-compute behind event, if there is one.
 	start computeStart
+	// executedAfter is the last start of the nova-compute that has started a second guest for a user.
+	executedAfter computeStart
 	// loggedAsShelved: the instance is shelved, and a supervisor has logged how to repair it.
 	loggedAsShelved bool
 	// afterKnownLimit: an exemption covers the split brain that has left two guests.
@@ -196,7 +198,11 @@ func (w *world) allHarm(attended bool) (all []harm) {
 	for _, b := range slices.Concat(w.cloud.Report().Breaches, w.cloud.EarlyDeletions()) {
 		if b.Kind != novasim.Lost { // see damage
 			what := fmt.Sprintf("%s, at %.3f s", b.What, b.At.Sub(w.novaBegan).Seconds())
-			w.noteHarm(w.env.diagnose(b.Kind, b.Instance, what, b.Causes...))
+			h := w.env.diagnose(b.Kind, b.Instance, what, b.Causes...)
+			if h.by(userRequest) {
+				h.executedAfter = w.env.ledger.startOf(b.Host, b.At)
+			}
+			w.noteHarm(h)
 		}
 	}
 	// A schedule that does not finish ends before its hosts are to return.

@@ -167,12 +167,14 @@ func (w *world) hasFailedColdMigration(i novasim.InstanceState) bool {
 	return last.Source == i.Host && last.Status == "error" && (last.Kind == novasim.ColdMigration || last.Kind == novasim.Resize)
 }
 
-// awaitsStoppedCompute reports whether a cold migration has brought an instance to a host that was never fenced, whose
-// nova-compute was stopped until the request to finish had expired. No failover is involved.
-func (w *world) awaitsStoppedCompute(i novasim.InstanceState) bool {
+// awaitsStoppedCompute reports whether an instance's task has met a stopped nova-compute on a host that was never fenced.
+// That has dropped the request as it stopped, or the request to finish a cold migration has expired. No failover is
+// involved.
+func (w *world) awaitsStoppedCompute(i novasim.InstanceState, causes novasim.Causes) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return i.TaskState == "resize_migrated" && w.fenced[i.Host].IsZero()
+	dropped := causes.Dropped.Action != "" && causes.Dropped == causes.Asked
+	return (i.TaskState == "resize_migrated" || dropped) && w.fenced[i.Host].IsZero()
 }
 
 // hasJustMigrated reports whether a migration has brought an instance to its host within the last minute.

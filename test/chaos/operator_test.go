@@ -99,13 +99,15 @@ func (w *world) forget(o operator.Commands, host string) error {
 	m.forgotten = true // the record may be gone before the command returns
 	w.mu.Unlock()
 	err := o.Forget(context.Background(), host)
-	if now := w.cloud.Now(); err == nil {
+	r, _ := w.recordOf(host)
+	accepted := err == nil || r.Request == record.RequestForget // the command says that the supervisors continue
+	if now := w.cloud.Now(); accepted {
 		w.env.ledger.update(func(l *ledger) { l.forgot[host] = now })
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m.forgotten = m.forgotten && (was || err == nil)
-	w.forgotten[host] = w.forgotten[host] || err == nil
+	m.forgotten = m.forgotten && (was || accepted)
+	w.forgotten[host] = w.forgotten[host] || accepted
 	return err
 }
 
@@ -262,9 +264,10 @@ func (w *world) endHold(r cib.Stored, host string) {
 	if w.isPoweredOn(host) {
 		err := w.admit(about, host, o)
 		w.log("an operator admits %s once more: %v", host, err)
-		// If the record's name may mean another host, it stays when this host is admitted.
+		// If the record's name may mean another host, it stays when this host is admitted. It also stays if the operator
+		// has fenced the host instead.
 		all, _ := w.records.Query(context.Background())
-		if left, found := cib.Find(all, r.Host); err == nil && found && left.Hold == record.HeldByOperator {
+		if left, found := cib.Find(all, r.Host); err == nil && found && left.Hold == record.HeldByOperator && w.computeRuns(host) {
 			w.log("an operator forgets %s: %v", r.Host, o.Forget(context.Background(), r.Host))
 		}
 		return
@@ -301,8 +304,11 @@ func (w *world) recoverForgotten() {
 		his := w.forgotten[h.Name]
 		w.mu.Unlock()
 		for _, i := range state.Instances {
-			if his && h.Up && i.Host == h.Name && i.Condition == "off" && (i.VMState == "active" || i.VMState == "error" || i.CrashStopped) && !i.Deleted {
+			off := i.Condition == "off" && (i.VMState == "active" || i.VMState == "error" || i.CrashStopped)
+			astray := i.Condition == "astray" && i.VMState == "error"
+			if his && h.Up && i.Host == h.Name && (off || astray) && !i.Deleted {
 				w.needsOperator("recover a forgotten host")
+				w.removeOtherGuests(i.ID) // the manual has that for any instance in error
 				w.log("an operator starts %s: %v", i.ID[:8], novasim.Direct{Cloud: w.cloud}.Reboot(context.Background(), i.ID))
 			}
 		}

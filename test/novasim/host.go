@@ -440,6 +440,7 @@ func (c *Cloud) addGuest(i *instance, h *host) {
 		return
 	}
 	b := c.breach(SplitBrain, i, "", "runs on %s", strings.Join(on, " and on "))
+	b.Host = h.name
 	for _, name := range on {
 		if name != h.name {
 			b.Causes = append(b.Causes, c.host(name).startedBy[i.id])

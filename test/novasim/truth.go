@@ -35,6 +35,8 @@ type Breach struct {
 	Instance string    `json:"instance"`
 	What     string    `json:"what"`
 	At       time.Time `json:"at"`
+	// Host is where the second guest of a SplitBrain has started.
+	Host string `json:"-"`
 	// Request is the id of the request that did the harm, if one did. It tells which of several senders is to blame.
 	Request string `json:"request,omitempty"`
 	// Causes are the event that did the harm and, if it met another guest or evacuation, the event that had begun that.
