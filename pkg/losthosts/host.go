@@ -182,6 +182,9 @@ func (h host) unreachable() bool { return h.series.IsUnreachable() }
 // connection to it.
 func (h host) mayHaveRebooted() bool {
 	began := h.cover.Connection.Began
+	if h.healthyAt.IsZero() && !h.final && !began.IsZero() {
+		began = began.Add(record.MaxClockSkew) // nothing else tells, and another controller's clock has dated it
+	}
 	reconnected := h.guests.hasReconnected() || began.After(h.lastHeartbeat())
 	return h.left || reconnected || began.IsZero() && h.healthyAt.IsZero()
 }

@@ -553,13 +553,24 @@ func TestForgetDismissesGuestsThatAreOff(t *testing.T) {
 
 // The controller that dates the connection is ten minutes behind, and no supervisor sees the host leave.
 func TestUnseenRebootWhileRabbitMQIsDown(t *testing.T) {
-	newSite(t, func(s *site) {
-		s.supervise()
-		time.Sleep(time.Hour)
-		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
-		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
-		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Began = time.Now().Add(-10 * time.Minute) })
-		time.Sleep(3 * time.Minute)
-		s.expectListed("compute-1 unfenced compute_down")
-	})
+	for name, blackout := range map[string]bool{"the supervisors keep running": false, "they start afterwards": true} {
+		t.Run(name, func(t *testing.T) {
+			newSite(t, func(s *site) {
+				s.supervise()
+				time.Sleep(time.Hour)
+				if blackout {
+					s.endSupervisors()
+				}
+				s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+				s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
+				s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Began = time.Now().Add(-10 * time.Minute) })
+				if blackout {
+					time.Sleep(2 * time.Minute)
+					s.supervise()
+				}
+				time.Sleep(3 * time.Minute)
+				s.expectListed("compute-1 unfenced compute_down")
+			})
+		})
+	}
 }
