@@ -26,7 +26,7 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 		{"it was off, and is on again", record.PowerOn, []cluster.ProbeResult{silent, silent, silent, on}, true, false},
 		{"it is on by its record, and nobody has asked it", record.PowerOn, nil, false, false},
 	} {
-		m := probeHistory{failures: map[string]cluster.ProbeSeries{}, off: map[fencing]time.Time{}}
+		m := newProbeHistory()
 		r := record.Record{Host: "compute-1", Gen: 1, Power: c.back}
 		for n, answer := range c.answers {
 			now := time.Unix(0, 0).Add(time.Duration(n) * watchInterval)
@@ -41,7 +41,7 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 
 func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 	for gap, off := range map[time.Duration]bool{0: false, probeSpacing / 2: false, probeSpacing: true} {
-		m, now := probeHistory{failures: map[string]cluster.ProbeSeries{}}, time.Unix(0, 0)
+		m, now := newProbeHistory(), time.Unix(0, 0)
 		for range cluster.MinProbes {
 			now = now.Add(gap)
 			m.observe("compute-1", cluster.Unreachable, now)
@@ -89,7 +89,7 @@ func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
 }
 
 func TestProbesOfAReturnedHostAreForgotten(t *testing.T) {
-	m := probeHistory{off: map[fencing]time.Time{}}
+	m := newProbeHistory()
 	gone, other := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}), record.NewlyFenced("compute-2", "", record.Stamp{At: t0})
 	m.observeFenced(gone, false, true, false, t0)
 	m.observeFenced(other, false, true, false, t0)

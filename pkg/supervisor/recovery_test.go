@@ -38,12 +38,14 @@ type recovery struct {
 	node string
 }
 
-// Reconnect connects to the remote nodes that accept it.
+// Reconnect connects to the remote nodes that accept it, and are not banned.
 func (r recovery) Reconnect(ctx context.Context) error {
 	r.s.set(func() { r.s.transitions++ })
 	view, _ := r.s.members.View(ctx)
+	banned, _ := r.s.fakePower.BannedRemotes(ctx)
 	for _, host := range computes {
-		if result, _ := r.s.fakePower.Probe(ctx, host); result == cluster.Connectable && !view.Nodes[host].Online {
+		result, _ := r.s.fakePower.Probe(ctx, host)
+		if result == cluster.Connectable && !view.Nodes[host].Online && !slices.Contains(banned, host) {
 			r.s.connect(host)
 		}
 	}
