@@ -61,7 +61,7 @@ var adviceTable = []advice{
 	{"fence a host that does not return", regexp.MustCompile(`(that takes more than 15 minutes|If it is not booting): nova-evac host --fence`),
 		15 * time.Minute, func(w *world, _ cib.Stored, host string, _ []string) { w.switchOff(w.nth("late "+host), host) }},
 	{"check a host that does not boot",
-		regexp.MustCompile(`unless that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`),
+		regexp.MustCompile(`(?:unless|If) that takes more than 15 minutes: (check its power|start nova-compute on the host|check its console)`),
 		15 * time.Minute, func(w *world, r cib.Stored, host string, _ []string) {
 			if !w.isPoweredOn(host) {
 				w.switchOn(w.nth("silent "+r.Host), host, byOperator, false)
