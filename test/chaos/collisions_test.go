@@ -26,6 +26,8 @@ func (s *surroundings) collisionCause(h harm) cause {
 		return "" // such a start deletes the disk, whoever evacuates the instance
 	case isForeign(last):
 		return otherEvacuator
+	case h.is(novasim.SourceAlive) && s.ledger.request(last).isOverdue():
+		return "" // such a request meets a running guest, whoever has moved it
 	case !s.metNeighbour(h):
 		return ""
 	case s.ledger.request(last).isOverdue():
