@@ -536,6 +536,9 @@ func TestServersReadsAllPagesAndBelievesOnlyTheMarker(t *testing.T) {
 		if diff := cmp.Diff(want, q); diff != "" || r.path != "/compute/v2.1/servers/detail" {
 			t.Errorf("page %d: %s%s", i, r, diff)
 		}
+		if r.version != "compute 2.72" {
+			t.Errorf("page %d was requested as %q, at which Nova loads more than is needed", i, r.version)
+		}
 	}
 }
 

@@ -109,9 +109,15 @@ func (c *Client) listing(ctx context.Context, host string) (l Listing, err error
 	return l, err
 }
 
+// noSystemMetadata is the highest microversion at which Nova lists instances without loading their system metadata,
+// which adds a tenth to its work (nova/api/openstack/compute/servers.py, _get_servers; measured on Nova 26.2). Server
+// has no field of a later one.
+const noSystemMetadata microversion = 72
+
 // serversAsListed returns Nova's server list for a host, which may be incomplete.
 func (c *Client) serversAsListed(ctx context.Context, op, host string) ([]Server, error) {
-	all, err := list[server](ctx, c, request{op: op, path: "servers/detail", query: onHost(host)}, "servers")
+	r := request{op: op, path: "servers/detail", query: onHost(host), maxVersion: noSystemMetadata}
+	all, err := list[server](ctx, c, r, "servers")
 	if err != nil {
 		return nil, err
 	}
