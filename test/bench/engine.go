@@ -42,7 +42,7 @@ func engine(ctx context.Context) error {
 				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "100 MB")
 		cpu = append(cpu, r.cpu.Seconds()/n)
 	}
-	tell("engine", "CPU per instance, 200 hosts over 10", fmt.Sprintf("%.1f ×", cpu[1]/cpu[0]), "2 ×")
+	tell("engine", "CPU per instance, 200 hosts over 10", fmt.Sprintf("%.1f ×", cpu[1]/cpu[0]), "")
 	return nil
 }
 

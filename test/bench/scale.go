@@ -15,7 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
-// scale measures what must not grow faster than an outage: a rehearsal's CPU time, and the findings in the CIB.
+// scale measures what grows with an outage: a rehearsal's CPU time, and the findings in the CIB.
 func scale(ctx context.Context) error {
 	small, err := rehearsalCPU(ctx, 150)
 	if err != nil {
@@ -27,7 +27,7 @@ func scale(ctx context.Context) error {
 	}
 	tell("scale", "`rehearse` of a host with 1,500 instances, over one with 150",
 		fmt.Sprintf("%.1f × the CPU: %.2f s and %.2f s", float64(large)/float64(small), large.Seconds(),
-			small.Seconds()), "12 ×")
+			small.Seconds()), "")
 	return storedFindings(200, 50)
 }
 

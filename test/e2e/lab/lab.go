@@ -68,6 +68,8 @@ type Options struct {
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
 	// seconds: most tests wait for that.
 	Report time.Duration
+	// Meter has the real Nova count its work, and turns its periodic tasks off: see [Lab.Work].
+	Meter bool
 	// CloudOnly leaves out all nodes. Such a lab can be up beside another one with a real Nova.
 	CloudOnly bool
 	// Guests gives the real Nova real guests on libvirt, and says where their disks are: LocalDisks, SharedDisks
@@ -133,6 +135,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	l.http = &http.Client{
 		Transport: &http.Transport{DialContext: l.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: 10 * time.Second},
 		Timeout:   2 * time.Minute,
+	}
+	if o.Meter {
+		l.env = append(l.env, "LAB_METER="+l.meters())
 	}
 	args := []string{"--cloud", l.cloud}
 	if !o.Keep {

@@ -31,10 +31,11 @@ inside() {
     [ "$(stat -L -c %i /proc/self/ns/net)" = "$(stat -L -c %i "/run/netns/$CLOUD_NS")" ] ||
         exec nsenter --net="/run/netns/$CLOUD_NS" -- "$@"
 }
-# start NAME [VAR=VALUE...] CMD...: in the background; log and pid under $RUN
+# start NAME [VAR=VALUE...] CMD...: in the background; log and pid under $RUN. For LAB_METER see py/meter.py
 start() {
     local name=$1; shift
-    detached "$RUN/log/$name.log" LAB_CLOCK="$(cat "$DIR/clock")" "$@"
+    detached "$RUN/log/$name.log" LAB_CLOCK="$(cat "$DIR/clock")" \
+        ${LAB_METER:+LAB_METER="$LAB_METER" UWSGI_PYIMPORT="$NOVA/py/meter.py"} "$@"
     pid_save "$RUN/pid/$name" "$LAST"
 }
 # spawn NAME SERVICE OPTIONS...: the same for one of Nova's services; launch.py has them loaded

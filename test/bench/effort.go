@@ -1,0 +1,99 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// run is what one evacuation of the host took: the time until all guests were back, and Nova's effort.
+type run struct {
+	took time.Duration
+	effort
+}
+
+// compareRuns returns the rows for two runs of the loop and two of nova-evac. The base of each ratio is the cheaper run
+// of the loop, so that the measure's error cannot favour nova-evac.
+func compareRuns(loop, ours [2]run) []result {
+	both := func(runs [2]run, format string, of func(run) float64) string {
+		return fmt.Sprintf(format+" and "+format, of(runs[0]), of(runs[1]))
+	}
+	describe := func(runs [2]run) string {
+		return fmt.Sprintf("work %s million; %s requests; %s s of CPU; all back after %s s",
+			both(runs, "%.2f", func(r run) float64 { return float64(r.work) / 1e6 }),
+			both(runs, "%.0f", func(r run) float64 { return float64(r.requests) }),
+			both(runs, "%.1f", func(r run) float64 { return r.cpu.Seconds() }),
+			both(runs, "%.1f", func(r run) float64 { return r.took.Seconds() }))
+	}
+	cheaper, dearer := loop[0], loop[1]
+	if dearer.work < cheaper.work {
+		cheaper, dearer = dearer, cheaper
+	}
+	leastInAPI := min(cheaper.apiWork, dearer.apiWork)
+	percent := func(work int64) float64 { return 100 * float64(work) / float64(cheaper.work) }
+	added := fmt.Sprintf("%s; in nova-api alone %s of the loop's whole work",
+		both(ours, "%.1f%%", func(r run) float64 { return percent(r.work - cheaper.work) }),
+		both(ours, "%.1f%%", func(r run) float64 { return percent(r.apiWork - leastInAPI) }))
+	return []result{
+		{"nova", "a plain loop of requests, two runs", describe(loop), ""},
+		{"nova", "the difference in work between those runs", fmt.Sprintf("%.1f%%", percent(dearer.work-cheaper.work)), "3%"},
+		{"nova", "nova-evac, two runs", describe(ours), ""},
+		{"nova", "the work that nova-evac adds to the loop's", added, "5%"},
+	}
+}
+
+// effort is what the real Nova has spent. work is as in lab.Lab.Work, and does not depend on the machine's speed.
+type effort struct {
+	work, apiWork int64 // of all services, and of nova-api alone
+	cpu           time.Duration
+	requests      int
+}
+
+func (e effort) since(before effort) effort {
+	return effort{e.work - before.work, e.apiWork - before.apiWork, e.cpu - before.cpu, e.requests - before.requests}
+}
+
+// effort returns what Nova has spent so far.
+func (b novaBench) effort() (effort, error) {
+	byProcess, err := b.lab.Work()
+	e := effort{apiWork: byProcess["nova-api"], cpu: cloudCPU(b.lab), requests: b.lab.Requests()}
+	for _, work := range byProcess {
+		e.work += work
+	}
+	return e, err
+}
+
+// idleWork is more than the work of an idle Nova in most seconds, and a small part of one evacuation's.
+const idleWork = 20_000
+
+// settledEffort waits until Nova is idle, and returns its effort. An evacuation goes on after its guest has started.
+func (b novaBench) settledEffort() (last effort, err error) {
+	err = await(time.Second, func() (bool, error) {
+		now, err := b.effort()
+		idle := now.since(last).work < idleWork
+		last = now
+		return idle, err
+	})
+	return last, err
+}
+
+// cloudCPU returns the CPU time so far of the running processes of the lab's real Nova, with its database, its
+// broker and the other services.
+func cloudCPU(l *lab.Lab) (sum time.Duration) {
+	sessions := l.NovaSessions()
+	processes, _ := os.ReadDir("/proc")
+	for _, p := range processes {
+		pid, err := strconv.Atoi(p.Name())
+		if err != nil {
+			continue
+		}
+		if used, err := usageOf(pid)(); err == nil && slices.Contains(sessions, used.session) {
+			sum += used.cpu
+		}
+	}
+	return sum
+}
