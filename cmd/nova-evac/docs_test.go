@@ -236,9 +236,9 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 			"| `rack` | 8 of 24 hosts, from the power cut |", `all back after ([\d.]+ s)`,
 		},
 		{
-			"time for 50 instances, relative to a loop that only sends the requests",
-			"a real Nova that saturates its CPUs; median and range",
-			"| `nova` | nova-evac |", `([\d.]+ × the loop \([\d.]+ to [\d.]+\))`,
+			"Nova's additional work for 50 instances, over a loop that only sends the requests",
+			"a real Nova that saturates its CPUs; two runs",
+			"| `nova` | the work that nova-evac adds", `([\d.]+% and [\d.]+%);`,
 		},
 		{
 			"resident memory of an idle supervisor", "real Pacemaker; includes the program's file",
