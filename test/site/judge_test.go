@@ -134,6 +134,17 @@ func (j *judge) check(ctx context.Context) error {
 	return errors.Join(j.checkPower(), j.checkGuests(ctx))
 }
 
+// checkDaemons fails if one of Pacemaker's daemons has crashed. The cluster may survive that, or fence the controller.
+func (j *judge) checkDaemons(ctx context.Context) error {
+	const log = "/var/log/pacemaker/pacemaker.log"
+	for _, controller := range controllers {
+		if out, err := j.exec(ctx, 10*time.Second, controller, "test -s "+log+"\n! grep Respawning "+log); err != nil {
+			return fmt.Errorf("look for crashes of Pacemaker on %s: %w: %s", controller, err, out)
+		}
+	}
+	return nil
+}
+
 // checkPower reads the BMCs' log. A machine that has failed is off already, so each cut hits a healthy one.
 func (j *judge) checkPower() error {
 	for _, node := range allMachines {

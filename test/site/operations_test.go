@@ -176,7 +176,7 @@ func (d *day) run(operations []operation) {
 	}
 	end(nil)
 	watching.Wait()
-	d.must(errors.Join(err, verdict.check(d.Context())))
+	d.must(errors.Join(err, verdict.check(d.Context()), verdict.checkDaemons(d.Context())))
 	d.note("%d operations: %s", len(operations), verdict)
 }
 
