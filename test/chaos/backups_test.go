@@ -48,6 +48,7 @@ const minHealthyUptime = 2 * time.Minute
 func (w *world) checkFencing(by, host string) {
 	w.mu.Lock()
 	on := time.Since(latest(w.machines[host].since, w.began))
+	rolledBack := w.rolledBackAt.After(w.machines[host].since)
 	w.mu.Unlock()
 	state := w.cloud.Host(host)
 	if state.Compute != "running" || len(state.Guests) == 0 {
@@ -57,6 +58,9 @@ func (w *world) checkFencing(by, host string) {
 		what: fmt.Sprintf("%s fences %s, where %d instances have run for %v", by, host, len(state.Guests), on.Round(time.Second))}
 	if on <= minHealthyUptime {
 		h.cause, h.start = earlyBoot, w.env.ledger.startOf(host, w.cloud.Now())
+	}
+	if h.by(earlyBoot) && h.start.by == byNovaEvac && !w.config.gate && rolledBack {
+		h.cause = lostPowerOn
 	}
 	w.noteHarm(h)
 }

@@ -63,6 +63,7 @@ var exemptions = []exemption{
 		return h.by(earlyBoot) && h.is(novasim.DeletedEarly, novasim.Lost) && h.start.unsupervised()
 	}},
 	{"refence-after-boot", 15, func(h harm) bool { return h.by(earlyBoot) && h.is(guestsFenced) && h.start.unsupervised() }},
+	{"rollback-during-boot", 2, func(h harm) bool { return h.by(lostPowerOn) && h.is(guestsFenced) }},
 	{"boot-during-request", 3, func(h harm) bool { return h.by(bootInFlight) }},
 	{"request-outlives-timeout", 15, func(h harm) bool { return h.by(overdueRequest) && !h.is(novasim.DoubleSend) }},
 	{"retry-slow-rebuild", 10, func(h harm) bool { return h.by(operatorRetry) }},

@@ -54,6 +54,7 @@ const (
 	userRebuild     cause = "a user's rebuild"
 	stopInterrupted cause = "a fault before the stop"
 	justStarted     cause = "a guest that had just started"
+	lostPowerOn     cause = "a rollback of the CIB during a boot"
 	noFailover      cause = "a stopped nova-compute"
 )
 
