@@ -205,7 +205,9 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 	}
 	off := offInstance{Server: i, power: in.power(actions), retried: startedSinceEvacuation(actions)}
 	off.requested, off.open, off.started = in.evacuationsOf(i)
-	off.requestLost = delivery == lost
+	if off.requestLost = delivery == lost; off.requestLost && len(actions) > 0 {
+		off.stoppedBeforeRequest = in.power(actions[1:]).StaysStopped()
+	}
 	ran, err := in.hasRun(off, actions)
 	if err != nil {
 		return Instance{}, err

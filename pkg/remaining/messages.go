@@ -207,6 +207,12 @@ func requestLost(i nova.Server, action string) record.Message {
 	return m
 }
 
+// rebuildOfStoppedLost is requestLost for the rebuild of an instance that its user had stopped.
+func rebuildOfStoppedLost(i nova.Server) record.Message {
+	return record.Message{Reason: record.ReasonInstancesDown, Problem: lostProblem(i, "rebuild"), Next: notStartedByUs,
+		Action: record.Steps("Stop it again: "+serverCommand(i, "stop"), "Its user can then repeat the rebuild.")}
+}
+
 // repeatDecision returns the steps that confirm or revert a resize again (seen on Nova 26.2).
 func repeatDecision(i nova.Server, m nova.Migration, decision string) string {
 	return record.Steps(

@@ -41,6 +41,7 @@ func TestMessages(t *testing.T) {
 	c.Add("beingRepaired", beingRepaired(busy, "shelve", serverCommand(busy, hardReboot)))
 	c.Add("requestLost", requestLost(busy, "unrescue"))
 	c.Add("requestLost", requestLost(busy, "rebuild"))
+	c.Add("rebuildOfStoppedLost", rebuildOfStoppedLost(busy))
 	c.Add("confirmationLost", confirmationLost(web, nova.Migration{ID: 17}))
 	c.Add("revertLost", revertLost(web, nova.Migration{ID: 17}))
 	c.Add("beingReverted", beingReverted(web))

@@ -63,8 +63,9 @@ type offInstance struct {
 	// requested is true if an evacuation was requested since the fencing. open is true if one of those has not failed,
 	// and started if a destination may have started one. retried is true if a start was attempted after the last one.
 	requested, open, started, retried bool
-	// requestLost is true if its task belongs to a request that the host never received.
-	requestLost bool
+	// requestLost is true if its task belongs to a request that the host never received. stoppedBeforeRequest is true if
+	// its user had stopped it until then.
+	requestLost, stoppedBeforeRequest bool
 	// guestOn is another host on which a guest of the instance may run, or empty.
 	guestOn string
 	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
@@ -99,6 +100,8 @@ func (i offInstance) decide() (Remedy, record.Message) {
 		return ByWaiting, inTask(i.Server, false)
 	case i.open:
 		return ByOperator, neverArrived(i.Server, i.power.StaysStopped())
+	case i.requestLost && i.Rebuilding() && i.stoppedBeforeRequest:
+		return ByOperator, rebuildOfStoppedLost(i.Server)
 	case i.requestLost:
 		return lostRemedy(i.Server, false, i.power.StoppedByCrash)
 	case i.TaskState == "powering-off" && i.power.SinceFencing: // it stays in error until it has stopped

@@ -96,6 +96,15 @@ func TestLostRequestIsNamed(t *testing.T) {
 	}
 }
 
+func TestLostRebuildDoesNotBootAStoppedInstance(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		id := w.addInstance(novasim.Batch{FromImage: true, VMState: "stopped"})
+		w.must(w.cloud.ResetState(id, "error", "")) // as after an evacuation that has found no host
+		w.loseRequest(id, (*novasim.Cloud).Rebuild)
+		w.awaitDownInstanceText("openstack server stop " + id)
+	})
+}
+
 // The host's old connection may hold the message for three minutes.
 func TestLostRequestIsNotAssumedWhileInTransit(t *testing.T) {
 	simulate(t, 0, func(w *world) {
