@@ -26,6 +26,8 @@ func (s *surroundings) collisionCause(h harm) cause {
 		return "" // such a start deletes the disk, whoever evacuates the instance
 	case isForeign(last):
 		return otherEvacuator
+	case strings.HasPrefix(last.Request, "req-user-") && h.is(novasim.SplitBrain) && s.hasCollided(h.instance, h.other, h.event):
+		return otherEvacuator
 	case h.is(novasim.SourceAlive) && s.ledger.request(last).isOverdue():
 		return "" // such a request meets a running guest, whoever has moved it
 	case !s.metNeighbour(h):

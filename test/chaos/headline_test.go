@@ -27,6 +27,9 @@ func (w *world) watchHeadline() {
 	type stateSince struct {
 		state string
 		since time.Time
+		// paged and requests are from the last sample: whether status paged, and how often Nova had accepted an evacuation.
+		paged    bool
+		requests int
 	}
 	seen, unnamed := map[string]stateSince{}, map[string]time.Time{}
 	for !w.ended.Load() {
@@ -39,9 +42,15 @@ func (w *world) watchHeadline() {
 			down := slices.DeleteFunc(slices.Clone(instances), func(i novasim.InstanceState) bool { return i.Host != host || !w.isUnexpectedlyDown(i) })
 			unblocked, _ := w.unblocked.Load(r.Host)
 			state := fmt.Sprint(len(down), r.ID, r.Gen, r.Phase, r.Hold, r.Request, r.AbandonedUpTo, w.isPoweredOn(host), unblocked)
-			if state != seen[host].state {
-				seen[host] = stateSince{state, time.Now()}
+			now := stateSince{state: state, since: seen[host].since, paged: !strings.HasPrefix(headline, "Nothing to do")}
+			for _, i := range down {
+				now.requests += i.Accepted
 			}
+			// A new attempt may end a page. Attempts that have never paged are no progress.
+			if before := seen[host]; state != before.state || before.paged && now.requests > before.requests {
+				now.since = time.Now()
+			}
+			seen[host] = now
 			named := slices.ContainsFunc(hosts, func(h status.Host) bool { return w.novaName(h.Host) == host })
 			if len(down) == 0 || named && !strings.Contains(headline, "No instances are down") || unnamed[host].IsZero() {
 				unnamed[host] = time.Now()
@@ -50,7 +59,7 @@ func (w *world) watchHeadline() {
 			case len(down) == 0:
 			case time.Since(unnamed[host]) > unnamedLimit:
 				w.noteUnreported(down, "it is down, and status does not say so")
-			case strings.HasPrefix(headline, "Nothing to do") && time.Since(seen[host].since) > w.overdueLimit():
+			case !now.paged && time.Since(now.since) > w.overdueLimit():
 				w.noteUnreported(down, "it is overdue, and status says that there is nothing to do")
 			}
 		}
