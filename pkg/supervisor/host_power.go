@@ -72,10 +72,11 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 // isComputeStopped reports whether the host is off or gated. An operator's resume of a host that is on does not count.
 func (e *evacuator) isComputeStopped() bool {
 	e.mu.Lock()
-	defer e.mu.Unlock()
-	source := e.power.source(e.record.Record, e.canProbe())
-	assumed := source == evacuate.SourceOff && e.power.unprobeable && !isStampedByFencing(e.record.Record)
-	return !e.record.PowerOverridden() && source.Safe() && !assumed
+	r := e.record.Record
+	source := e.power.source(r, e.canProbe())
+	assumed := source == evacuate.SourceOff && e.power.unprobeable
+	e.mu.Unlock()
+	return !r.PowerOverridden() && source.Safe() && (!assumed || e.s.isRecordedAsOff(e.ctx, r.Host))
 }
 
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.

@@ -52,6 +52,15 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 			w.must(err)
 			w.start("ctl1").OnClusterEvent(true)
 		},
+		"it does so before the host is forced up": func(w *world, _ []time.Time) {
+			old := w.record().WithPhase(record.Evacuating)
+			w.endSupervisors()
+			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "on"}))
+			w.must(w.fakePower.UnbanRemote(w.Context(), "compute-1"))
+			_, err := w.records.Replace(w.Context(), w.allRecords()[0], old)
+			w.must(err)
+			w.start("ctl1")
+		},
 		"a supervisor misses the notification of its power-on": func(w *world, purges []time.Time) {
 			last, before := purges[len(purges)-1], purges[len(purges)-2]
 			time.Sleep(time.Until(last.Add(last.Sub(before) - time.Second/2))) // the next purge is about to begin
