@@ -316,6 +316,10 @@ func (w *world) recoverForgotten() {
 			enabled := "enabled"
 			_ = w.cloud.SetService(h.Name, nova.ServiceChange{Status: &enabled})
 		}
+		if h.DisabledReason == nova.ReturnedReason && w.machines[h.Name] != nil { // check names it, and so does the reason
+			w.needsOperator("admit a host that a late request has disabled")
+			w.admitAsAsked(cib.Stored{}, h.Name, nil)
+		}
 		// forget leaves the reason with which an operator had disabled the host.
 		disowned := h.DisabledReason == nova.DisownedReason || his && h.DisabledReason == drainReason
 		down := h.ForcedDown && disowned || his && h.Power == "off"
