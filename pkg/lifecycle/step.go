@@ -79,6 +79,10 @@ func (h *State) wait(cause blocker) Step {
 	}
 	next.PurgeDue = next.PurgeDue || asksForPurge
 	next.Status, next.Owner, next.Updated = wait, "", h.Now
+	// Pacemaker shows a dead node as online during each attempt to connect. That must not restart the timeout.
+	if wait.Reason == record.ReasonBooting && h.Status.Reason == wait.Reason && h.Status.Timeout == wait.Timeout {
+		next.Updated = h.Updated
+	}
 	return Step{Next: next, Turn: cause}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -112,4 +113,22 @@ func TestARebuildOnAnUnprobeableDestinationIsRetriedOnceThatIsSilent(t *testing.
 			})
 		})
 	}
+}
+
+// No ban keeps Pacemaker from trying to connect to such a host.
+func TestAnUnprobeableHostThatDoesNotBootPages(t *testing.T) {
+	simulateWithPower(t, 1, func(w *world, h *fakePower) {
+		h.withoutAddress()
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Burnt: new(true)}))
+		supervisor := w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		for n := range 20 {
+			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Online: n%2 == 0} })
+			supervisor.OnClusterEvent(true)
+			time.Sleep(time.Minute)
+		}
+		if r := w.record(); !status.OfRecord(r, nil).NeedsOperator(time.Now()) {
+			w.Error(r.Encode())
+		}
+	})
 }
