@@ -427,7 +427,7 @@ func (c *Cloud) isOff(i *instance, h *host) bool {
 // run boots a guest of an instance on a host.
 func (c *Cloud) run(i *instance, h *host) {
 	h.disks[i.id] = true
-	i.up, i.counters, i.arrivedOff = c.now, Counters{}, false
+	i.up, i.counters, i.arrivedOff, i.stoppedOff = c.now, Counters{}, false, false
 	i.ranOn = append(i.ranOn, h.name)
 	c.addGuest(i, h)
 }

@@ -47,6 +47,8 @@ type instance struct {
 	// arrivedOff is true if an evacuation has powered its latest guest off. The host still lists that guest, because a
 	// second one would use the same disk.
 	arrivedOff bool
+	// stoppedOff is the same for a stop.
+	stoppedOff bool
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
 }

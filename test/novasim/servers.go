@@ -144,7 +144,7 @@ func (c *Cloud) turn(id, request, name string) error {
 		}
 		return c.onHost(i, turn.task, func(h *host) {
 			i.vmState, i.crashStopped = turn.to, false
-			i.arrivedOff = i.arrivedOff && turn.to != "active"
+			i.arrivedOff, i.stoppedOff = i.arrivedOff && turn.to != "active", turn.to == "stopped"
 			if turn.to == "active" && h.disks[i.id] && !h.guests[i.id] {
 				c.addGuest(i, h)
 			}
@@ -361,7 +361,8 @@ func (c *Cloud) runs(id string) (bool, error) {
 		i.fault = "Instance " + id + " in power state shutdown. Cannot get_diagnostics while the instance is in this state."
 		return false, nil
 	default:
-		return h.guests[id] && !(i.arrivedOff && i.vmState == "stopped"), nil
+		off := (i.arrivedOff || i.stoppedOff) && (i.vmState == "stopped" || i.vmState == "error")
+		return h.guests[id] && !off, nil
 	}
 }
 
