@@ -72,11 +72,10 @@ var adviceTable = []advice{
 			w.switchOn(w.nth("console "+r.Host), host, byOperator, false)
 		}},
 	{"check a host for which an instance waits", regexp.MustCompile(`minutes: check the console of `), 15 * time.Minute,
-		func(w *world, r cib.Stored, host string, _ []string) {
-			if r.Phase == record.Returning && !w.isPoweredOn(host) {
-				w.switchOn(w.nth("awaited "+r.Host), host, byOperator, false)
-			}
-		}},
+		(*world).checkConsole},
+	// Any host that can be probed has been fenced again by then.
+	{"check a host for which a failing instance waits", regexp.MustCompile(`Check the console of \S+\. If it will not boot`),
+		40 * time.Minute, (*world).checkConsole},
 	{"fence a destination", regexp.MustCompile(`Start nova-compute on (\S+), or power it off: nova-evac host --fence`), 30 * time.Minute,
 		func(w *world, r cib.Stored, _ string, match []string) {
 			if w.machines[match[1]] != nil {
@@ -166,6 +165,13 @@ func (w *world) followRecord(name string) {
 			a.follow(w, r, w.novaName(name), match)
 			return
 		}
+	}
+}
+
+// checkConsole has an operator power on a returning host that is off.
+func (w *world) checkConsole(r cib.Stored, host string, _ []string) {
+	if r.Phase == record.Returning && !w.isPoweredOn(host) {
+		w.switchOn(w.nth("awaited "+r.Host), host, byOperator, false)
 	}
 }
 

@@ -47,8 +47,9 @@ func (s *surroundings) metNeighbour(h harm) bool {
 		return true
 	case isForeign(h.event):
 		return s.hasCollided(h.instance, h.event, h.other)
-	case isForeign(h.other) && h.event.Action == novasim.ComputeStart:
-		return h.other.Accepted.After(h.start.decided().Add(-reactionTime))
+	case isForeign(h.other) && h.event.Action == novasim.ComputeStart &&
+		h.other.Accepted.After(h.start.decided().Add(-reactionTime)):
+		return true
 	}
 	resumed := h.event.Action == novasim.ComputeStart && h.is(novasim.SplitBrain)
 	return (h.event.Action == "evacuate" || resumed) && s.hasCollided(h.instance, h.other, h.event)
