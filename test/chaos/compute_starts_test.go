@@ -42,6 +42,8 @@ type computeStart struct {
 	admitted, forgotten bool
 	// unrecorded: the host had no record, or a rollback had replaced it. A gate opens then.
 	unrecorded bool
+	// recordLost: it had none because the CIB has just lost it, and Nova still has the host forced down.
+	recordLost bool
 }
 
 // unsupervised reports whether nova-compute started without a supervisor's consent.
@@ -100,9 +102,11 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 	r, recorded := w.recordOf(host)
 	s := computeStart{host: host, config: w.config, by: by, poweredOn: poweredOn, at: w.cloud.Now(), staysOff: w.staysOff(),
 		unrecorded: !recorded || w.isRolledBack(r)}
+	forcedDown := w.cloud.Host(host).ForcedDown
 	// The cloud is changed without the lock, because other goroutines ask the cloud while they hold it.
 	if !w.inBoot(host, boot, func() {
 		m.starting, s.admitted, s.forgotten = false, m.admitted || r.Request == record.RequestAdmit, m.forgotten
+		s.recordLost = !recorded && forcedDown && time.Since(w.rolledBackAt) < time.Minute
 	}) {
 		return
 	}

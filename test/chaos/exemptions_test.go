@@ -37,6 +37,10 @@ var exemptions = []exemption{
 	{"forget-opens-gate", 10, func(h harm) bool {
 		return h.by(queuedRequest, queuedRebuild, earlyBoot) && h.start.forgotten && !h.is(unreported, leftStopped)
 	}},
+	{"lost-record-opens-gate", 2, func(h harm) bool {
+		opened := h.start.config.gate && h.start.recordLost
+		return h.by(queuedRequest, queuedRebuild, earlyBoot) && opened && !h.is(unreported, leftStopped)
+	}},
 	{"queued-request", 20, func(h harm) bool {
 		return h.by(queuedRequest) && h.start.unsupervised() && !h.is(unreported)
 	}},
@@ -94,7 +98,7 @@ func exemptionOf(h harm) *exemption {
 
 // breaksGuarantee reports whether harm is one that broker access and the gate rule out. No exemption covers it.
 func (h harm) breaksGuarantee() bool {
-	return h.start.config.recommended() && !h.start.forgotten && h.by(queuedRequest, queuedRebuild, earlyBoot) &&
+	return h.start.config.recommended() && !h.start.forgotten && !h.start.recordLost && h.by(queuedRequest, queuedRebuild, earlyBoot) &&
 		h.is(novasim.SplitBrain, novasim.Stopped, novasim.Lost, novasim.DeletedEarly)
 }
 
@@ -143,6 +147,10 @@ func TestAnExemptionDependsOnTheEventThatDidTheHarm(t *testing.T) {
 			[]novasim.Cause{{Action: "evacuate", Host: "compute-1", Queued: began, Started: began.Add(time.Hour)}, ours}, ""},
 		{"forget with the broker and the gate", computeStart{by: byOperator, config: recommended, forgotten: true},
 			[]novasim.Cause{staleStart, ours}, "forget-opens-gate"},
+		{"the gate finds no record", computeStart{by: byOperator, config: recommended, unrecorded: true},
+			[]novasim.Cause{staleStart, ours}, ""},
+		{"because the CIB has just lost it", computeStart{by: byOperator, config: recommended, recordLost: true},
+			[]novasim.Cause{staleStart, ours}, "lost-record-opens-gate"},
 		{"two evacuations after a manual power-on", computeStart{by: byOperator}, []novasim.Cause{later, ours}, ""},
 		{"a boot during a request", computeStart{by: byOperator, poweredOn: began.Add(time.Hour - 25*time.Second)},
 			[]novasim.Cause{inFlight, boot}, "boot-during-request"},
