@@ -63,6 +63,12 @@ func (r *reader) guest(i Instance) Guest {
 	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
 		g.State = r.guestState(last)
 	}
+	if g.State == GuestDead { // another evacuator may have sent it away from a guest that still runs
+		if others := i.OtherGuestHosts(g.Host); len(others) > 0 {
+			g.Host, g.Exists = others[0], false
+			g.State = r.guestState(Evacuation{Migration: nova.Migration{Dest: g.Host, Status: nova.StatusDone}})
+		}
+	}
 	if i.MigratedTo == "" || i.MigratedTo == g.Host || g.MayRun() {
 		return g
 	}

@@ -50,3 +50,24 @@ func TestDeadDestinationIsWhyTheSourceNeedsARestart(t *testing.T) {
 		}
 	})
 }
+
+// A third party has sent the instance away from the guest that its failed rebuild has left.
+func TestDeadDestinationHidesNoEarlierGuest(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		id := w.failWith("active")
+		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{CutOff: new(true)}))
+		w.must(w.cloud.Evacuate(id, "compute-3", false, "req-owner"))
+		time.Sleep(time.Minute)
+		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{CutOff: new(false)}))
+		w.must(w.cloud.Evacuate(id, "compute-2", false, "req-other"))
+		time.Sleep(2 * time.Second)
+		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.SetService("compute-2", nova.Down("")))
+		w.guard.Share = 100
+		w.start("ctl1")
+		time.Sleep(5 * time.Minute)
+		if w.requireNoViolations(); !strings.Contains(w.record().Status.String(), "On compute-3, remove the leftover guest") {
+			w.Error(w.record().Encode())
+		}
+	}, func(c *novasim.Config) { c.Hosts = append(c.Hosts, "compute-4") })
+}
