@@ -107,10 +107,12 @@ var adviceTable = []advice{
 			}
 		}},
 	{"resume a host in a storm", regexp.MustCompile(`\(storm_share\).*To start now: nova-evac resume`), 0,
-		func(w *world, r cib.Stored, host string, _ []string) {
-			if !w.isPoweredOn(host) {
-				w.log("an operator resumes %s: %v", r.Host, w.resume(w.shell(w.nth("storm "+host)), r.Host))
+		func(w *world, r cib.Stored, host string, match []string) {
+			if w.isPoweredOn(host) { // it has only lost its power
+				w.admitAsAsked(r, host, match)
+				return
 			}
+			w.log("an operator resumes %s: %v", r.Host, w.resume(w.shell(w.nth("storm "+host)), r.Host))
 		}},
 	{"add capacity", regexp.MustCompile(`(Add|Free) capacity`), 10 * time.Minute,
 		func(w *world, _ cib.Stored, _ string, _ []string) { w.addCapacity() }},
