@@ -226,7 +226,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 	if off.requested {
 		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
 	}
-	if off.started {
+	if off.started || mayHaveMovedBindings(evacuateActions, in.Host) { // that may have been under an earlier record
 		off.misplaced, off.misplacedErr = in.Nova.StaleBindings(ctx, i)
 	}
 	if failures := in.failedStarts(i, actions); failures > 0 && off.isOnlyInError() {
@@ -260,6 +260,17 @@ func (in Inspection) evacuationsOf(i nova.Server) (requested, open, started bool
 		started = started || m.Status != nova.StatusError || m.Dest != "" // an audit may have marked the record 'error'
 	}
 	return requested, open, started
+}
+
+// mayHaveMovedBindings reports whether a rebuild of an instance on host has failed elsewhere since its last successful
+// evacuation. That moves its ports and volumes. evacuations are ordered oldest first.
+func mayHaveMovedBindings(evacuations []nova.EvacuateAction, host string) bool {
+	for _, a := range slices.Backward(evacuations) {
+		if a.Dest != "" && !a.Finished.IsZero() {
+			return a.Failed && a.Dest != host
+		}
+	}
+	return false
 }
 
 // startedSinceEvacuation reports whether anybody has tried to start an instance since its last evacuation.

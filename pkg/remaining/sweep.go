@@ -208,8 +208,7 @@ func (in Inspection) startObstacle(ctx context.Context, i nova.Server, wasStoppe
 	if guestOn := history.GuestElsewhere(i.Host, evacuations); guestOn != "" {
 		return mayRunOn(i, guestOn, wasStopped), nil
 	}
-	failedElsewhere := func(a nova.EvacuateAction) bool { return a.Failed && a.Dest != "" && a.Dest != i.Host }
-	if !slices.ContainsFunc(evacuations, failedElsewhere) {
+	if !mayHaveMovedBindings(evacuations, i.Host) {
 		return record.Message{}, nil
 	}
 	switch stale, err := in.Nova.StaleBindings(ctx, i); {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -102,6 +103,18 @@ func TestLostRebuildDoesNotBootAStoppedInstance(t *testing.T) {
 		w.must(w.cloud.ResetState(id, "error", "")) // as after an evacuation that has found no host
 		w.loseRequest(id, (*novasim.Cloud).Rebuild)
 		w.awaitDownInstanceText("openstack server stop " + id)
+	})
+}
+
+func TestLostRebootIsNotRepeatedWithoutThePort(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		id := w.addInstance(novasim.Batch{FromImage: true, RebuildFault: "Image could not be found."})
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.SetService("compute-1", nova.Down("")))
+		w.must(w.cloud.Evacuate(id, "compute-2", false, "req-earlier"))
+		time.Sleep(time.Hour) // so it precedes the record
+		w.loseRequest(id, (*novasim.Cloud).Reboot)
+		w.awaitDownInstanceText("openstack port set")
 	})
 }
 
