@@ -141,6 +141,9 @@ func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record)
 
 func (r records) Delete(ctx context.Context, old cib.Stored) error {
 	err := r.access("delete", old.Host, func(m *cib.Memory) error { return m.Delete(ctx, old) })
+	if _, kept := r.p.w.recordOf(r.p.w.novaName(old.Host)); !kept { // the answer may be lost
+		r.p.w.noteLateForget(old.Record)
+	}
 	r.logWrite(err, "deletes %s %s: %v", old.Host, old.Encode(), err)
 	return err
 }

@@ -99,16 +99,31 @@ func (w *world) forget(o operator.Commands, host string) error {
 	m.forgotten = true // the record may be gone before the command returns
 	w.mu.Unlock()
 	err := o.Forget(context.Background(), host)
-	r, _ := w.recordOf(host)
-	accepted := err == nil || r.Request == record.RequestForget // the command says that the supervisors continue
-	if now := w.cloud.Now(); accepted {
+	if now := w.cloud.Now(); err == nil {
 		w.env.ledger.update(func(l *ledger) { l.forgot[host] = now })
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m.forgotten = m.forgotten && (was || accepted)
-	w.forgotten[host] = w.forgotten[host] || accepted
+	m.forgotten = m.forgotten && (was || err == nil)
+	m.forgetMayFollow = err != nil
+	w.forgotten[host] = w.forgotten[host] || err == nil
 	return err
+}
+
+// noteLateForget notes a forget that takes effect after its command has given up. The request stays in the record, or
+// comes back with a rollback of the CIB.
+func (w *world) noteLateForget(deleted record.Record) {
+	host, now := w.novaName(deleted.Host), w.cloud.Now()
+	w.mu.Lock()
+	m := w.machines[host]
+	late := m != nil && m.forgetMayFollow && deleted.Request == record.RequestForget
+	if late {
+		m.forgetMayFollow, m.forgotten, w.forgotten[host] = false, true, true
+	}
+	w.mu.Unlock()
+	if late {
+		w.env.ledger.update(func(l *ledger) { l.forgot[host] = now })
+	}
 }
 
 // runRandomCommand has an operator give one command about a host, whatever the host's state, and leave it at that.

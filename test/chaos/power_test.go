@@ -31,6 +31,7 @@ type machine struct {
 	announcedBoot               int       // the same, once the watch has announced itself
 	starting                    bool      // systemd is going to start nova-compute
 	admitted, forgotten         bool      // an operator has run that command since nova-compute last lost its power
+	forgetMayFollow             bool      // the operator's last forget has failed, and may still be carried out
 	died                        bool      // the machine has died, and the cluster has not fenced it yet
 	unclean                     bool      // the cluster has noticed its death
 	cutOff                      bool      // the machine runs and reaches Nova, but no controller reaches it
