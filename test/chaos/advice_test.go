@@ -48,7 +48,9 @@ var adviceTable = []advice{
 	{"remove a guest", leftoverGuest, 0,
 		func(w *world, r cib.Stored, _ string, first []string) {
 			for _, step := range leftoverGuest.FindAllStringSubmatch(r.Status.String(), -1) {
-				if step[2] == first[2] {
+				// The advice stands until the next retry, which creates a guest on the same host.
+				if removed := "removed " + step[0]; step[2] == first[2] && time.Since(w.actedAt[removed]) > 10*time.Minute {
+					w.actedAt[removed] = time.Now()
 					w.cloud.Undefine(step[2], step[1])
 				}
 			}
