@@ -162,3 +162,25 @@ func TestWatchdogCountsOnlyWhereAllAgrees(t *testing.T) {
 		}
 	}
 }
+
+func TestHeartbeatsFromBeforeAnOutageOfNovaProveNothing(t *testing.T) {
+	own := hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", Updated: after(0)}}
+	h := host{Memory: &Memory{probe: cluster.Unreachable}, nova: own}
+	for _, poll := range []struct {
+		at            int
+		answers, want bool
+	}{
+		{0, true, false}, {10, true, false}, {20, true, false}, {30, true, true},
+		{40, false, false},
+		{80, true, false}, {90, true, false}, {100, true, false}, {110, true, true},
+	} {
+		h.now, h.novaAnswered = after(poll.at), poll.answers
+		var services []nova.Service
+		if poll.answers {
+			services = []nova.Service{own.Service, {Host: "compute-2", Updated: h.now}}
+		}
+		if h.noteHeartbeats(services); h.othersAlive != poll.want {
+			t.Errorf("after %d s: %t", poll.at, h.othersAlive)
+		}
+	}
+}

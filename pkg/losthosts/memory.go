@@ -143,10 +143,11 @@ func (h host) noteProbe(result cluster.ProbeResult) {
 	h.series.Observe(result, h.now)
 }
 
-// noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable.
+// noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable. It starts over after
+// an outage of Nova, during which this host's heartbeats were lost too.
 func (h host) noteHeartbeats(services []nova.Service) {
 	h.othersAlive = false
-	if h.probe != cluster.Unreachable {
+	if h.probe != cluster.Unreachable || !h.novaAnswered {
 		h.heartbeats = nil
 		return
 	}
