@@ -174,7 +174,8 @@ func holdContainer(s *site) {
 	hangRebuilds(false)
 	s.awaitInstances()
 	s.awaitService(host)
-	s.run("ctl1", "nova-evac setup --apply --yes --set refence=; nova-evac status --wait-protected 5m")
+	s.awaitScript("setup to find the CIB unchanged", "ctl1", "nova-evac setup --apply --yes --set refence=")
+	s.run("ctl1", "nova-evac status --wait-protected 5m")
 }
 
 func restartContainer(s *site) {

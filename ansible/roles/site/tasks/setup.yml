@@ -7,6 +7,9 @@
          + nova_evac_options + nova_evac_set.keys() | map('regex_replace', '^', '--set=')
            | zip(nova_evac_set.values()) | map('join', '=') | list }}
   register: nova_evac_setup
+  until: nova_evac_setup.rc | default(0) != 5  # a supervisor may write to the CIB at the same moment
+  retries: 3
+  delay: 5
   changed_when: nova_evac_setup.stdout != '' and (nova_evac_setup.stdout | from_json).changed
   check_mode: false
   delegate_to: "{{ nova_evac_leader }}"
