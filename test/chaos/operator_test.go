@@ -324,6 +324,10 @@ func (w *world) recoverForgotten() {
 			if his && h.Up && i.Host == h.Name && (off || astray) && !i.Deleted {
 				w.needsOperator("recover a forgotten host")
 				w.removeOtherGuests(i.ID) // the manual has that for any instance in error
+				if strings.HasPrefix(i.Name, userStoppedName) && i.VMState == "error" && !w.env.ledger.userStarted(i.ID) {
+					w.log("an operator stops %s: %v", i.ID[:8], w.cloud.Stop(i.ID, "req-operator-"+i.ID))
+					continue
+				}
 				w.log("an operator starts %s: %v", i.ID[:8], novasim.Direct{Cloud: w.cloud}.Reboot(context.Background(), i.ID))
 			}
 		}
