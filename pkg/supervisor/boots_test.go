@@ -87,6 +87,19 @@ func (s *recoveringSite) keepRecord(state string) string {
 	return id
 }
 
+// The scheduler can pick a host as soon as its nova-compute is up, before a supervisor has looked at its guests.
+func TestNewGuestIsNoSignThatNovaResumesGuests(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		guests := s.guests()
+		time.Sleep(time.Hour)
+		s.supervise()
+		s.reboot("compute-1", 3*time.Minute)
+		s.addInstance(novasim.Batch{New: true})
+		time.Sleep(3 * time.Minute)
+		s.expectGuests(true, guests...)
+	})
+}
+
 func TestKeptRecordHidesNoLaterBoot(t *testing.T) {
 	boots := map[string]func(*recoveringSite){
 		"a quick reboot": quickReboot,

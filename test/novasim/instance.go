@@ -92,6 +92,10 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			h.guests[i.id], h.disks[i.id], h.allocated[i.id] = true, true, true
 			i.ranOn = []string{h.name}
 		}
+		if batch.New {
+			a := c.act(i, "req-create-"+i.id, "create")
+			c.finish(a, c.begin(a, "compute__do_build_and_run_instance", h.name), "")
+		}
 		for name, turn := range turns {
 			if turn.to == i.vmState && i.vmState != "active" {
 				a := c.act(i, "req-"+i.id, name)

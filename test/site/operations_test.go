@@ -319,8 +319,9 @@ func (d *day) cutPower(ctx context.Context, o operation) error {
 		return err
 	})
 	d.locked(func() { delete(d.failed, o.target) })
-	for _, batch := range []novasim.Batch{{Host: o.target, Count: 2}, {Host: o.target, FromImage: true}} {
+	for _, batch := range []novasim.Batch{{Count: 2}, {FromImage: true}} {
 		if err == nil {
+			batch.Host, batch.New = o.target, true
 			_, err = d.cloud.AddInstances(ctx, batch)
 		}
 	}
