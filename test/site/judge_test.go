@@ -135,10 +135,13 @@ func (j *judge) check(ctx context.Context) error {
 }
 
 // checkDaemons fails if one of Pacemaker's daemons has crashed. The cluster may survive that, or fence the controller.
+// A daemon that hangs and is killed does not count: a host's power loss can cause that (known-problems.md).
 func (j *judge) checkDaemons(ctx context.Context) error {
-	const log = "/var/log/pacemaker/pacemaker.log"
+	const script = `log=/var/log/pacemaker/pacemaker.log
+test -s "$log"
+! grep -E 'pacemaker-[a-z]+\[[0-9]+\] terminated with signal (6|11) ' "$log"`
 	for _, controller := range controllers {
-		if out, err := j.exec(ctx, 10*time.Second, controller, "test -s "+log+"\n! grep Respawning "+log); err != nil {
+		if out, err := j.exec(ctx, 10*time.Second, controller, script); err != nil {
 			return fmt.Errorf("look for crashes of Pacemaker on %s: %w: %s", controller, err, out)
 		}
 	}
