@@ -212,19 +212,18 @@ func cluster(ctx context.Context) error {
 	hook := func(url string, n int) ([]sample, error) {
 		out, err := l.Exec(ctx, "ctl1", "bash", "-c", fmt.Sprintf(`set -e
 		reset() {
-			cibadmin --delete --force --xpath "//cluster_property_set[@id='nova-evac']"
 			sleep 1 # a supervisor that has read the record may still ban the node
+			nova-evac forget --yes compute-9 >&2 # the supervisors would restore a record that is merely deleted
 			cibadmin --delete --xml-text '<rsc_location id="nova-evac-off-compute-3"/>'
 		}
 		crm_attribute --name maintenance-mode --update true
 		for i in $(seq %d); do
-			reset
 			sleep 1 # for the cluster to become idle
 			s=${EPOCHREALTIME/./}
 			printf 'action=off\nplug=compute-9\nnodename=compute-3\nauth_url=%s/v3\nusername=admin\npassword=secret\ntenant_name=admin\n' | fence_nova_evac 2>/root/bench.err || { cat /root/bench.err >&2; exit 1; }
 			echo $((${EPOCHREALTIME/./} - s))
+			reset
 		done
-		reset
 		crm_attribute --name maintenance-mode --delete >&2`, n, url))
 		if err != nil {
 			return nil, err

@@ -151,8 +151,8 @@ func supervisors(ctx context.Context) error {
 	return nil
 }
 
-// calm is how long after the last change a supervisor is idle again.
-const calm = 45 * time.Second
+// calm is how long after the last change a supervisor is idle again. It renews its attributes within a minute.
+const calm = 75 * time.Second
 
 // onCluster measures the supervisor of ctl1 on the lab's idle cluster.
 func onCluster(ctx context.Context, l *lab.Lab) error {
