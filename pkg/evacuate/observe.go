@@ -72,6 +72,22 @@ func (o Observation) Movable(ctx context.Context, n Nova, p Policy, now func() t
 // know more or less than an observer, so that includes every instance that Nova has shown as rebuilding for that long,
 // whatever its evacuation's outcome is.
 func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
+	overdue, err := o.overdue(ctx, n, now, ids)
+	if err != nil || len(overdue) > 0 || o.Record.Status.Reason != record.ReasonRebuildOverdue {
+		return overdue, err
+	}
+	// The owner waits for a rebuild that looks dead from here, so it doubts that the destination is off.
+	o.FencedHosts = func(services []nova.Service) FencedHosts {
+		hosts := FencedHosts{MaybeRunning: map[string]bool{}}
+		for _, service := range services {
+			hosts.MaybeRunning[service.Host] = service.Host != o.Host
+		}
+		return hosts
+	}
+	return o.overdue(ctx, n, now, ids)
+}
+
+func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
 	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
 	s, err := o.situation(ctx, n, DefaultPolicy, now, func(s *history.Snapshot) {
 		open := map[string]bool{}

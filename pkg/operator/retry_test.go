@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // hangRebuilds leaves the rebuild of the first instance overdue. That of the second has only just begun.
@@ -50,6 +52,16 @@ func TestRetry(t *testing.T) {
 		f.must(f.commands.Retry(f.Context(), host, f.instances[1:]))
 		f.must(f.commands.Retry(f.Context(), host, f.instances[:1]))
 		f.wantRecord(host, "abandoned=2")
+	})
+	run(t, "accepts what the owner waits for on a destination that is forced down", func(f *fixture) {
+		f.hangRebuilds()
+		f.must(f.cloud.ChangeHost(other, novasim.HostChange{Power: "off"}))
+		f.must(f.cloud.SetService(other, nova.Down("fenced")))
+		f.must(f.cloud.ResetState(f.instances[0], "active", ""))
+		_ = f.wantRefusal(func() error { return f.commands.Retry(f.Context(), host, nil) })
+		f.setReason(host, record.ReasonRebuildOverdue)
+		f.must(f.commands.Retry(f.Context(), host, nil))
+		f.wantReset(f.instances[0])
 	})
 	run(t, "ignores an instance that was just deleted", func(f *fixture) {
 		f.hangRebuilds()
