@@ -483,6 +483,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		case h.Reason == record.ReasonRebuildOverdue && fenceAdvice.MatchString(h.WaitingFor):
 			s.noteFailure(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
 			s.fenceHost(fenceAdvice.FindStringSubmatch(h.WaitingFor)[1])
+		case h.Reason == record.ReasonRebuildOverdue:
+			s.log("an operator retries the rebuilds of %s: %v", h.Host, commands.Retry(context.Background(), h.Host, nil))
 		case h.Reason == record.ReasonQueuedRPC && s.purgeQueue(h.Host):
 			commands.PurgeConfirmed[h.Host], admitted = true, append(admitted, h.Host)
 		case h.Reason == record.ReasonEvacuationsOpen:
