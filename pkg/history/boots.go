@@ -38,9 +38,12 @@ func StartedAsItEnded(actions []nova.Action, outage FencingTime) bool {
 }
 
 // Survived reports whether a guest that runs does so although nothing can have started it on request since an outage.
-// Then there was no boot, or Nova resumes guests after one.
-func Survived(actions []nova.Action, outage FencingTime) bool {
-	return !HandledSince(actions, Outage(outage.first, outage.first))
+// Then there was no boot, or Nova resumes guests after one. A starting nova-compute also repeats a start or a reboot that
+// the outage has interrupted, without a new action (nova/compute/manager.py, _init_instance).
+func Survived(i nova.Server, actions []nova.Action, outage FencingTime) bool {
+	wasStarted := len(actions) > 0 && (actions[0].Name == "start" || actions[0].Name == "reboot")
+	mayBeRepeated := wasStarted && outage.FirstPossiblyBefore(Stamp(i.Updated))
+	return !mayBeRepeated && !HandledSince(actions, Outage(outage.first, outage.first))
 }
 
 // LeftOff reports whether the outage explains why the guest of an instance without a task is off, and nobody has

@@ -269,6 +269,9 @@ func (h host) pagesUntilInspected() bool {
 func (h host) judgeUninspected() condition {
 	switch {
 	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
+		if h.disarmed {
+			return inMaintenance
+		}
 		return pending
 	case h.count.provesNoneDown():
 	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):

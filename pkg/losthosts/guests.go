@@ -51,6 +51,8 @@ type inspection struct {
 	unseenSince time.Time
 	// clearedAt is when the host's guests were last proven to be as they should be. An earlier boot does not matter.
 	clearedAt time.Time
+	// interruptedAt is the last poll that began with nothing to inspect or to start; zero if there was none.
+	interruptedAt time.Time
 
 	// inspectedUnder is the start of the cluster's connection to the host at the last inspection; zero if unknown.
 	inspectedUnder time.Time
@@ -129,7 +131,8 @@ const (
 
 // instanceCount is how many instances Nova had on a host at a given time.
 type instanceCount struct {
-	// running are those that Nova has as running, and stoppedByNova those whose guests went off as the host left.
+	// running are those that Nova has as running. stoppedByNova are those that it has stopped or put in error since the
+	// host was interrupted.
 	total, running, stoppedByNova int
 	at                            time.Time
 }
@@ -153,11 +156,16 @@ func (h host) noteSession(monitorBegan time.Time) {
 		*g = inspection{session: now, began: h.now,
 			unseenSince: monitorBegan.Add(-unseenOutage), clearedAt: monitorBegan.Add(-oldestBoot)}
 	}
+	wasFine := g.complete && len(g.off) == 0
+	if wasFine {
+		g.interruptedAt = h.now
+	}
 	switch {
 	case h.isOutOfService():
-		*g = inspection{session: now, began: h.now, unseenSince: h.now, clearedAt: h.now, complete: true}
+		*g = inspection{session: now, began: h.now, complete: true,
+			unseenSince: h.now, clearedAt: h.now, interruptedAt: h.now}
 	case now != g.session:
-		if g.complete && len(g.off) == 0 && !h.healthyAt.IsZero() {
+		if wasFine && !h.healthyAt.IsZero() {
 			g.unseenSince = h.healthyAt
 		}
 		began := h.now
@@ -237,11 +245,17 @@ func (m *Monitor) countInstances(ctx context.Context, h host) error {
 		return err
 	}
 	count := instanceCount{total: len(servers), at: h.now}
-	leaving := outage{from: h.clock.Time(cmp.Or(h.leftAt, h.now).Add(-nova.UptimeResolution)), to: h.clock.Time(h.now)}
+	since := cmp.Or(h.guests.interruptedAt, h.guests.unseenSince)
+	if h.left && h.leftAt.Before(since) {
+		since = h.leftAt
+	}
+	leaving := outage{from: h.clock.Time(since.Add(-nova.UptimeResolution)), to: h.clock.Time(h.now)}
 	for _, i := range servers {
 		switch {
 		case i.Running():
 			count.running++
+		case i.VMState == "error" && leaving.from.Before(history.Stamp(i.Updated)):
+			count.stoppedByNova++ // nova-compute tries to resume guests before its first heartbeat, and cannot be asked yet
 		case i.VMState == "stopped":
 			state, err := m.guestState(ctx, i, leaving, nil)
 			if err != nil {
@@ -278,6 +292,7 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 	if err != nil {
 		return err
 	}
+	g.includeUnseenBoots(servers, h.clock.Time(cmp.Or(g.interruptedAt, m.facts.Began).Add(-nova.UptimeResolution)))
 	off, err := m.guestsOff(ctx, h, servers)
 	if err != nil {
 		return err
@@ -308,6 +323,18 @@ func (m *Monitor) inspect(ctx context.Context, h host) error {
 		g.clearedAt, g.states = h.now, nil
 	}
 	return nil
+}
+
+// includeUnseenBoots extends the outage back to the host's first interruption, if an instance was stopped in between. The
+// uptime shows only the last boot, and Nova may have stopped the guests after one that no inspection has followed.
+func (g *inspection) includeUnseenBoots(servers []nova.Server, interrupted history.Time) {
+	if slices.ContainsFunc(servers, func(i nova.Server) bool {
+		changed := history.Stamp(i.Updated)
+		return i.VMState == "stopped" && interrupted.Before(changed) && changed.Before(g.outage.from)
+	}) {
+		g.outage.from = interrupted
+		clear(g.states)
+	}
 }
 
 // recordedOutage returns the outage of the host's record, or nil if it has none.
@@ -429,7 +456,9 @@ func (m *Monitor) guestsOff(ctx context.Context, h host, servers []nova.Server) 
 	failed := func(i nova.Server) bool { return i.VMState == "error" }
 	foundStopped := slices.ContainsFunc(servers, func(i nova.Server) bool { return isAmong(g.off, i) && !failed(i) })
 	var unresumed []status.Instance
-	for _, i := range servers {
+	// A guest that was started or has arrived since the boot must not end the search before an untouched one was asked.
+	byLastChange := func(a, b nova.Server) int { return a.Updated.Compare(b.Updated) }
+	for _, i := range slices.SortedStableFunc(slices.Values(servers), byLastChange) {
 		known := isAmong(g.off, i)
 		if oneRuns && i.VMState == "active" && !known || resumes && !failed(i) {
 			continue
@@ -498,7 +527,7 @@ func (m *Monitor) guestState(
 		}
 	}
 	switch {
-	case runs && history.Survived(actions, outage):
+	case runs && history.Survived(i, actions, outage):
 		return survived, nil
 	case runs:
 		return started, nil

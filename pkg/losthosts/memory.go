@@ -227,7 +227,7 @@ func (h host) noteAbsence() {
 			h.doubtedSince = time.Time{}
 			return
 		}
-	case h.vetoes.Has(permit.Maintenance), !h.novaAnswered && h.isMonitored():
+	case h.vetoes.Has(permit.Maintenance), !h.novaAnswered && h.isMonitored() && !h.left:
 		h.doubtedSince = time.Time{}
 	}
 	h.doubtedSince = cmp.Or(h.doubtedSince, h.now)

@@ -66,7 +66,7 @@ func (in Inspection) hasSurvivor(ctx context.Context, servers []nova.Server) (bo
 		if err != nil {
 			return false, err
 		}
-		if !history.Survived(actions, in.Fencing) {
+		if !history.Survived(i, actions, in.Fencing) {
 			continue
 		}
 		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {

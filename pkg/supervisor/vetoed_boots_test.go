@@ -152,3 +152,17 @@ func TestSilentHostInMaintenanceModeIsCheckedBeforeItIsExcused(t *testing.T) {
 		}
 	})
 }
+
+func TestDisarmedHostIsInMaintenanceUntilItsGuestsAreInspected(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		disarm := objections[slices.IndexFunc(objections, func(o objection) bool { return strings.Contains(o.clause, "disarm") })]
+		disarm.apply(s, true)
+		s.failing.Store(true)
+		s.reboot("compute-1", 10*time.Minute)
+		time.Sleep(30 * time.Second)
+		if headline, _ := s.headline("ctl1"); !strings.Contains(headline, "In maintenance") {
+			s.Errorf("headline: %s", headline)
+		}
+	})
+}
