@@ -490,7 +490,8 @@ func (s *site) followStatus(p *siteProcess, hosts []status.Host) {
 		case h.Reason == record.ReasonEvacuationsOpen:
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "kill"})
 			_ = s.cloud.ChangeHost(h.Host, novasim.HostChange{Compute: "start"})
-		case h.Gen > 0 && h.Power == "off" && (h.Reason == record.ReasonPowerOn || h.Phase == status.Held):
+		case h.Gen > 0 && h.Power == "off" && (h.Reason == record.ReasonPowerOn || h.Phase == status.Held),
+			strings.Contains(h.WaitingFor, "To start them: nova-evac admit "+h.Host):
 			admitted = append(admitted, h.Host)
 		case h.Phase == record.Returning && h.Failed > 0:
 			s.startNamedInstances(p, h.Host)
