@@ -260,7 +260,7 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check
 			case s.Task != nil:
 			case s.Host != failingHost:
 				happened[s.ID] = check.Recovered
-			case strings.HasPrefix(s.Fault.Message, "No valid host"):
+			case strings.HasPrefix(s.Fault.Message, "No valid host") && !a.wasScheduled(s.ID):
 				happened[s.ID] = check.NoHost
 			case s.Status == "ERROR" && s.Fault.Message != "":
 				happened[s.ID] = check.Fails
@@ -287,6 +287,17 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check
 		}
 	}
 	return happened
+}
+
+// wasScheduled reports whether an evacuation of the instance has got a destination. After a failed rebuild nova-evac
+// asks for the other hosts, whose rejections then replace the instance's fault.
+func (a planCloud) wasScheduled(id string) bool {
+	type migration struct {
+		Dest string `json:"dest_compute"`
+	}
+	var listed struct{ Migrations []migration }
+	a.get(a.c, "/os-migrations?instance_uuid="+id, &listed)
+	return slices.ContainsFunc(listed.Migrations, func(m migration) bool { return m.Dest != "" })
 }
 
 func (a planCloud) awaitStatus(id, status string) {
