@@ -21,6 +21,9 @@ const (
 // service. A remote node that is online proves nothing, and Nova has a host up for a minute after a power cut. An
 // inspection needs a new heartbeat.
 func (h host) provesConnection() bool {
+	if !h.cover.Connection.DroppedAt.IsZero() { // it may have lasted for less than a poll interval
+		return true
+	}
 	began := h.cover.Connection.Began
 	if h.record != nil {
 		return !began.IsZero() && (began.Before(h.record.Since) || h.record.AwaitsGuests())

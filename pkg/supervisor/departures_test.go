@@ -208,6 +208,20 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 	}
 }
 
+// No poll falls between the cluster's first connection to the host and its crash.
+func TestHostThatCrashesJustAfterAColdStartIsEvacuated(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.startWithout()
+		s.supervise()
+		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
+		s.must(s.fakePower.fenceHost("compute-1"))
+		time.Sleep(5 * time.Minute)
+		if n := s.accepted(); n != 6 {
+			s.Errorf("%d of 6 instances were evacuated", n)
+		}
+	})
+}
+
 func TestLateHostKeepsItsDisksThoughTheClocksDiffer(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.startWithout()

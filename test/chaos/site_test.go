@@ -275,7 +275,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)
-			h.connectedAt, h.reachedFor = time.Time{}, 0
+			h.connectedAt, h.droppedAt, h.reachedFor = time.Time{}, time.Time{}, 0
 		}
 	})
 	if dark {

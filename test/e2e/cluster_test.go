@@ -434,9 +434,6 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 			}
 			c.requireNoViolations(instances)
 			c.requireOneEvacuationEach(instances)
-			if trouble.name == allLosePower { // or its next failure may count as part of this cold start
-				c.awaitReturnWithRestarts("compute-1")
-			}
 		})
 	}
 
