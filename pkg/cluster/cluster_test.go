@@ -298,7 +298,7 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 	for _, node := range slices.Sorted(maps.Keys(results)) {
 		if last, known := results[node]["nova-evacuate"]; known {
 			on = append(on, node)
-			if node == "ctl2" && last != (Result{Action: "monitor", call: 25}) {
+			if node == "ctl2" && last != (Result{Action: "monitor", at: time.Unix(1795619081, 0).UTC(), call: 25}) {
 				t.Errorf("%+v", last)
 			}
 		}
@@ -326,7 +326,8 @@ func TestTheLastResultOfAResourceIsInTheCIB(t *testing.T) {
 		text := `<cib><status><node_state uname="ctl1"><lrm><lrm_resources><lrm_resource id="other">` + stop +
 			`</lrm_resource><lrm_resource id="s:0">` + actions +
 			`</lrm_resource></lrm_resources></lrm></node_state></status></cib>`
-		if last := resultsIn(t, text)["ctl1"]["s"]; last != want || want.Degraded() != (want.Code == 190) {
+		last := resultsIn(t, text)["ctl1"]["s"]
+		if last.at = want.at; last != want || want.Degraded() != (want.Code == 190) {
 			t.Errorf("%+v", last)
 		}
 	}

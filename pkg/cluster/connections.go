@@ -32,6 +32,9 @@ type Connection struct {
 	// one remembers, by its clock: the loss of an established connection.
 	StartFailed bool
 	DroppedAt   time.Time
+	// StoppedAt is the time of the latest stop that is a controller's last action, by its clock. A controller that has
+	// handed the connection over keeps its stop.
+	StoppedAt time.Time
 	// Fenced is true if the node was fenced since the cluster last connected to it.
 	Fenced bool
 }
@@ -67,6 +70,9 @@ func (c *Connection) noteResults(status *cibconfig.Element, results map[string]m
 		c.StartFailed = c.StartFailed || last.Failure == "start"
 		if last.Failure != "" && last.Failure != "start" && last.FailedAt.After(c.DroppedAt) {
 			c.DroppedAt = last.FailedAt
+		}
+		if last.Action == "stop" && last.at.After(c.StoppedAt) {
+			c.StoppedAt = last.at
 		}
 	}
 	if c.State == Closed && c.RemembersFailure() {

@@ -55,7 +55,10 @@ func TestStateOfAConnection(t *testing.T) {
 		if (got.Revision == 6) != strings.Contains(c.actions, stopped) {
 			t.Errorf("%s: revision %d", name, got.Revision)
 		}
-		got.Began, got.Revision = time.Time{}, 0
+		if got.StoppedAt.Equal(time.Unix(1000, 0)) != strings.Contains(c.actions, stopped) {
+			t.Errorf("%s: stopped at %v", name, got.StoppedAt)
+		}
+		got.Began, got.StoppedAt, got.Revision = time.Time{}, time.Time{}, 0
 		if diff := cmp.Diff(c.want, got); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}

@@ -24,6 +24,8 @@ type Result struct {
 	// a cleanup, or until failure-timeout.
 	Failure  string
 	FailedAt time.Time
+	// at is when Action ended.
+	at time.Time
 	// probe is true for a one-off monitor, which Pacemaker uses to detect whether the resource runs on the node.
 	probe bool
 	// call is the action's call ID, which grows with each action on the node.
@@ -84,10 +86,11 @@ func last(actions []*cibconfig.Element) (r Result) {
 			r.Reason = reason
 		}
 		r.Code, r.call = number(a, "rc-code"), number(a, "call-id")
+		r.at = time.Unix(int64(number(a, "last-rc-change")), 0).UTC()
 		r.Starting = r.Starting || r.Action == "start" && r.Pending()
 		r.probe = r.Action == "monitor" && a.Attr("interval") == "0"
 		if strings.HasSuffix(a.Attr("id"), "_last_failure_0") && !r.probe {
-			r.Failure, r.FailedAt = r.Action, time.Unix(int64(number(a, "last-rc-change")), 0).UTC()
+			r.Failure, r.FailedAt = r.Action, r.at
 		}
 	}
 	return r

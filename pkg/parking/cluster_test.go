@@ -75,6 +75,9 @@ func (f *fake) set(change func()) {
 func (f *fake) setState(state cluster.ConnectionState) {
 	f.connection.State = state
 	f.connection.Revision++
+	if state == cluster.Closed {
+		f.connection.StoppedAt = time.Now()
+	}
 	f.view.Nodes[host] = cluster.Node{Remote: true, Online: state >= cluster.Connecting}
 }
 

@@ -66,6 +66,19 @@ func TestWhichHostsAreParked(t *testing.T) {
 	}
 }
 
+// The stop is that of a controller which has handed the connection over to the one that dies.
+func TestOldStopIsNoCleanDeparture(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.connection.StoppedAt = time.Now().Add(-time.Hour)
+		f.keep()
+		f.set(func() {
+			f.probe, f.connection.State = cluster.Unreachable, cluster.Closed
+			f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}}
+		})
+		f.expectWrites(5 * time.Minute)
+	})
+}
+
 // At a cold start, Pacemaker has to fence the hosts that it cannot reach.
 func TestHostThatWasNeverConnectedIsNotParked(t *testing.T) {
 	simulate(t, func(f *fake) {

@@ -54,6 +54,8 @@ type memory struct {
 	// intactAt is the last poll at which the node was connected or parked. It is zero if there was none, or if the node
 	// has failed since. droppedAt is the connection's DroppedAt at that poll.
 	intactAt, droppedAt time.Time
+	// stoppedAt is its StoppedAt at the last poll at which the node was connected.
+	stoppedAt time.Time
 	// outSince is since when the node has been parked, or a full member has been offline.
 	outSince time.Time
 
@@ -81,7 +83,9 @@ func (n node) hasFailed() bool {
 func (n node) noteState() {
 	switch {
 	case n.controllerLost: // the results of its connections are stale
-	case n.isIn(), n.connection.IsParked():
+	case n.isIn():
+		n.intactAt, n.droppedAt, n.stoppedAt = n.now, n.connection.DroppedAt, n.connection.StoppedAt
+	case n.connection.IsParked():
 		n.intactAt, n.droppedAt = n.now, n.connection.DroppedAt
 	case n.hasFailed():
 		n.intactAt = time.Time{}
@@ -102,13 +106,14 @@ func (n node) noteState() {
 //
 // A new start replaces the result of a clean stop, often within the same second. The node then looks like one that has
 // died with the controller that held its connection, and that must be fenced. So it counts only if no controller has
-// failed since it was last connected.
+// failed since it was last connected. The same goes for a stop from before then: when the failed controller rejoins,
+// Pacemaker rewrites the others' results without the pending start, and their old stops show again (seen on 2.1.5).
 func (n node) hasLeftCleanly() bool {
 	switch c := n.connection; {
 	case !n.state.Remote, c.IsParked(), c.State == cluster.Connected, n.hasFailed(), n.fencingOff,
 		!n.vetoes.Allow(permit.Park):
 		return false
-	case c.State == cluster.Closed:
+	case c.State == cluster.Closed && c.StoppedAt.After(n.stoppedAt):
 		return true
 	}
 	sinceIntact := n.intactAt.Sub(n.controllerFencedAt)

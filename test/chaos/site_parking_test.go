@@ -21,8 +21,10 @@ type departure struct {
 	shielded, away bool
 	// closed is true while the connection's last action is a clean stop. fenced is Pacemaker's node_fenced.
 	closed, fenced bool
-	// droppedAt is when the connection's monitor last failed.
-	droppedAt time.Time
+	// droppedAt is when the connection's monitor last failed, and stoppedAt when a controller last stopped it.
+	droppedAt, stoppedAt time.Time
+	// oldStopUntil is until when that stop shows instead of a pending start.
+	oldStopUntil time.Time
 	// oldDaemonUntil is until when a pacemaker_remote that is being stopped still listens.
 	oldDaemonUntil time.Time
 
@@ -36,10 +38,13 @@ type departure struct {
 
 // connection returns the state of a host's connection resource.
 func (h *siteHost) connection() cluster.Connection {
-	c := cluster.Connection{Banned: h.banned, Parked: h.parked, Shielded: h.shielded, Fenced: h.fenced, DroppedAt: h.droppedAt}
+	c := cluster.Connection{Banned: h.banned, Parked: h.parked, Shielded: h.shielded, Fenced: h.fenced, DroppedAt: h.droppedAt,
+		StoppedAt: h.stoppedAt}
 	switch {
 	case h.member:
 		return cluster.Connection{}
+	case h.showsOldStop():
+		c.State = cluster.Closed
 	case h.link == connected:
 		c.State = cluster.Connected
 	case h.link != offline:
@@ -48,6 +53,10 @@ func (h *siteHost) connection() cluster.Connection {
 		c.State = cluster.Closed
 	}
 	return c
+}
+
+func (h *siteHost) showsOldStop() bool {
+	return h.link == connecting && time.Now().Before(h.oldStopUntil)
 }
 
 // seemsUnclean reports whether Pacemaker shows that it has to fence a host. A remote node whose monitor has failed looks
@@ -75,7 +84,7 @@ func (s *site) checkCrash(name string) {
 // site.
 func (s *site) depart(h *siteHost, why cluster.Departure) {
 	h.setLink(offline)
-	h.closed, h.leftAt = true, time.Now()
+	h.closed, h.leftAt, h.stoppedAt = true, time.Now(), time.Now()
 	h.noticed = s.alertOf(h)
 	if s.packaged && !h.member && len(s.running) > 0 {
 		h.parked, h.noticed = why, true
@@ -98,7 +107,7 @@ func (s *site) monitorParked(h *siteHost) {
 	case h.link == offline:
 	case h.link == connected, h.daemonRuns():
 		h.setLink(offline)
-		h.closed = true
+		h.closed, h.stoppedAt = true, time.Now()
 		s.alertOf(h)
 	case time.Since(h.linkSince) < startTimeout:
 	case h.shielded:
@@ -194,12 +203,17 @@ func (p *siteProcess) CanUnpark(context.Context, cluster.View) (bool, error) {
 }
 
 func (p *siteProcess) Park(_ context.Context, node string) error {
-	return p.inCluster("park "+node, func(s *site) {
+	crashed := false
+	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
-			h.parked, h.shielded = cluster.Left, !s.noShield
+			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop()
 			s.configurationChanged()
 		}
 	})
+	if crashed {
+		p.s.violate("%s parks %s, which has died with its controller", p.node, node)
+	}
+	return err
 }
 
 func (p *siteProcess) Unpark(_ context.Context, node string, _ cluster.Connection) error {

@@ -124,6 +124,7 @@ func newSite(t *testing.T, seed uint64, verbose bool) *site {
 	for n := range 4 + int(w.chance("hosts")*2) {
 		h := &siteHost{name: fmt.Sprint("compute-", n+1), member: n == 0 && w.chance("member") < 0.5, power: true, computeStarted: true,
 			link: connected, linkSince: w.began, connectedAt: s.startedAt}
+		h.stoppedAt = s.startedAt // the connection has moved between controllers
 		s.computes, cfg.Hosts = append(s.computes, h), append(cfg.Hosts, h.name)
 		cfg.Instances = append(cfg.Instances, novasim.Batch{Host: h.name, Count: 1 + int(w.chance("guests "+h.name)*3)},
 			novasim.Batch{Host: h.name, FromImage: true}, novasim.Batch{Host: h.name, Name: userStoppedName, VMState: "stopped"},
@@ -248,6 +249,11 @@ func (s *site) crashUnnoticed(about string, h *siteHost) {
 			h.setLink(connecting)
 			h.giveUpAt = time.Time{}
 			s.fencings = slices.Insert(s.fencings, 0, cluster.Fencing{Target: "ctl4", Completed: time.Now()})
+			// When that controller rejoins, Pacemaker rewrites the others' results without the start that is pending.
+			if !h.stoppedAt.IsZero() && s.chance("rejoins "+about) < 0.5 {
+				h.oldStopUntil = time.Now().Add(startTimeout)
+				s.sendAlert(func(string) bool { return true }, false)
+			}
 		}
 	})
 }
@@ -275,7 +281,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)
-			h.connectedAt, h.droppedAt, h.reachedFor = time.Time{}, time.Time{}, 0
+			h.connectedAt, h.droppedAt, h.stoppedAt, h.reachedFor = time.Time{}, time.Time{}, time.Time{}, 0
 		}
 	})
 	if dark {
