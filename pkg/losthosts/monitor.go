@@ -232,6 +232,25 @@ func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
 	}
 }
 
+// AwaitNextPoll starts a poll that reads the cluster anew, and returns its result or the error of ctx.
+func (m *Monitor) AwaitNextPoll(ctx context.Context) (Account, error) {
+	for asked := m.Now(); ; {
+		m.mu.Lock()
+		account, isNew, polled := m.account, m.polledAt.After(asked), m.polled
+		m.mu.Unlock()
+		if isNew {
+			return account, nil
+		}
+		m.coverageStale.Store(true)
+		signal(m.urgent)
+		select {
+		case <-polled:
+		case <-ctx.Done():
+			return Account{}, ctx.Err()
+		}
+	}
+}
+
 // Refresh is like Account, but first waits a moment for a poll if the result is old, or a change has followed it.
 // Only the controller that holds a remote node's connection gets an alert when that ends.
 func (m *Monitor) Refresh(ctx context.Context) Account {

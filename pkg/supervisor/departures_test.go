@@ -213,7 +213,11 @@ func TestHostThatCrashesJustAfterAColdStartIsEvacuated(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.startWithout()
 		s.supervise()
-		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
+		cover := s.config.Nodes["compute-1"]
+		cover.Connection.DroppedAt = time.Now()
+		s.site.mu.Lock()
+		s.config.Nodes["compute-1"] = cover // without an alert
+		s.site.mu.Unlock()
 		s.must(s.fakePower.fenceHost("compute-1"))
 		time.Sleep(5 * time.Minute)
 		if n := s.accepted(); n != 6 {

@@ -39,6 +39,13 @@ func (s *Supervisor) shutdowns(ctx context.Context) []string {
 // been found late, so that the watch has yet to decide whether it is powered on instead of being evacuated.
 func (e *evacuator) noteIntact(g guardResult) (late bool, err error) {
 	late = g.coldStart.HasFenced(e.stored().Record)
+	if late && !e.claimed.KeepsLocalDisks() { // the cluster may have connected to it since the last poll
+		account, err := e.s.monitor.AwaitNextPoll(e.ctx)
+		if err != nil {
+			return false, err
+		}
+		late = account.ColdStart.HasFenced(e.stored().Record)
+	}
 	if e.claimed.KeepsLocalDisks() || !late && !slices.Contains(g.shutDown, e.node()) {
 		return false, nil
 	}
