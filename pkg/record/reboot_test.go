@@ -68,3 +68,23 @@ func TestAnotherBootKeepsTheKeysOfANewerVersion(t *testing.T) {
 		t.Errorf("got %s", second.Encode())
 	}
 }
+
+func TestLateHostThatIsFencedAgain(t *testing.T) {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	off := NewlyFenced("compute-1", "", Stamp{At: now, By: "ctl1"}).ColdStarted(3, Status{}, now)
+	on, _ := off.WithPowerSeen(PowerOn, now)
+	for name, c := range map[string]struct {
+		record  Record
+		after   time.Duration
+		wantGen int
+	}{
+		"before its power-on": {off, 30 * time.Second, 1},
+		"after it":            {on, 30 * time.Second, 2},
+		"much later":          {off, 10 * time.Minute, 2},
+	} {
+		r, changed := c.record.FencedAgain("", Stamp{At: now.Add(c.after), By: "ctl2"})
+		if r.Gen != c.wantGen || changed != (r != c.record) {
+			t.Errorf("%s: %s, changed: %t", name, r.Encode(), changed)
+		}
+	}
+}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // RepeatedFencingWindow is how long after a fencing another `off` counts as a repetition of it, unless the host was
@@ -57,6 +59,11 @@ func (r Record) FencedAgain(node string, now Stamp) (Record, bool) {
 		// The record was made without the cluster's name of the host.
 		r.Node, r.Updated = node, now.At
 		return r, true
+	}
+	// Pacemaker fences a late host again when its attempt to connect from another controller has failed (seen on 3.0.0).
+	// Before its power-on, that does not mean that it has failed to come back.
+	if r.IsColdStart() && r.Power == PowerOff && ago < timing.NormalBoot {
+		return r, false
 	}
 	// For an evacuated host this is most likely the same fencing. If not, the host was powered on unnoticed, and
 	// instances that arrived then must not be missed. A new generation checks again.

@@ -1,6 +1,7 @@
 package supervisor_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -190,8 +191,18 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 		"it was parked": func(s *recoveringSite) {
 			s.park("compute-1", cluster.Left)
 			s.must(s.fakePower.fenceHost("compute-1"))
+			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Fenced = true })
 			s.supervise()
 			s.park("compute-1", cluster.NotParked)
+		},
+		"the cluster fences it again before its power-on": func(s *recoveringSite) {
+			s.supervise()
+			s.fakePower.set(func() { s.fakePower.switchErr = errors.New("the BMC is busy") })
+			s.must(s.fakePower.fenceHost("compute-1"))
+			s.awaitRecord("about to be powered on", record.Record.IsColdStart)
+			time.Sleep(20 * time.Second)
+			s.must(s.fakePower.fenceHost("compute-1"))
+			s.fakePower.set(func() { s.fakePower.switchErr = nil })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
