@@ -15,3 +15,10 @@ func (h *State) mayColdStart() bool {
 	identified := h.Match.Service.Host != "" && h.DuplicateOf == ""
 	return h.FencedAtColdStart && untouched && identified && h.vetoes().Allow(permit.ColdStart) && h.canKeepInstances()
 }
+
+// mayBeFencedAgain reports whether the cluster may still cut the power of a late host. No supervisor ran yet to ban its
+// connection, so Pacemaker tries it from another controller, and fences the host again when that fails (seen on 3.0.0,
+// 22 seconds after the first fencing).
+func (h *State) mayBeFencedAgain() bool {
+	return h.IsColdStart() && h.Now.Sub(h.Since).Abs() < record.RepeatedFencingWindow
+}

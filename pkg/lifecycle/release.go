@@ -29,7 +29,7 @@ func (h *State) planPowerOn() Step {
 	if veto := h.vetoes().Against(h.powerOnAction()); veto != permit.None {
 		return h.wait(h.keptOff(veto))
 	}
-	if h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval {
+	if h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval || h.mayBeFencedAgain() {
 		return Step{}
 	}
 	if wait, blocked := h.awaitStart(provenStopped); blocked {

@@ -1,7 +1,6 @@
 package supervisor_test
 
 import (
-	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -195,14 +194,12 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 			s.supervise()
 			s.park("compute-1", cluster.NotParked)
 		},
-		"the cluster fences it again before its power-on": func(s *recoveringSite) {
+		"the cluster fences it again": func(s *recoveringSite) {
 			s.supervise()
-			s.fakePower.set(func() { s.fakePower.switchErr = errors.New("the BMC is busy") })
 			s.must(s.fakePower.fenceHost("compute-1"))
 			s.awaitRecord("about to be powered on", record.Record.IsColdStart)
 			time.Sleep(20 * time.Second)
 			s.must(s.fakePower.fenceHost("compute-1"))
-			s.fakePower.set(func() { s.fakePower.switchErr = nil })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
