@@ -28,7 +28,11 @@ func (r records) store() *cib.Memory {
 
 func (r records) access(kind, host string, do func(*cib.Memory) error) error {
 	p := r.p
-	id := p.w.nth(p.id + " cib " + kind + " " + host)
+	number := p.w.nth
+	if kind == "query" { // goroutines that have shared a request go on at one moment
+		number = p.w.nthMoment
+	}
+	id := number(p.id + " cib " + kind + " " + host)
 	if err := p.awaitRunnable(); err != nil {
 		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
 	}
