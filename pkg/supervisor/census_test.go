@@ -265,11 +265,7 @@ func TestAccount(t *testing.T) {
 			want:  []string{"other unprotected unknown_host"},
 		},
 		"Nova does not answer": {
-			event: func(s *site) {
-				for _, p := range s.running {
-					p.isolate(true)
-				}
-			},
+			event:    func(s *site) { s.setNovaDown(true) },
 			want:     []string{"* unprotected nova_unavailable"},
 			headline: "WARNING for all hosts. Nova does not answer, so it is unknown whether instances are down.",
 		},

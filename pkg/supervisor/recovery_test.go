@@ -421,9 +421,7 @@ func TestGoneHostVetoes(t *testing.T) {
 		"Nova does not answer": {func(s *recoveringSite) {
 			leaves(s)
 			time.Sleep(5 * time.Minute)
-			for _, p := range s.running {
-				p.isolate(true)
-			}
+			s.setNovaDown(true)
 		}, false},
 		"no supervisor saw it leave": {func(s *recoveringSite) {
 			leaves(s)
@@ -662,14 +660,10 @@ func TestColdStart(t *testing.T) {
 		"the fencings come first":     func(s *recoveringSite) { s.fenceAll(); s.supervise() },
 		"Nova starts half an hour late": func(s *recoveringSite) {
 			s.supervise()
-			for _, p := range s.running {
-				p.isolate(true)
-			}
+			s.setNovaDown(true)
 			s.fenceAll()
 			time.Sleep(30 * time.Minute)
-			for _, p := range s.running {
-				p.isolate(false)
-			}
+			s.setNovaDown(false)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
