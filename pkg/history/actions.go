@@ -49,8 +49,8 @@ var powerActions = map[string]PowerState{
 // first.
 //
 // Nova records a stop without a user both for a guest that lost power and for one that shut itself down. Such a stop is
-// attributed to the crash if it came after the host's first fencing and the guest has not been started since the last
-// one.
+// attributed to the crash if it came after the host's first fencing, or just before it (see MayExplainStop), and the
+// guest has not been started since the last one.
 func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 	var p Power
 	evacuated := false
@@ -59,7 +59,7 @@ func ReadPower(actions []nova.Action, fenced FencingTime) Power {
 		state, sets := powerActions[a.Name]
 		switch {
 		case !sets, a.Name == "rebuild" && rebuildsStopped(actions[n+1:]):
-		case state == Stopped && a.ByNova && fenced.FirstPossiblyBefore(Stamp(a.Started)):
+		case state == Stopped && a.ByNova && fenced.MayExplainStop(Stamp(a.Started)):
 			p.StoppedByCrash = true
 		case evacuated || !fenced.proven || !fenced.CertainlyBefore(Stamp(a.Started)):
 			p.Wanted = state

@@ -66,7 +66,13 @@ type FencingTime struct {
 	first Time
 	// earlier is the earliest possible time of an outage whose record this one has replaced, or zero.
 	earlier Time
+	// bootMargin is how long before first a boot may have left guests off without getting a record.
+	bootMargin time.Duration
 }
+
+// unrecordedBootMargin is how long before a fencing Nova may have stopped guests after a boot that has no record. It does
+// so within a minute of the start of nova-compute, and the host may fail before a supervisor has inspected it.
+const unrecordedBootMargin = 5 * time.Minute
 
 // FirstSeen is the interval, on a controller's own clock, in which it saw the record of a fencing appear: after After,
 // and no later than Before. After is zero if the record already existed at the controller's first read.
@@ -110,9 +116,10 @@ func (c Clock) RecordedFencing(
 		return f
 	}
 	f := c.lastFencing(r, marker, localNode, appeared)
-	f.first = f.from
 	if f.repeated || !f.proven { // only some controller's clock gives the time
 		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
+	} else {
+		f.first, f.bootMargin = f.from, unrecordedBootMargin
 	}
 	return f
 }
@@ -202,6 +209,10 @@ func (f FencingTime) Earliest() Time { return f.from.Add(-timing.ClockMargin) }
 func (f FencingTime) FirstPossiblyBefore(t Time) bool {
 	return !f.first.IsZero() && !t.Before(f.first.Add(-timing.ClockMargin))
 }
+
+// MayExplainStop reports whether a guest that Nova stopped at t may have been left off by the host's failure, or by a
+// boot shortly before it. Nova's records cannot tell that from a guest that has shut itself down.
+func (f FencingTime) MayExplainStop(t Time) bool { return f.FirstPossiblyBefore(t.Add(f.bootMargin)) }
 
 // CertainlyBefore reports whether the fencing certainly precedes t.
 func (f FencingTime) CertainlyBefore(t Time) bool { return f.CertainlyBeforeBy(0, t) }

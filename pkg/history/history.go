@@ -385,7 +385,7 @@ func (i Instance) LastIsOpen() bool {
 // MayBeStoppedByCrash reports whether the instance is stopped, possibly by Nova's power sync after an earlier boot of
 // the host. Only its actions can settle that (see Power).
 func (i Instance) MayBeStoppedByCrash() bool {
-	return i.Server.VMState == "stopped" && i.reader.fenced.FirstPossiblyBefore(Stamp(i.Server.Updated))
+	return i.Server.VMState == "stopped" && i.reader.fenced.MayExplainStop(Stamp(i.Server.Updated))
 }
 
 // DestinationRejected reports whether the last evacuation named a destination that the scheduler rejected

@@ -360,7 +360,7 @@ func (m *Monitor) beyondRecord(
 	}
 	recorded := *m.recordedOutage(h)
 	for _, i := range servers {
-		if i.VMState != "stopped" || isAmong(off, i) || !recorded.FirstPossiblyBefore(history.Stamp(i.Updated)) {
+		if i.VMState != "stopped" || isAmong(off, i) || !recorded.MayExplainStop(history.Stamp(i.Updated)) {
 			continue
 		}
 		actions, err := m.Nova.Actions(ctx, i.ID)

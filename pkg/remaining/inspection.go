@@ -191,7 +191,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 		remedy, why := lostRemedy(i, true, false)
 		return Instance{Server: i, Remedy: remedy, Why: why}, nil
 	case delivery == lost:
-	case i.VMState == "stopped" && !in.mayFollowAnOutage(i.Updated):
+	case i.VMState == "stopped" && !in.Fencing.WithEarlierOutages().MayExplainStop(history.Stamp(i.Updated)):
 		return Instance{}, nil
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// Query the hypervisor first, because a reboot harms a running guest.

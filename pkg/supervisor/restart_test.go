@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -46,6 +47,41 @@ func (w *world) awaitDownInstanceText(text string) record.Record {
 	w.Helper()
 	return w.awaitRecord("saying "+text, func(r record.Record) bool {
 		return r.Phase == record.Returning && r.Failed > 0 && strings.Contains(r.Status.String(), text)
+	})
+}
+
+// Nova stops the guests after a boot, and the host fails before any supervisor has recorded that boot.
+func TestHostThatFailsRightAfterABootLeavesNoGuestOff(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, _ *fakePower) {
+		w.rules = rules.Set{LocalDisks: rules.Leave}
+		moves, stays := w.addInstance(novasim.Batch{}), w.addInstance(novasim.Batch{FromImage: true})
+		halted, stopped := w.addInstance(novasim.Batch{}), w.addInstance(novasim.Batch{})
+		w.must(w.cloud.ShutDown(halted))
+		time.Sleep(5 * time.Minute)
+		w.must(w.cloud.Stop(stopped, "req-user"))
+		time.Sleep(time.Second)
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "on", SyncDelay: "1s"}))
+		time.Sleep(3 * time.Minute)
+		if i := w.instance(moves); i.VMState != "stopped" {
+			w.Fatalf("Nova has not stopped the guest: %+v", i)
+		}
+		w.start("ctl1")
+		time.Sleep(time.Second)
+		// A record with its controller's name dates the fencing exactly.
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+		w.must(err)
+		w.awaitReturn()
+		w.requireRunningOnSource(stays)
+		if i := w.instance(moves); i.Condition != "running" || i.Host == "compute-1" {
+			w.Errorf("it was to run on another host: %+v", i)
+		}
+		for _, id := range []string{halted, stopped} {
+			if i := w.instance(id); i.VMState != "stopped" {
+				w.Errorf("it was to stay stopped: %+v", i)
+			}
+		}
 	})
 }
 
