@@ -101,7 +101,7 @@ type site struct {
 	halted  sync.Map
 	resumes bool
 	// abandoned are the instances that Nova had stopped after a boot that could not be recorded, when their host was
-	// fenced or lost its power with the supervisors. See stays-stopped in docs/reference/known-problems.md.
+	// fenced much later or lost its power with the supervisors. See stays-stopped in docs/reference/known-problems.md.
 	abandoned      sync.Map
 	mayLoseDisk    sync.Map // see noteFailure
 	siteViolations []string
@@ -248,8 +248,8 @@ func (s *site) firmware(about string) time.Duration {
 }
 
 // abandonStopped excuses the guests of a host that is about to lose its power, unless the supervisors have had the time
-// to record its boot. The caller has locked the site.
-func (s *site) abandonStopped(h *siteHost) {
+// to record its boot. It excuses none that Nova has stopped within recent. The caller has locked the site.
+func (s *site) abandonStopped(h *siteHost, recent time.Duration) {
 	lastTrouble := slices.MaxFunc([]time.Time{h.computeAt, s.lastFaultAt, s.novaDownUntil}, time.Time.Compare)
 	inMaintenance := s.has(disarming, h.name) || s.has(maintenanceMode, h.name)
 	canRecord := !s.noUptime && h.computeStarted && (h.link == connected || inMaintenance)
@@ -257,10 +257,16 @@ func (s *site) abandonStopped(h *siteHost) {
 		return
 	}
 	for _, i := range s.cloud.State().Instances {
-		if i.Host == h.name && i.CrashStopped {
+		if i.Host == h.name && i.CrashStopped && s.stoppedFor(i) >= recent {
 			s.abandoned.Store(i.ID, true)
 		}
 	}
+}
+
+// stoppedFor returns the time since Nova stopped an instance.
+func (s *site) stoppedFor(i novasim.InstanceState) time.Duration {
+	actions, _ := novasim.Direct{Cloud: s.cloud}.Actions(context.Background(), i.ID)
+	return s.clock(novaClock)().Sub(history.LastStopByNova(actions).Timestamp())
 }
 
 // fenceHost cuts a host's power, and runs the hook, which reaches Nova only sometimes.
@@ -270,7 +276,7 @@ func (s *site) fenceHost(name string) {
 	novaRuns := false
 	s.locked(func() {
 		h := s.compute(name)
-		s.abandonStopped(h)
+		s.abandonStopped(h, 5*time.Minute)
 		s.setPower(h, false, 0)
 		h.setLink(offline)
 		h.banned, novaRuns = !h.member, s.novaRuns()

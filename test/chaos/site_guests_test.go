@@ -64,6 +64,26 @@ func (s *site) rebootAgain(about string, h *siteHost) {
 	}
 }
 
+// crashAfterBoot has a host fail before its boot can be recorded: its nova-compute stops the guests and dies, and the
+// machine follows. It lasts until the supervisors have seen it back, because an earlier crash counts as a shutdown
+// (docs/reference/known-problems.md).
+func (s *site) crashAfterBoot(about string, h *siteHost) {
+	_ = s.cloud.ChangeHost(h.name, novasim.HostChange{SyncDelay: "1ms"})
+	isStopped := func(i novasim.InstanceState) bool { return i.Host == h.name && i.CrashStopped }
+	for range 600 {
+		time.Sleep(time.Second + 67*time.Nanosecond)
+		if slices.ContainsFunc(s.cloud.State().Instances, isStopped) {
+			s.log("FAULT: %s fails after its boot", h.name)
+			s.locked(func() { s.faults["a host fails after its boot"]++ })
+			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
+			s.pause("crash "+about, 40*time.Second, 2*time.Minute)
+			s.awaitRebuilds()
+			s.crash(about, h)
+			return
+		}
+	}
+}
+
 // hasFailedToStart reports whether an instance is in error after a reboot that has ended.
 func (s *site) hasFailedToStart(i novasim.InstanceState) bool {
 	actions, _ := novasim.Direct{Cloud: s.cloud}.Actions(context.Background(), i.ID)

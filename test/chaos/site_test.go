@@ -214,7 +214,11 @@ func (s *site) reboot(about string, h *siteHost) {
 		s.rebootTwice(about, h)
 		return
 	}
-	if s.rebootOnce(about, h) {
+	switch {
+	case !s.rebootOnce(about, h):
+	case s.chance("crashes after "+about) < 0.25:
+		s.crashAfterBoot(about, h)
+	default:
 		s.delayStorage(about, h)
 		s.rebootAgain(about, h)
 	}
@@ -277,7 +281,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 				h.parked = cluster.Left
 			}
 			h.closed, h.fenced, h.leftAt = false, false, time.Time{}
-			s.abandonStopped(h)
+			s.abandonStopped(h, 0)
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
 			h.setLink(offline)
