@@ -263,6 +263,8 @@ func (h host) noteShutdown() {
 		h.offlineSince, h.leftCleanly = time.Time{}, false
 	case h.isParked():
 		h.leftCleanly = true
+	case h.node.Online && h.probe == cluster.Connectable: // it is back, even if its nova-compute is not
+		h.offlineSince, h.leftCleanly = time.Time{}, false
 	case h.node.Online, h.controllerLost:
 		h.offlineSince = time.Time{}
 	default:

@@ -320,6 +320,18 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			time.Sleep(time.Second)
 			s.shutDown("compute-1")
 		},
+		"it is back from a shutdown without nova-compute, and its monitor fails late": func(s *recoveringSite) {
+			s.shutDown("compute-1")
+			time.Sleep(2 * time.Minute)
+			s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
+			s.setProbeResult("compute-1", cluster.Connectable)
+			s.connect("compute-1")
+			time.Sleep(time.Minute)
+			s.setProbeResult("compute-1", cluster.Unreachable)
+			s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+			time.Sleep(time.Minute)
+			s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
+		},
 		"an operator has it fenced": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Banned = true })
 			s.shutDown("compute-1")
