@@ -9,7 +9,10 @@ suite=${1:?usage: root.sh [--bare] SUITE}
 [ "$(id -u)" = 0 ] || die "must be root"
 root=$ROOTS/$suite${bare:+-bare}
 mkdir -p "$ROOTS"
-exec 9>"$root.lock"; flock --wait 1800 9 || die "$root has been in use for half an hour"
+exec 9>"$root.lock"
+# Tests that run in the root hold the lock shared, for longer than one can wait. They have completed it.
+if ! flock --nonblock 9 && flock --shared --wait 1800 9 && [ -d "$root" ]; then echo "$root"; exit; fi
+flock --wait 1800 9 || die "$root has been in use for half an hour"
 make() {
     rm -rf "${root:?}.new"
     if [ -n "$bare" ]; then minimum || return 1; else
