@@ -270,7 +270,8 @@ func rebootTwice(s *site, hosts []string) {
 }
 
 // repairEvacuated has the BMCs fail after the fencing, so that the hosts are still off when their repair begins. The
-// first is held, and any other is taken into maintenance.
+// first is held while Pacemaker is trying to power it on, which nothing can cancel. Once the maintenance has begun, its
+// hold alone has to keep it off.
 func repairEvacuated(s *site, hosts []string) {
 	for _, host := range hosts {
 		s.switchPower("off", host)
@@ -279,14 +280,14 @@ func repairEvacuated(s *site, hosts []string) {
 		s.awaitRecord(host, "to be evacuated", func(h status.Host) bool { return h.Phase == record.Evacuated })
 	}
 	held, others := hosts[0], hosts[1:]
+	s.awaitScript("Pacemaker to try the power-on", "ctl1",
+		"stonith_admin --history "+held+` --output-as xml | grep 'action="on"' | grep -q 'status="pending"'`)
 	s.follow("nova-evac hold " + held)
-	if len(others) > 0 {
-		s.follow(forHosts(others, s.manual.beforePatching))
-	}
+	s.follow(forHosts(hosts, s.manual.beforePatching))
 	for _, host := range hosts {
-		s.awaitRecord(host, "to have no owner", func(h status.Host) bool { return h.Owner == "" })
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0))
 	}
+	s.follow(forNode(held, s.manual.afterPatching))
 	s.disturb(untilFenced) // a power-on is retried every 30 seconds
 	s.expectOff(hosts...)
 	s.follow("nova-evac resume " + held)
