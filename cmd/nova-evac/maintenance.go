@@ -36,7 +36,7 @@ func maintenanceCommand() *cli.Command {
 			}
 			m := parking.Maintenance{
 				Cluster: cluster.Parking{}, Disarmings: cib.Pacemaker{}, Records: cib.Pacemaker{},
-				View: cluster.Pacemaker{}.View, Coverage: coverage, BeingFenced: cluster.Pacemaker{}.BeingFenced,
+				View: cluster.Pacemaker{}.View, Coverage: coverage, BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
 				Probe: cluster.NewPower(time.Now).Probe, Now: time.Now,
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
 			}

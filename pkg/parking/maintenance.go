@@ -23,14 +23,14 @@ const maintenancePoll = time.Second
 // Maintenance is an operator's way to work on machines. A host in maintenance has a window of disarm without an end,
 // which vetoes every automatic action, and is parked for as long as that lasts.
 type Maintenance struct {
-	Cluster     Cluster
-	Disarmings  cib.Disarmings
-	Records     cib.Records
-	View        func(ctx context.Context) (cluster.View, error)
-	Coverage    func(ctx context.Context) (cluster.Coverage, error)
-	BeingFenced func(ctx context.Context) ([]string, error)
-	Probe       func(ctx context.Context, node string) (cluster.ProbeResult, error)
-	Now         func() time.Time
+	Cluster       Cluster
+	Disarmings    cib.Disarmings
+	Records       cib.Records
+	View          func(ctx context.Context) (cluster.View, error)
+	Coverage      func(ctx context.Context) (cluster.Coverage, error)
+	BeingSwitched func(ctx context.Context) ([]string, error)
+	Probe         func(ctx context.Context, node string) (cluster.ProbeResult, error)
+	Now           func() time.Time
 	// Notice receives what the command waits for, whenever that changes.
 	Notice func(text string)
 }
@@ -68,9 +68,9 @@ func (m Maintenance) Begin(ctx context.Context, window record.Disarmed, nodes ma
 func (m Maintenance) obstacles(ctx context.Context, nodes map[string]string) (found []string, err error) {
 	view, viewErr := m.View(ctx)
 	coverage, coverageErr := m.Coverage(ctx)
-	fenced, fencedErr := m.BeingFenced(ctx)
+	switched, switchedErr := m.BeingSwitched(ctx)
 	records, recordsErr := m.Records.Query(ctx)
-	if err := errors.Join(viewErr, coverageErr, fencedErr, recordsErr); err != nil {
+	if err := errors.Join(viewErr, coverageErr, switchedErr, recordsErr); err != nil {
 		return nil, err
 	}
 	for _, host := range slices.Sorted(maps.Keys(nodes)) {
@@ -81,8 +81,10 @@ func (m Maintenance) obstacles(ctx context.Context, nodes map[string]string) (fo
 		switch {
 		case !view.Quorum:
 			return []string{"the cluster has no quorum"}, nil
-		case state.Unclean, slices.Contains(fenced, node):
+		case state.Unclean:
 			found = append(found, host+" is being fenced")
+		case slices.Contains(switched, node): // a hold or a supervisor's stop ends the claim, but not its power-on
+			found = append(found, "Pacemaker is switching the power of "+host)
 		case slices.ContainsFunc(hostname.Recorded(records, host), isBeingSwitched):
 			found = append(found, "a supervisor is at work on "+host)
 		case state.Remote && !connection.IsParked(), isManaged && connection.State >= cluster.Connecting:

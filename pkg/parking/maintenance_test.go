@@ -11,10 +11,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-func (f *fake) maintenance(beingFenced ...string) Maintenance {
+func (f *fake) maintenance(beingSwitched ...string) Maintenance {
 	return Maintenance{Cluster: f, Disarmings: f.cib, Records: f.cib, View: f.View, Coverage: f.Coverage, Probe: f.Probe,
-		BeingFenced: func(context.Context) ([]string, error) { return beingFenced, nil },
-		Now:         time.Now, Notice: func(string) {}}
+		BeingSwitched: func(context.Context) ([]string, error) { return beingSwitched, nil },
+		Now:           time.Now, Notice: func(string) {}}
 }
 
 func (f *fake) windows() []record.Disarmed {
@@ -31,9 +31,9 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 		}
 	}
 	for name, c := range map[string]struct {
-		state   func(*fake)
-		fenced  []string
-		returns bool
+		state    func(*fake)
+		switched []string
+		returns  bool
 	}{
 		"the cluster has disconnected": {closed, nil, true},
 		"maintenance mode":             {func(f *fake) { f.view.Maintenance = true }, nil, true},
@@ -41,7 +41,7 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 		"it is evacuated":              {withRecord(func(r record.Record) record.Record { return r.Finished(r.Since) }), nil, true},
 		"it is still connected":        {func(*fake) {}, nil, false},
 		"a start is in progress":       {func(f *fake) { f.setState(cluster.Connecting) }, nil, false},
-		"it is being fenced":           {closed, []string{host}, false},
+		"Pacemaker is switching it":    {closed, []string{host}, false},
 		"it is being powered on": {withRecord(func(r record.Record) record.Record {
 			return r.Finished(r.Since).WithOwner("ctl1", r.Since)
 		}), nil, false},
@@ -54,7 +54,7 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 				c.state(f)
 				ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 				defer cancel()
-				err := f.maintenance(c.fenced...).Begin(ctx, record.Disarmed{At: time.Now(), Reason: "fans"}, map[string]string{host: host})
+				err := f.maintenance(c.switched...).Begin(ctx, record.Disarmed{At: time.Now(), Reason: "fans"}, map[string]string{host: host})
 				if c.returns && err != nil || !c.returns && !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("got %v", err)
 				}
