@@ -478,7 +478,18 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 // owner's first evacuation. No test fails because that takes long.
 func (c *cluster) logTakeoverTime(owner string) {
 	c.Helper()
-	c.must(c.WaitFenced(c.Context(), owner))
+	c.must(lab.Wait(c.Context(), 2*time.Minute, owner+" to be fenced", func(ctx context.Context) error {
+		state, err := c.State(ctx)
+		if n := state[owner]; err != nil || !n.Online && !n.Unclean && !n.Pending {
+			return err
+		}
+		// A controller that is rebooted may rejoin between two polls.
+		h, err := c.record("compute-1")
+		if err == nil && h.Owner == owner {
+			err = fmt.Errorf("%s, and still the owner", state[owner])
+		}
+		return err
+	}))
 	fenced := time.Now()
 	c.must(lab.Wait(c.Context(), 30*time.Second, "a new owner's first request", func(ctx context.Context) error {
 		requests, err := c.sim.Requests(ctx)
