@@ -281,7 +281,7 @@ func repairEvacuated(s *site, hosts []string) {
 	}
 	held, others := hosts[0], hosts[1:]
 	s.awaitScript("Pacemaker to try the power-on", "ctl1",
-		"stonith_admin --history "+held+` --output-as xml | grep 'action="on"' | grep -q 'status="pending"'`)
+		"stonith_admin --history "+held+` --verbose --output-as xml | grep 'action="on"' | grep -q 'status="pending"'`)
 	s.follow("nova-evac hold " + held)
 	s.follow(forHosts(hosts, s.manual.beforePatching))
 	for _, host := range hosts {
