@@ -182,6 +182,30 @@ func TestReturnedInstanceWasDownUntilItsRestart(t *testing.T) {
 	}
 }
 
+func TestGuestThatABootLeftOffBeforeTheFencingWasDown(t *testing.T) {
+	for _, c := range []struct {
+		stop                   string
+		restarted, wantStopped bool
+	}{
+		{"stop by Nova", true, false},
+		{"stop by Nova", false, true},
+		{"stop", true, true},
+	} {
+		o := newOutage()
+		o.act(-60, "kept", c.stop, "stopped")
+		o.returnHost()
+		if o.off = nil; c.restarted {
+			o.act(310, "kept", "start", "active")
+		}
+		o.deleteRecord()
+		r := o.report(t, o.journal, 0)
+		kept := r.Instances[slices.IndexFunc(r.Instances, func(i Instance) bool { return i.ID == "kept" })]
+		if kept.State != Returned || kept.Stopped != c.wantStopped {
+			t.Errorf("%+v: %+v", c, kept)
+		}
+	}
+}
+
 func TestEarlierFencingEndsAtTheNextOne(t *testing.T) {
 	o := newOutage()
 	o.record = new(o.record.NextGeneration("", record.Stamp{At: after(600), By: "ctl1"}))
