@@ -388,10 +388,10 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		name string
 		do   func(c *cluster, owner string)
 	}{
-		{"the owner's controller loses power", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "power")); c.logTakeoverTime(owner) }},
+		{"the owner's controller loses power", func(c *cluster, owner string) { c.killOwner(owner, "power") }},
 		{"the supervisor is killed", func(c *cluster, owner string) { c.signalSupervisor(owner, "KILL") }},
 		{"the supervisor hangs", func(c *cluster, owner string) { c.signalSupervisor(owner, "STOP") }},
-		{"the owner's cable is pulled", func(c *cluster, owner string) { c.must(c.Kill(c.Context(), owner, "unplug")); c.logTakeoverTime(owner) }},
+		{"the owner's cable is pulled", func(c *cluster, owner string) { c.killOwner(owner, "unplug") }},
 		{"the DC is killed", func(c *cluster, _ string) { c.must(c.Kill(c.Context(), c.dc(), "crash")) }},
 		{"the resource is stopped and started", func(c *cluster, _ string) {
 			_, err := c.execOnAnyController("crm", "resource", "stop", "nova-evacuate-clone")
@@ -474,19 +474,24 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 	testReturns(run) // last: it leaves resources behind
 }
 
-// logTakeoverTime logs how long it took from the moment that the owner was offline and clean to the next
-// owner's first evacuation. No test fails because that takes long.
-func (c *cluster) logTakeoverTime(owner string) {
+// countFencings returns how many successful fencings of a node the cluster's history has.
+func (c *cluster) countFencings(node string) (int, error) {
+	out, err := c.execOnAnyController("stonith_admin", "--history", node, "--verbose", "--output-as=xml")
+	return strings.Count(out, `status="success"`), err
+}
+
+// killOwner has the owner's controller fail, waits for its fencing, and logs the time from there to the next owner's
+// first evacuation. No test fails because that takes long.
+func (c *cluster) killOwner(owner, how string) {
 	c.Helper()
-	c.must(lab.Wait(c.Context(), 2*time.Minute, owner+" to be fenced", func(ctx context.Context) error {
-		state, err := c.State(ctx)
-		if n := state[owner]; err != nil || !n.Online && !n.Unclean && !n.Pending {
-			return err
-		}
-		// A controller that is rebooted may rejoin between two polls.
-		h, err := c.record("compute-1")
-		if err == nil && h.Owner == owner {
-			err = fmt.Errorf("%s, and still the owner", state[owner])
+	before, err := c.countFencings(owner)
+	c.must(err)
+	c.must(c.Kill(c.Context(), owner, how))
+	// Not WaitFenced: a controller that is rebooted may rejoin between two polls.
+	c.must(lab.Wait(c.Context(), 2*time.Minute, owner+" to be fenced", func(context.Context) error {
+		n, err := c.countFencings(owner)
+		if err == nil && n <= before {
+			err = fmt.Errorf("the history has %d fencings of it, and had %d", n, before)
 		}
 		return err
 	}))
@@ -498,7 +503,7 @@ func (c *cluster) logTakeoverTime(owner string) {
 		}
 		for _, r := range requests.Evacuations {
 			if !strings.Contains(r.UserAgent, owner) {
-				c.Logf("the new owner's first evacuation: %v after the old one was seen offline and clean",
+				c.Logf("the new owner's first evacuation: %v after the old one's fencing was seen",
 					time.Unix(0, r.At).Sub(fenced).Round(10*time.Millisecond))
 				return nil
 			}
