@@ -65,8 +65,8 @@ func (s *site) rebootAgain(about string, h *siteHost) {
 }
 
 // crashAfterBoot has a host fail before its boot can be recorded: its nova-compute stops the guests and dies, and the
-// machine follows. It lasts until the supervisors have seen it back, because an earlier crash counts as a shutdown
-// (docs/reference/known-problems.md).
+// machine follows 40 to 120 s later. That delay avoids a known problem: a crash before the supervisors have seen the
+// host back counts as a shutdown (docs/reference/known-problems.md).
 func (s *site) crashAfterBoot(about string, h *siteHost) {
 	_ = s.cloud.ChangeHost(h.name, novasim.HostChange{SyncDelay: "1ms"})
 	isStopped := func(i novasim.InstanceState) bool { return i.Host == h.name && i.CrashStopped }
