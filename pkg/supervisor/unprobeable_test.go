@@ -36,6 +36,7 @@ func TestALiveMigrationDoesNotKeepAnUnprobeableHostOff(t *testing.T) {
 }
 
 func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
+	const missed = "a supervisor misses the notification of its power-on"
 	for name, returns := range map[string]func(w *world, purges []time.Time){
 		"admit gives the forgotten host a record that has it as off": func(w *world, _ []time.Time) {
 			w.must(w.operator().Forget(w.Context(), "compute-1"))
@@ -62,7 +63,7 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 			w.must(err)
 			w.start("ctl1")
 		},
-		"a supervisor misses the notification of its power-on": func(w *world, purges []time.Time) {
+		missed: func(w *world, purges []time.Time) {
 			last, before := purges[len(purges)-1], purges[len(purges)-2]
 			time.Sleep(time.Until(last.Add(last.Sub(before) - time.Second/2))) // the next purge is about to begin
 			w.powerOnManually()
@@ -71,7 +72,7 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulateWithPower(t, 2, func(w *world, h *fakePower) {
 				h.withoutAddress()
-				w.keepOff, w.noNotifications = true, true
+				w.keepOff, w.noNotifications = true, name == missed
 				broker := w.withBroker()
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 				stamp := record.Stamp{At: time.Now(), By: "ctl1"}
