@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,8 @@ func (r *results) follow(ctx context.Context, waiting []pending) error {
 			return errors.Join(append(r.failures, err)...)
 		}
 		for _, p := range waiting {
-			r.finish(p.host, fmt.Errorf("host %s: %s The %s", p.host, p.last.Status, supervisorsContinue))
+			why := cmp.Or(p.last.Status.String(), "The request is stored, but was not carried out in time.")
+			r.finish(p.host, fmt.Errorf("host %s: %s The %s", p.host, why, supervisorsContinue))
 		}
 		break
 	}
