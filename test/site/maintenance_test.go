@@ -407,7 +407,8 @@ func recableMember(s *site) {
 	s.shutDown(off, "poweroff")
 	s.awaitWithin(12*time.Minute, "both hosts to be decided on", func() error {
 		records, err := s.records()
-		if err == nil && (records[off].Phase != record.Evacuated ||
+		// The decision to leave it off follows a few seconds after the evacuation, and changes the page.
+		if err == nil && (records[off].Phase != record.Evacuated || records[off].Reason != record.ReasonPowerOn ||
 			!strings.Contains(records[hyperconverged].WaitingFor, "its power is on")) {
 			err = fmt.Errorf("status lists %+v", records)
 		}
