@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -89,6 +90,7 @@ func (s *site) supervise() {
 		s.start(node).OnClusterEvent(true)
 	}
 	time.Sleep(time.Minute)
+	synctest.Wait() // each has a poll due now, which would race with the test's next step
 }
 
 func (s *site) configure(host string, change func(*cluster.Cover)) {
