@@ -100,6 +100,11 @@ func Outage(from, to Time) FencingTime {
 	return FencingTime{from: from, to: to, first: from, proven: true}
 }
 
+// FencedAt returns the FencingTime of a host that was fenced once, at a known time.
+func FencedAt(t Time) FencingTime {
+	return FencingTime{from: t, to: t, first: t, proven: true, bootMargin: unrecordedBootMargin}
+}
+
 // RecordedFencing returns the time of the fencing that r describes. marker is the Nova marker on the host's service,
 // localNode is the name of this machine, and appeared is when this process first saw the record.
 //

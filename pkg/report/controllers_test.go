@@ -185,14 +185,16 @@ func TestReturnedInstanceWasDownUntilItsRestart(t *testing.T) {
 func TestGuestThatABootLeftOffBeforeTheFencingWasDown(t *testing.T) {
 	for _, c := range []struct {
 		stop                   string
+		at                     int // in seconds since the fencing
 		restarted, wantStopped bool
 	}{
-		{"stop by Nova", true, false},
-		{"stop by Nova", false, true},
-		{"stop", true, true},
+		{"stop by Nova", -60, true, false},
+		{"stop by Nova", -60, false, true},
+		{"stop by Nova", -3600, true, true}, // it shut itself down, and its user has started it
+		{"stop", -60, true, true},
 	} {
 		o := newOutage()
-		o.act(-60, "kept", c.stop, "stopped")
+		o.act(c.at, "kept", c.stop, "stopped")
 		o.returnHost()
 		if o.off = nil; c.restarted {
 			o.act(310, "kept", "start", "active")

@@ -87,10 +87,10 @@ func (b *builder) recoveryOf(server nova.Server) recovery {
 			stoppedByCrash = a.ByNova && (started.IsZero() || soon(a))
 		}
 	}
-	if !r.restarted.IsZero() { // then Nova's stop was the outage's: see [history.FencingTime.MayExplainStop]
-		beforeFencing = slices.DeleteFunc(slices.Clone(beforeFencing), func(a nova.Action) bool { return a.ByNova })
-	}
-	r.wasStopped = history.StoppedLast(beforeFencing) || server.VMState == "suspended" && !restarted
+	// Only a restart shows that a stop just before the fencing was attributed to the outage.
+	power := history.ReadPower(beforeFencing, history.FencedAt(history.Stamp(b.fenced)))
+	r.wasStopped = power.StaysStopped() || power.StoppedByCrash && r.restarted.IsZero() ||
+		server.VMState == "suspended" && !restarted
 	r.down = server.Partial || server.VMState == "error" || b.GuestOff[server.ID] ||
 		server.VMState == "stopped" && stoppedByCrash && !restarted
 	return r
