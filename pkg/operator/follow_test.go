@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -69,6 +70,13 @@ func TestAdmitWaitsThroughTrouble(t *testing.T) {
 		f.wantError(f.commands.Admit(f.Context(), host), errOutage)
 		if took := time.Since(start); took < stallTimeout {
 			f.Errorf("it gave up after %v", took)
+		}
+	})
+	run(t, "without a status, it still says why it gives up", func(f *fixture) {
+		f.put(host, "")
+		const want = "was not carried out in time. The supervisors continue"
+		if err := f.commands.Admit(f.Context(), host); err == nil || !strings.Contains(err.Error(), want) {
+			f.Errorf("got %v, want: %s", err, want)
 		}
 	})
 	run(t, "an interruption leaves the request", func(f *fixture) {

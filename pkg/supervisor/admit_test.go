@@ -139,13 +139,3 @@ func TestAStormSkipsAHostThatWasPartlyEvacuatedBeforeItsLastFencing(t *testing.T
 		}
 	})
 }
-
-func TestAdmitSaysWhyItGivesUpOnASilentSupervisor(t *testing.T) {
-	simulate(t, 0, func(w *world) {
-		w.noNotifications = true
-		w.start("ctl1")
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		time.Sleep(90 * time.Second) // Nova has it down, and the supervisor's next read is more than 3 minutes away
-		w.requireAdmitRefused("was not carried out in time. The supervisors continue")
-	})
-}
