@@ -248,8 +248,9 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...),
 			fmt.Sprintf("It is started on %s when that host returns.", host))
 		if !s.CanReturn {
+			// The host may have been shut down for a repair.
 			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. "+
-				"Then purge the RPC queue of %s, and power it on.", host))
+				"Then, if nobody is working on %s, purge its RPC queue and power it on.", host))
 		}
 		return m
 	}
