@@ -20,6 +20,7 @@ var Peers = []string{
 	"264234b",  // 0.2.1
 	"b3ec667b", // 0.3.0
 	"f87ef86d", // 0.3.1
+	"e3f711dc", // 0.4.0
 }
 
 // Commits are all versions from which an upgrade is supported.
