@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -74,6 +75,11 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),
 		},
 		Now: time.Now, Machine: machine(), Log: log,
+	}
+	if conn.coverage != nil {
+		options.Roster = func(ctx context.Context) (parking.Roster, error) {
+			return parking.ReadRoster(ctx, conn.records, conn.coverage)
+		}
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

@@ -12,6 +12,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -22,10 +25,11 @@ func maintenanceCommand() *cli.Command {
 		Usage:     "take hosts into maintenance, so that you can work on their machines; --end ends it",
 		ArgsUsage: "NAME…",
 		Description: "Works for a host in any state, and returns when you may switch it off. Until the maintenance ends, " +
-			"Pacemaker\ndoes not fence a remote node, and nova-evac neither switches the host nor starts its " +
-			"evacuation. Instances\nstay where they are: migrate them first. " +
-			"Shut a full member of the cluster down cleanly.\n\n" +
-			"With --end, it returns when the cluster is connected to each host whose pacemaker_remote runs.",
+			"the host\nis disabled in Nova, Pacemaker does not fence a remote node, and nova-evac neither switches the " +
+			"host nor\nstarts its evacuation. Instances stay where they are: migrate them first. " +
+			"Shut a full member of the cluster\ndown cleanly.\n\n" +
+			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
+			"connected to each host whose pacemaker_remote runs.",
 		Flags: append(parameterFlags(config.Login, "domain"),
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"},
 			&cli.BoolFlag{Name: "end", Usage: "end the maintenance", DisableDefaultText: true}),
@@ -40,12 +44,42 @@ func maintenanceCommand() *cli.Command {
 				Probe: cluster.NewPower(time.Now).Probe, Now: time.Now,
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
 			}
+			m.Nova, m.Directory, m.NovaErr = maintenanceNova(c)
 			if c.Bool("end") {
 				return endMaintenance(c, m, names)
 			}
 			return beginMaintenance(c, m, names)
 		},
 	}
+}
+
+// maintenanceNova creates the client of Nova, and the means to resolve names against its services.
+func maintenanceNova(c *cli.Context) (parking.Nova, func([]nova.Service) hostname.Directory, error) {
+	cfg, err := load(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	client, err := connect(cfg, "shell")
+	if err != nil {
+		return nil, nil, err
+	}
+	return client, func(services []nova.Service) hostname.Directory {
+		return hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew()))
+	}, nil
+}
+
+// resolveMaintenanceName is resolveDisarmName. If Nova does not resolve the name, it also accepts a full member that the
+// hook covers.
+func resolveMaintenanceName(c *cli.Context, name string) (string, error) {
+	host, err := resolveDisarmName(c, cluster.Pacemaker{}, name)
+	if err == nil {
+		return host, nil
+	}
+	covered, _ := coverage(c.Context) // without it, the first error stands
+	if node := hostname.NodeOf(slices.Sorted(maps.Keys(covered.Nodes)), name); node != "" {
+		return node, nil
+	}
+	return "", err
 }
 
 func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {
@@ -55,7 +89,7 @@ func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) err
 	}
 	nodes := map[string]string{}
 	for _, name := range names { // resolve all names before changing anything
-		host, err := resolveDisarmName(c, cluster.Pacemaker{}, name)
+		host, err := resolveMaintenanceName(c, name)
 		if err == nil {
 			nodes[host], err = nodeOf(c.Context, host, name)
 		}
@@ -63,11 +97,13 @@ func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) err
 			return err
 		}
 	}
-	if err := m.Begin(c.Context, window, nodes); err != nil {
+	inNova, err := m.Begin(c.Context, window, nodes)
+	if err != nil {
 		return fmt.Errorf("maintenance: do not switch the machines off yet: %w", err)
 	}
 	view, err := m.View(c.Context)
 	for _, host := range slices.Sorted(maps.Keys(nodes)) {
+		printNotes(c, host, notesAtBeginning(inNova[host]))
 		advice := "you may switch it off"
 		if state := view.Nodes[nodes[host]]; state.Online && !state.Remote {
 			advice = "it is a full member of the cluster, so shut it down cleanly before you switch it off"
@@ -90,11 +126,12 @@ func endMaintenance(c *cli.Context, m parking.Maintenance, names []string) error
 		}
 		windows = append(windows, window)
 	}
-	absent, err := m.End(c.Context, windows)
+	absent, inNova, err := m.End(c.Context, windows)
 	if err != nil {
 		return fmt.Errorf("maintenance: %w", err)
 	}
 	for _, window := range windows {
+		printNotes(c, window.Host, notesAtEnd(inNova[window.Host]))
 		more := ""
 		if slices.Contains(absent, window.Host) {
 			more = "; the cluster is not connected to it yet: see 'nova-evac status'"

@@ -52,6 +52,9 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	host, settings := h.Service.Host, conn.cfg.Supervisor
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
 	facts.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))
+	if facts.Disarmed, err = conn.records.Disarmed(c.Context); err != nil {
+		return plan, err
+	}
 	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now, facts.Unhealthy...)
 	if err != nil {
 		return plan, err

@@ -135,7 +135,9 @@ func (r *statusReader) poll(ctx context.Context) ([]status.Host, error) {
 		return nil, err
 	}
 	r.supervisor = r.accounts.query(ctx, r.instances)
-	others := status.Unrecorded{Known: r.supervisor.Hosts, Disarmed: disarmed, Verifications: verifications}
+	others := status.Unrecorded{
+		Known: r.supervisor.Hosts, Census: r.supervisor.Census, Disarmed: disarmed, Verifications: verifications,
+	}
 	if r.onCluster {
 		others.Asked = fence.QueryGracePeriods(ctx)
 	}

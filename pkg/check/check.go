@@ -327,11 +327,19 @@ func (ck *checker) checkDisarmed(f Facts) {
 		if d.Host == record.AllHosts {
 			about, what, arm = "", "Evacuation is disarmed, and no failed host is evacuated", "nova-evac arm"
 		}
+		if d.Parks {
+			arm = "nova-evac maintenance --end " + d.Host
+		}
 		if !d.Until.IsZero() {
 			what += " before " + d.Until.UTC().Format(time.RFC3339)
 		}
 		ck.add(Warning, Disarmed, about, what+". The operator's reason: "+d.Reason, "to rearm now: "+arm)
 	}
+}
+
+// isInMaintenance reports whether a host, by its name in Nova, is in 'nova-evac maintenance'.
+func (f Facts) isInMaintenance(host string) bool {
+	return slices.ContainsFunc(f.Disarmed, func(d record.Disarmed) bool { return d.Parks && hostname.Matches(d.Host, host) })
 }
 
 // oneLine renders an error on one line. A joined error would otherwise take several.

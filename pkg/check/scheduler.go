@@ -126,7 +126,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		dest.zone, dest.aggregates, dest.instances = service.Zone, restrictionsOf(facts.Aggregates),
 			len(f.Cloud.Instances[h.Host].Value)
 		// A host in reserve is enabled when it is needed.
-		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value)
+		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value) && !f.isInMaintenance(h.Host)
 		dest.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !dest.traits[disabledTrait])
 		if _, inPlacement := p.Usage[h.ID]; !inPlacement || slices.Contains(avoided, h.Host) {
 			dest.usable = false

@@ -37,7 +37,14 @@ type Connection struct {
 	StoppedAt time.Time
 	// Fenced is true if the node was fenced since the cluster last connected to it.
 	Fenced bool
+	// FeedsWatchdog is true if the node runs sbd for watchdog fencing, which reads the CIB through the connection.
+	FeedsWatchdog bool
 }
+
+// BanResetsNode reports whether banning the connection would have the node's watchdog reset it. Without a disk, sbd
+// stands down only if the CIB has shown its node as shutting down (sbd-pacemaker.c, mon_cib_connection_destroy).
+// Pacemaker derives that from target-role, and not from a constraint (unpack.c, determine_remote_online_status).
+func (c Connection) BanResetsNode() bool { return c.FeedsWatchdog && c.State >= Connecting }
 
 // IsParked reports whether the node is parked.
 func (c Connection) IsParked() bool { return c.Parked != NotParked }
@@ -158,5 +165,7 @@ func connectionOf(c cibconfig.Config, times actionTimes, node string, member boo
 		Began:     times.monitored[node],
 		Parked:    departureOf(c, node),
 		Shielded:  c.IDs[shieldPrefix+node],
+
+		FeedsWatchdog: selfFences(c, node),
 	}
 }

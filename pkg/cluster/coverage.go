@@ -18,6 +18,14 @@ func ByWatchdog(c cibconfig.Config, node string) bool {
 		func(l cibconfig.Level) bool { return slices.Contains(l.Devices, Watchdog) })
 }
 
+// selfFences reports whether the cluster relies on a node's watchdog. With watchdog fencing that is true of all nodes,
+// unless a Watchdog device lists some.
+func selfFences(c cibconfig.Config, node string) bool {
+	device, configured := c.Primitive(Watchdog)
+	listsNodes := configured && device.HostCheck() == cibconfig.CheckStatic
+	return c.HasWatchdogFencing() && (!listsNodes || device.HasTarget(node))
+}
+
 // Coverage describes, from the cluster's configuration, whether the failure of each node would lead to a record.
 type Coverage struct {
 	// FencingOff is true if fencing is disabled. Option is the name of stonith-enabled in this Pacemaker version.

@@ -53,11 +53,11 @@ func (s *snapshots) Snapshot() status.Snapshot {
 	hosts := slices.DeleteFunc(slices.Clone(others.Known), func(h status.Host) bool {
 		return !h.HasRecord() && h.Phase != status.Unfenced
 	})
-	census := s.census()
-	if census == nil && s.inCluster() {
-		census = &status.Census{Starting: true}
+	others.Census = s.census()
+	if others.Census == nil && s.inCluster() {
+		others.Census = &status.Census{Starting: true}
 	}
-	return status.Snapshot{Hosts: others.AddTo(hosts), Census: census, NoQuorum: noQuorum}
+	return status.Snapshot{Hosts: others.AddTo(hosts), Census: others.Census, NoQuorum: noQuorum}
 }
 
 func (s *snapshots) inCluster() bool { return s.asked != nil }

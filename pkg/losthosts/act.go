@@ -53,6 +53,7 @@ const (
 	vetoNova         veto = "Nova does not prove that it is down"
 	vetoNoInstances  veto = "Nova has no running instance on it"
 	vetoNoProbe      veto = "its machine cannot be probed"
+	vetoResponds     veto = "its network still responds"
 	vetoNoSupervisor veto = "no supervisor runs on this controller"
 	vetoNoUptime     veto = "Nova does not provide the machine's uptime"
 	vetoOldBoot      veto = "the boot was more than an hour ago"

@@ -131,6 +131,9 @@ func Classify(f Facts) Account {
 			a.Census.Pending = append(a.Census.Pending, h.novaName())
 		case inMaintenance:
 			a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
+			if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
+				a.Census.Waiting = append(a.Census.Waiting, status.Waiting{Host: h.novaName(), Node: h.name, Down: down})
+			}
 		case unused:
 			a.Census.Unused = append(a.Census.Unused, h.novaName())
 		case recovering, sharesCause:
@@ -232,6 +235,8 @@ func (h host) judgeEvidence() condition {
 // judgeSilent classifies a host that Nova does not have up.
 func (h host) judgeSilent() condition {
 	switch on := h.machineIsOn(); {
+	case h.isAwayRebooting() && !h.isUp() && !h.count.provesNoneDown():
+		return notBack
 	case on && (!h.mayHaveRebooted() || h.count.provesNoneDown()):
 		return computeDown
 	case on:

@@ -63,6 +63,8 @@ const (
 
 	// shutDown: the host has left the cluster cleanly, and is off.
 	shutDown
+	// notBack: the host has announced a reboot, and has not returned. Its network may or may not answer.
+	notBack
 	// lost: the host is unreachable and sends no heartbeats, and the cluster has not fenced it.
 	lost
 	// rebooted: the host is up again without a record, and guests are off.
@@ -126,6 +128,7 @@ var namings = map[condition]naming{
 	resetUnproven:            {status.Watchdog, true},
 	resetOff:                 {status.Watchdog, true},
 	shutDown:                 {status.ShutDown, true},
+	notBack:                  {status.ShutDown, true},
 	lost:                     {status.Lost, true},
 	rebooted:                 {status.Rebooted, true},
 	computeDownAfterBoot:     {status.ComputeDown, true},

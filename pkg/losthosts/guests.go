@@ -235,6 +235,8 @@ func (h host) needsCount() bool {
 		return true
 	case h.disabledByOperator():
 		return !h.isHealthy() || h.cover.Gap
+	case h.isDownWhileDisarmed(): // that may last for weeks
+		return age >= idleInterval || h.count.at.Before(h.lastHeartbeat())
 	}
 	return !h.isUp() && !h.disarmed && (!h.machineIsOn() || h.mayHaveRebooted())
 }

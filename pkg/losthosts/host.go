@@ -158,6 +158,12 @@ func (h host) isMonitored() bool {
 
 func (h host) isParked() bool { return h.cover.Connection.IsParked() }
 
+// isAwayRebooting reports whether the host has announced a reboot, and its pacemaker_remote has not run since.
+func (h host) isAwayRebooting() bool { return h.cover.Connection.Parked == cluster.Rebooting }
+
+// isDownWhileDisarmed reports whether the host's guests have gone off while an operator lets them wait.
+func (h host) isDownWhileDisarmed() bool { return h.disarmed && h.wentOff && h.record == nil }
+
 // hasLeftCleanly reports whether the host may be out of the cluster by intent. Pacemaker fences a full member that
 // leaves in any other way.
 func (h host) hasLeftCleanly() bool {
@@ -189,10 +195,11 @@ func (h host) mayHaveRebooted() bool {
 	return h.left || reconnected || began.IsZero() && h.healthyAt.IsZero()
 }
 
-// disabledByOperator reports whether an operator has taken the host out of Nova's scheduling.
+// disabledByOperator reports whether an operator has taken the host out of Nova's scheduling. A maintenance has a veto of
+// its own, which must not outlast it while Nova is down.
 func (h host) disabledByOperator() bool {
 	s := h.nova.Service
-	return h.novaKnows() && s.DisabledByOperator() && s.DisabledReason != nova.ReserveReason
+	return h.novaKnows() && s.DisabledByOperator() && s.DisabledReason != nova.ReserveReason && !s.DisabledForMaintenance()
 }
 
 // wasForgotten reports whether the host is as 'nova-evac forget' leaves it.

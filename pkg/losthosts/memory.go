@@ -82,6 +82,8 @@ type absence struct {
 	leftCleanly, shutDown bool
 	// reboots is true if the host has announced a reboot.
 	reboots bool
+	// wentOff is true if the machine has been off since Nova last had the host up, even if it has booted since.
+	wentOff bool
 }
 
 // loss is when the cluster was first seen without a node. fencingOff is true if fencing has been disabled at any time
@@ -219,7 +221,7 @@ func (h host) noteAbsence() {
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
 		h.noteHealthy()
 		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
-		h.reboots = false
+		h.reboots, h.wentOff = false, false
 		if h.guests.complete && len(h.guests.off) == 0 {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}
@@ -227,7 +229,8 @@ func (h host) noteAbsence() {
 			h.doubtedSince = time.Time{}
 			return
 		}
-	case h.vetoes.Has(permit.Maintenance), !h.novaAnswered && h.isMonitored() && !h.left:
+	// The request that enables a host after its maintenance looks like a heartbeat, and must start no grace period.
+	case h.vetoes.Has(permit.Maintenance) && !h.wentOff, !h.novaAnswered && h.isMonitored() && !h.left:
 		h.doubtedSince = time.Time{}
 	}
 	h.doubtedSince = cmp.Or(h.doubtedSince, h.now)
@@ -256,7 +259,7 @@ func (h host) noteShutdown() {
 	dropped := !h.isParked() && h.cover.Connection.DroppedAt.After(h.droppedAt)
 	h.treatedAsFailure = h.treatedAsFailure || dropped || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
 		h.nova.Service.ForcedDown
-	h.reboots = (h.reboots || h.cover.Connection.Parked == cluster.Rebooting) && !h.node.Unclean && len(h.fencings) == 0
+	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	clean := (!h.healthyAt.IsZero() || h.isParked()) && !h.treatedAsFailure && !h.cover.Connection.Banned
 	switch {
 	case !clean:
@@ -273,4 +276,5 @@ func (h host) noteShutdown() {
 	}
 	off := h.unreachable() || !h.node.Remote && h.probe == cluster.NotProbed && !h.node.Online
 	h.shutDown = (h.shutDown || h.leftCleanly && off) && !h.machineIsOn()
+	h.wentOff = (h.wentOff || off) && !h.isUp()
 }

@@ -131,9 +131,12 @@ func (c condition) message(s subject) record.Message {
 	const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
 	switch c {
 	case shutDown:
-		return with(down, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate())
+		return with(down, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
+	case notBack:
+		return with(down, "Announced a reboot, and not back: %s.", s.outlook(),
+			record.Steps("Check its console.", s.waitOrEvacuate(false)))
 	case lost:
-		return with(down, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate())
+		return with(down, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
 	case rebooted:
 		return s.guestsAreOff()
 	case computeDownAfterBoot:
@@ -199,18 +202,23 @@ func (s subject) outlook() string {
 
 // waitOrEvacuate returns an operator's choices for hosts that are down, the safest first. disarm starts a transition, in
 // which Pacemaker fences a remote node that has left and is not parked. So those connections are stopped first.
-func (s subject) waitOrEvacuate() string {
+func (s subject) waitOrEvacuate(offerPowerOn bool) string {
 	wait := "nova-evac disarm " + s.arguments() + " --until 2h --reason REASON"
 	if connections := s.connectionsToStop(); len(connections) > 0 {
 		wait = record.Steps("crm resource stop "+argumentsOr("NODE...", connections)+" && "+wait,
 			"With pcs: 'pcs resource disable'. Start each connection after the boot.")
 	}
 	steps := []string{"To wait: " + wait, "Once it is back: nova-evac arm " + s.arguments()}
-	if s[0].isParked() || !s[0].node.Remote {
+	if offerPowerOn {
 		steps = append(steps, "To power it on: nova-evac admit "+s.arguments())
 	}
 	return record.Steps(append(steps,
 		"To evacuate, cutting its power even in firmware: nova-evac host --fence "+s.arguments())...)
+}
+
+// mayBePoweredOn reports whether admit would power the host on, and its power devices have not reported it as on.
+func (h host) mayBePoweredOn() bool {
+	return (h.isParked() || !h.node.Remote) && h.attempt.veto != vetoPowerOn
 }
 
 // isParked reports that hosts are parked, while no instance is known to be down.

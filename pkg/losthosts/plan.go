@@ -107,6 +107,8 @@ func (h host) fencingVeto() veto {
 		return vetoNova
 	case h.count.running == 0:
 		return vetoNoInstances
+	case h.probe.On():
+		return vetoResponds
 	case h.probe != cluster.Unreachable:
 		return vetoNoProbe
 	}

@@ -41,8 +41,8 @@ type Service struct {
 const AutoPrefix = "AUTO: "
 
 // DisabledByOperator reports whether somebody has decided that the host takes no instances. That includes reserved and
-// forgotten hosts. Neither a fencing nor a lost connection to libvirt is such a decision. The result means nothing
-// for a Partial service.
+// forgotten hosts, and those in maintenance. Neither a fencing nor a lost connection to libvirt is such a decision. The
+// result means nothing for a Partial service.
 func (s Service) DisabledByOperator() bool {
 	return !s.Enabled && !s.DisabledByUs() && !s.DisabledByNova()
 }

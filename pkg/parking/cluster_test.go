@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 const host, member = "compute-1", "ctl3"
@@ -22,6 +23,7 @@ const host, member = "compute-1", "ctl3"
 type fake struct {
 	*testing.T
 	cib    *cib.Memory
+	cloud  *novasim.Cloud
 	keeper *Keeper
 
 	mu         sync.Mutex
@@ -32,6 +34,7 @@ type fake struct {
 	away       []string
 	probe      cluster.ProbeResult
 	older      bool // a supervisor cannot unpark
+	novaHangs  bool
 	writes     []string
 	reads      int
 	probes     int
@@ -41,6 +44,7 @@ type fake struct {
 func simulate(t *testing.T, test func(f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		test(&fake{T: t, cib: &cib.Memory{}, probe: cluster.Connectable,
+			cloud:      novasim.New(novasim.Config{Hosts: []string{host, member}, RebuildTime: time.Minute}),
 			connection: cluster.Connection{State: cluster.Connected},
 			view: cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl1": true},
 				Nodes: map[string]cluster.Node{"ctl1": {Online: true}, member: {Online: true}, host: {Online: true, Remote: true}}}})

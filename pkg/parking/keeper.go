@@ -66,6 +66,8 @@ type Keeper struct {
 	wake loop.Wakeup
 	// changedAt is when the cluster was last known to have changed, in Unix nanoseconds.
 	changedAt atomic.Int64
+	// roster is that of the last read.
+	roster atomic.Pointer[Roster]
 
 	// Only the goroutine of Run uses the following fields.
 
@@ -78,7 +80,14 @@ type Keeper struct {
 }
 
 // NewKeeper returns a Keeper that is ready to run.
-func NewKeeper(o Options) *Keeper { return &Keeper{Options: o, wake: make(loop.Wakeup, 1)} }
+func NewKeeper(o Options) *Keeper {
+	k := &Keeper{Options: o, wake: make(loop.Wakeup, 1)}
+	k.roster.Store(&Roster{})
+	return k
+}
+
+// Roster returns the Roster as the Keeper has last read it. It does not block.
+func (k *Keeper) Roster() Roster { return *k.roster.Load() }
 
 // OnChange signals that the cluster's configuration or a resource may have changed. It does not block.
 func (k *Keeper) OnChange() {
@@ -213,6 +222,7 @@ func (k *Keeper) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	k.roster.Store(new(RosterOf(windows, coverage)))
 	memories := map[string]*memory{}
 	for _, n := range k.nodes {
 		memories[n.name] = n.memory

@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -21,7 +22,7 @@ import (
 const maintenancePoll = time.Second
 
 // Maintenance is an operator's way to work on machines. A host in maintenance has a window of disarm without an end,
-// which vetoes every automatic action, and is parked for as long as that lasts.
+// which vetoes every automatic action. For as long as that lasts, it is parked, and disabled in Nova.
 type Maintenance struct {
 	Cluster       Cluster
 	Disarmings    cib.Disarmings
@@ -30,38 +31,75 @@ type Maintenance struct {
 	Coverage      func(ctx context.Context) (cluster.Coverage, error)
 	BeingSwitched func(ctx context.Context) ([]string, error)
 	Probe         func(ctx context.Context, node string) (cluster.ProbeResult, error)
-	Now           func() time.Time
+	// Nova is nil if there is no client, and NovaErr then says why.
+	Nova    Nova
+	NovaErr error
+	// Directory resolves names against Nova's services.
+	Directory func(services []nova.Service) hostname.Directory
+	Now       func() time.Time
 	// Notice receives what the command waits for, whenever that changes.
 	Notice func(text string)
 }
 
 // Begin takes hosts into maintenance, and returns when nothing will switch their machines on or off. window has the
 // reason. nodes maps the name of each host's window to its node, or to "" for a host outside the cluster. The
-// maintenance stays in force if ctx ends first.
-func (m Maintenance) Begin(ctx context.Context, window record.Disarmed, nodes map[string]string) error {
+// result has the same keys. The maintenance stays in force if ctx ends first.
+func (m Maintenance) Begin(
+	ctx context.Context, window record.Disarmed, nodes map[string]string,
+) (map[string]InNova, error) {
+	hosts := slices.Sorted(maps.Keys(nodes))
 	view, err := m.View(ctx)
 	if err == nil {
 		err = checkCluster(ctx, m.Cluster.CanUnpark, view)
 	}
-	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
+	if err == nil {
+		err = m.checkWatchdogs(ctx, hosts, nodes)
 	}
+	if err != nil {
+		return nil, fmt.Errorf("nothing was changed: %w", err)
+	}
+	// Evacuations pause while the cluster has lost a host that Nova would schedule to, so Nova comes first.
+	m.eachService(ctx, hosts, m.disable)
 	window.Parks = true
 	// Any write starts a transition, which must not find a host unparked that has left already. The window follows
 	// before a supervisor can unpark the host.
-	for _, host := range slices.Sorted(maps.Keys(nodes)) {
+	for _, host := range hosts {
 		if view.Nodes[nodes[host]].Remote {
 			if err := m.Cluster.Park(ctx, nodes[host]); err != nil {
-				return err
+				return nil, err
 			}
 		}
 		window.Host = host
 		if err := m.Disarmings.Disarm(ctx, window); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	// A supervisor may just have decided to power a host on or to unpark it, so the state has to last.
-	return m.await(ctx, timing.AlertSettling, func() ([]string, error) { return m.obstacles(ctx, nodes) })
+	err = m.await(ctx, timing.AlertSettling, func() ([]string, error) { return m.obstacles(ctx, nodes) })
+	if err != nil {
+		return nil, err
+	}
+	return m.eachService(ctx, hosts, func(ctx context.Context, host *InNova) {
+		m.disable(ctx, host) // a return to service may have enabled it meanwhile
+		m.findGuests(ctx, host)
+	}), nil
+}
+
+// checkWatchdogs returns an error if parking one of the hosts would have its watchdog reset it.
+func (m Maintenance) checkWatchdogs(ctx context.Context, hosts []string, nodes map[string]string) error {
+	coverage, err := m.Coverage(ctx)
+	if err != nil {
+		return err
+	}
+	atRisk := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		return !coverage.Nodes[nodes[host]].Connection.BanResetsNode()
+	})
+	if len(atRisk) == 0 {
+		return nil
+	}
+	return fmt.Errorf("sbd would reset %s, with all guests, when the cluster disconnects. First run 'systemctl stop "+
+		"pacemaker_remote' there, which also stops sbd. Then repeat this command",
+		hostname.Abridged(atRisk, hostname.MaxNamed))
 }
 
 // obstacles returns what may still switch one of the hosts.
@@ -100,12 +138,14 @@ func isBeingSwitched(r cib.Stored) bool {
 }
 
 // End ends the windows, and returns when the cluster is connected to each parked host whose pacemaker_remote runs.
-// absent are the other parked hosts, which the supervisors unpark later.
-func (m Maintenance) End(ctx context.Context, windows []record.Disarmed) (absent []string, err error) {
+// absent are the other parked hosts, which the supervisors unpark later. inNova has no guests.
+func (m Maintenance) End(
+	ctx context.Context, windows []record.Disarmed,
+) (absent []string, inNova map[string]InNova, err error) {
 	var hosts []string
 	for _, window := range windows {
 		if err := m.Disarmings.Arm(ctx, window); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		hosts = append(hosts, window.Host)
 	}
@@ -113,7 +153,7 @@ func (m Maintenance) End(ctx context.Context, windows []record.Disarmed) (absent
 		absent, waiting, err = m.unconnected(ctx, hosts)
 		return waiting, err
 	})
-	return absent, err
+	return absent, m.eachService(ctx, hosts, m.enable), err
 }
 
 // unconnected returns the remote nodes whose pacemaker_remote does not run, and a phrase for each that the cluster is

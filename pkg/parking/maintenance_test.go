@@ -9,12 +9,14 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func (f *fake) maintenance(beingSwitched ...string) Maintenance {
 	return Maintenance{Cluster: f, Disarmings: f.cib, Records: f.cib, View: f.View, Coverage: f.Coverage, Probe: f.Probe,
 		BeingSwitched: func(context.Context) ([]string, error) { return beingSwitched, nil },
-		Now:           time.Now, Notice: func(string) {}}
+		Nova:          fakeNova{novasim.Direct{Cloud: f.cloud}, f}, Directory: directory,
+		Now: time.Now, Notice: func(string) {}}
 }
 
 func (f *fake) windows() []record.Disarmed {
@@ -54,11 +56,11 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 				c.state(f)
 				ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
 				defer cancel()
-				err := f.maintenance(c.switched...).Begin(ctx, record.Disarmed{At: time.Now(), Reason: "fans"}, map[string]string{host: host})
+				_, err := f.maintenance(c.switched...).Begin(ctx, record.Disarmed{At: time.Now(), Reason: "fans"}, map[string]string{host: host})
 				if c.returns && err != nil || !c.returns && !errors.Is(err, context.DeadlineExceeded) {
 					t.Errorf("got %v", err)
 				}
-				f.expectWrites(0, "park")
+				f.expectWrites(0, "disable", "park")
 				if w := f.windows(); len(w) != 1 || !w[0].Parks || w[0].Expired(time.Now().AddDate(9, 0, 0), "", time.Now()) {
 					t.Errorf("windows: %+v", w)
 				}
@@ -70,7 +72,7 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 func TestMaintenanceIsRefusedWhileASupervisorWouldIgnoreIt(t *testing.T) {
 	simulate(t, func(f *fake) {
 		f.older = true
-		if err := f.maintenance().Begin(f.Context(), record.Disarmed{}, map[string]string{host: host}); err == nil || len(f.windows()) > 0 {
+		if _, err := f.maintenance().Begin(f.Context(), record.Disarmed{}, map[string]string{host: host}); err == nil || len(f.windows()) > 0 {
 			t.Errorf("got %v, and the windows %v", err, f.windows())
 		}
 		f.expectWrites(0)
@@ -83,16 +85,17 @@ func TestMaintenanceEnds(t *testing.T) {
 			f.probe = probe
 			f.setState(cluster.Closed)
 			m := f.maintenance()
-			if err := m.Begin(f.Context(), record.Disarmed{}, map[string]string{host: host, member: member}); err != nil {
+			if _, err := m.Begin(f.Context(), record.Disarmed{}, map[string]string{host: host, member: member}); err != nil {
 				t.Fatal(err)
 			}
 			f.keep()
 			f.keeper.OnChange()
-			got, err := m.End(f.Context(), f.windows())
+			got, _, err := m.End(f.Context(), f.windows())
 			if err != nil || !slices.Equal(got, absent) || len(f.windows()) > 0 {
 				t.Errorf("absent: %v, %v; windows: %v", got, err, f.windows())
 			}
-			f.expectWrites(0, map[bool][]string{true: {"park", "unpark"}, false: {"park"}}[absent == nil]...)
+			unpark := map[bool][]string{true: {"unpark"}}[absent == nil]
+			f.expectWrites(0, slices.Concat([]string{"disable", "disable", "park"}, unpark, []string{"enable", "enable"})...)
 		})
 	}
 }

@@ -4,6 +4,8 @@
 // while somebody works on it. A constraint therefore bans the connection until pacemaker_remote runs again. The host is
 // then parked. It parks itself if it has the compute package (Depart), and otherwise a supervisor does (Keeper).
 //
+// A host in an operator's Maintenance is parked too, and disabled in Nova (Disabler).
+//
 // Pacemaker does not watch a parked host. Package losthosts names it, and decides whether it is fenced.
 package parking
 
@@ -163,7 +165,7 @@ func (n node) isBack() bool {
 func (n node) nextStep() step {
 	c := n.connection
 	switch {
-	case n.inMaintenance && n.state.Remote && !c.IsParked():
+	case n.inMaintenance && n.state.Remote && !c.IsParked() && !c.BanResetsNode():
 		return park
 	case n.needsProbe() && !c.IsParked() && (n.probe == cluster.Unreachable || n.probe == cluster.Reachable):
 		return park

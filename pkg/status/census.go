@@ -18,6 +18,8 @@ type Census struct {
 	Pending []string `json:"pending,omitempty"`
 	// Maintenance are the hosts that are down or not monitored during a maintenance.
 	Maintenance []string `json:"maintenance,omitempty"`
+	// Waiting are those of them whose instances are down.
+	Waiting []Waiting `json:"waiting,omitempty"`
 	// Unused are the hosts that an operator has disabled in Nova while they were empty, or has had forgotten.
 	Unused []string `json:"unused,omitempty"`
 	// Unhealthy are the hosts with a bad health attribute, which evacuations avoid. They may have an entry, too.
@@ -26,6 +28,15 @@ type Census struct {
 	NovaUnavailable bool `json:"nova_unavailable,omitempty"`
 	// Starting is true until the hosts have been checked for the first time.
 	Starting bool `json:"starting,omitempty"`
+}
+
+// Waiting is a host that has gone off during a maintenance window, with running instances.
+type Waiting struct {
+	// Host is its name in Nova, and Node that in the cluster.
+	Host string `json:"host"`
+	Node string `json:"node"`
+	// Down is the number of those instances.
+	Down int `json:"down"`
 }
 
 // isComplete reports whether the census proves that no host without an entry has instances that are down. A nil census

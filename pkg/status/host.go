@@ -74,7 +74,8 @@ const (
 	Watchdog Cause = "watchdog"
 	// Rebooted: the host is up again, and its guests are off.
 	Rebooted Cause = "rebooted"
-	// ShutDown: the host has left the cluster cleanly and is off, so Pacemaker sees no reason to fence it.
+	// ShutDown: the host has left the cluster cleanly and is off, or is not back from a reboot that it has announced.
+	// Pacemaker sees no reason to fence it.
 	ShutDown Cause = "shut_down"
 	// Lost: the host is unreachable and sends no heartbeats, and Pacemaker has not fenced it.
 	Lost Cause = "lost"
@@ -143,7 +144,9 @@ func (h Host) inProgress() bool { return h.Phase == record.Fenced || h.Phase == 
 // down returns how many of the host's instances are down. counted is false if they have not been counted yet.
 func (h Host) down() (n int, counted bool) {
 	switch {
-	case h.Phase == Disarmed, h.Phase == Unprotected, h.Phase == Verifying:
+	case h.Phase == Disarmed:
+		return h.Total, true
+	case h.Phase == Unprotected, h.Phase == Verifying:
 		return 0, true
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true

@@ -72,10 +72,29 @@ func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
 	return hosts
 }
 
+// withWaiting adds the instances that are down during a maintenance window to the window's entry: that of their host, or
+// else that of the whole cloud.
+func withWaiting(hosts []Host, census *Census) []Host {
+	if census == nil {
+		return hosts
+	}
+	for _, w := range census.Waiting {
+		n := slices.IndexFunc(hosts, func(h Host) bool { return h.Host == w.Node || hostname.Matches(h.Host, w.Host) })
+		if n < 0 {
+			n = slices.IndexFunc(hosts, func(h Host) bool { return h.Host == record.AllHosts })
+		}
+		if n >= 0 && hosts[n].Phase == Disarmed {
+			hosts[n].Total += w.Down
+		}
+	}
+	return hosts
+}
+
 // Unrecorded has the sources of the entries of status that are neither recorded nor unfenced.
 type Unrecorded struct {
-	// Known is the local supervisor's view.
-	Known []Host
+	// Known and Census are the local supervisor's view.
+	Known  []Host
+	Census *Census
 	// Asked are the hosts in their grace period before fencing.
 	Asked         []Host
 	Disarmed      []record.Disarmed
@@ -84,7 +103,8 @@ type Unrecorded struct {
 
 // AddTo adds the entries to the recorded and unfenced hosts. Of several entries for a host, the most urgent one wins.
 func (u Unrecorded) AddTo(hosts []Host) []Host {
-	hosts = WithUnprotected(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Known)
+	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census)
+	hosts = WithUnprotected(hosts, u.Known)
 	return WithNewestVerifications(hosts, u.Verifications, u.Known)
 }
 

@@ -351,3 +351,26 @@ func TestStatusIsCurrentAfterAChange(t *testing.T) {
 		}
 	})
 }
+
+func TestAHostThatIsNotBackFromItsRebootGetsOnePage(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.park("compute-1", cluster.Rebooting)
+		s.enterFirmware()
+		for _, probe := range []cluster.ProbeResult{cluster.Reachable, cluster.Unreachable, cluster.Reachable} {
+			s.setProbeResult("compute-1", probe)
+			time.Sleep(30 * time.Minute)
+			s.expectListed("compute-1 unfenced shut_down")
+			page := s.pageOf()
+			for _, want := range []string{"Announced a reboot, and not back", "console", "To wait", "host --fence compute-1"} {
+				if !strings.Contains(page, want) || strings.Contains(page, "To power it on") {
+					s.Errorf("the page lacks %q, or would power on a machine that is on: %s", want, page)
+				}
+			}
+		}
+		s.expectPower(nil, nil)
+		if n := s.timesLogged("Announced a reboot, and not back"); n != 1 {
+			s.Errorf("it was reported %d times", n)
+		}
+	})
+}

@@ -60,8 +60,8 @@ func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) 
 	s.probes.observeFenced(r, result.On(), s.probes.isOff(r.NodeName(), s.Now()), s.tooEarlyToBoot(r), s.Now())
 }
 
-// lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, and to which Nova's scheduler
-// would still send instances.
+// lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, or that are in maintenance,
+// and to which Nova's scheduler would still send instances.
 func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	// It is called before every request, and usually no loss is recent.
 	cloud := sync.OnceValue(func() hostname.Directory { return s.cloud(services) })
@@ -88,6 +88,13 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 		heardSince := cloud().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
 		if !view.Nodes[node].Live() || !heardSince {
 			add(m)
+		}
+	}
+	if roster := s.lastRoster(); roster.HasMaintenance() { // the disabler has seen these services, and is about to act
+		for host, service := range roster.InMaintenance(cloud()) {
+			if history.Usable(service) {
+				hosts = append(hosts, host)
+			}
 		}
 	}
 	slices.Sort(hosts)

@@ -82,7 +82,7 @@ func (s *healthSite) flap(host string, bad, good time.Duration, times int) {
 }
 
 // timesLogged returns how many of the supervisors' log entries contain a text.
-func (s *healthSite) timesLogged(text string) (n int) {
+func (s *site) timesLogged(text string) (n int) {
 	for _, e := range s.log.AllEntries() {
 		n += strings.Count(e.Message, text)
 	}

@@ -36,14 +36,18 @@ func (s *Supervisor) newKeeper() *parking.Keeper {
 	})
 }
 
-// notifyingMonitor wraps the query of Nova's services, so that the monitor gets every result and needs no poll of its own.
-func (s *Supervisor) notifyingMonitor(
+// notifyingLoops wraps the query of Nova's services, so that the monitor and the disabler get every result, and need no
+// poll of their own.
+func (s *Supervisor) notifyingLoops(
 	list func(context.Context) ([]nova.Service, error),
 ) func(context.Context) ([]nova.Service, error) {
 	return func(ctx context.Context) ([]nova.Service, error) {
 		services, err := list(ctx)
 		if s.monitor != nil {
 			s.monitor.OnServices(services, err)
+		}
+		if s.disabler != nil && err == nil {
+			s.disabler.OnServices(services)
 		}
 		return services, err
 	}

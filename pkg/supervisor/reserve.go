@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
@@ -60,6 +61,14 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 	if err != nil {
 		return "", err
 	}
+	inMaintenance, err := s.readMaintenance(ctx, services)
+	if err != nil {
+		return "", err
+	}
+	services = slices.DeleteFunc(slices.Clone(services), func(one nova.Service) bool {
+		_, excluded := inMaintenance[one.Host]
+		return excluded && one.Host != dead // the dead host's zone selects the reserve
+	})
 	next, found := rules.NextReserve(s.Reserve, dead, services, aggregates)
 	found = found && lacking > 0
 	for _, one := range services {

@@ -58,13 +58,7 @@ func (c *claim) returnToService() error {
 	if service, err = c.awaitService("is not up", func(s nova.Service) bool { return s.Up }); err != nil {
 		return err
 	}
-	switch {
-	case service.Marked() && service.DisabledByUs() && !service.DisabledByNova():
-		err = c.enable(service)
-	case service.Marked():
-		err = c.unmark(service)
-	}
-	if err != nil {
+	if service, err = c.removeMarker(service); err != nil {
 		return err
 	}
 	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), marker)
@@ -90,6 +84,8 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	switch {
+	case service.DisabledForMaintenance():
+		c.log.Info("the host is back; it stays disabled until its maintenance ends")
 	case service.DisabledByOperator():
 		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
 	case service.DisabledByNova():
@@ -101,15 +97,32 @@ func (c *claim) returnToService() error {
 	return nil
 }
 
-func (c *claim) enable(service nova.Service) error {
+// removeMarker removes the trace of the fencing from a host that is up, and returns its service after that. A host that
+// nova-evac has disabled is enabled, unless it is in maintenance.
+func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
+	isOurs := service.DisabledByUs() && !service.DisabledByNova() || service.DisabledForMaintenance()
+	switch {
+	case !service.Marked():
+		return service, nil
+	case !isOurs:
+		return service, c.unmark(service)
+	}
+	inMaintenance, err := c.s.readMaintenance(c.ctx, []nova.Service{service})
+	if err != nil {
+		return service, err
+	}
 	if err := c.s.CheckQuorum(); err != nil {
-		return err
+		return service, err
+	}
+	if len(inMaintenance) > 0 {
+		service.DisabledReason = nova.MaintenanceReason
+		return service, c.s.Nova.Disable(context.WithoutCancel(c.ctx), service, service.DisabledReason)
 	}
 	if err := c.s.Nova.Enable(context.WithoutCancel(c.ctx), service); err != nil {
-		return err
+		return service, err
 	}
-	_, err := c.awaitService("is not enabled", func(s nova.Service) bool { return s.Enabled })
-	return err
+	// A maintenance may begin at once, and waits for this claim.
+	return c.awaitService("is not enabled", func(s nova.Service) bool { return s.Enabled || s.AwaitsEndOfMaintenance() })
 }
 
 // unmark removes the marker from a host that is up, and stays disabled.

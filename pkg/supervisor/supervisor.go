@@ -112,6 +112,8 @@ type Options struct {
 	Recovery losthosts.Recovery
 	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.
 	Parking parking.Cluster
+	// Roster reads which hosts are in maintenance. Optional.
+	Roster func(ctx context.Context) (parking.Roster, error)
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -169,6 +171,8 @@ type Supervisor struct {
 	monitor *losthosts.Monitor
 	// keeper parks and unparks hosts. It is nil without a monitor, or without Parking.
 	keeper *parking.Keeper
+	// disabler keeps the hosts in maintenance disabled in Nova. It is nil without a keeper, or without Roster.
+	disabler *parking.Disabler
 	// verifications are the latest results of the verifier.
 	verifications atomic.Pointer[[]verify.Verification]
 
@@ -204,9 +208,10 @@ func New(o Options) *Supervisor {
 	s.views = share(s, s.queryView)
 	s.guardResults = share(s, s.evaluateGuard)
 	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
-	s.Nova = sharedNova{o.Nova, share(s, s.notifyingMonitor(o.Nova.Services))}
+	s.Nova = sharedNova{o.Nova, share(s, s.notifyingLoops(o.Nova.Services))}
 	s.monitor = s.newMonitor()
 	s.keeper = s.newKeeper()
+	s.disabler = s.newDisabler()
 	s.beat()
 	return s
 }
@@ -228,6 +233,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.keeper != nil {
 		watching.Go(func() { s.keeper.Run(ctx) })
+	}
+	if s.disabler != nil {
+		watching.Go(func() { s.disabler.Run(ctx) })
 	}
 	if s.Power != nil {
 		watching.Go(func() { s.watchDestinations(ctx) })

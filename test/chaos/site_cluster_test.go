@@ -55,6 +55,9 @@ type siteHost struct {
 	// shutDownAt is when an operator shut the host down, and obvious is true once no supervisor can have missed that.
 	shutDownAt      time.Time
 	shutdownIsKnown bool
+	// hasOperator is true while an operator is at work on the host. inMaintenance is true from the return of that
+	// operator's command until the one that ends the maintenance.
+	hasOperator, inMaintenance bool
 	departure
 }
 
@@ -68,7 +71,7 @@ type site struct {
 	*world
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
-	noRevisions                                 bool
+	noRevisions, noDisabling, noCatchUp         bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool

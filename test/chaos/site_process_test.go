@@ -50,6 +50,9 @@ func (s *site) start(node string) {
 	if !s.noParking {
 		o.Parking = p
 	}
+	if !s.noDisabling && !s.noCatchUp {
+		o.Roster = p.Roster
+	}
 	if s.blind {
 		o.Coverage = nil
 	}
@@ -163,7 +166,10 @@ func (p *siteProcess) ForceUp(ctx context.Context, service nova.Service) error {
 }
 
 func (p *siteProcess) Evacuate(ctx context.Context, id, dest string) error {
-	return p.change("evacuate "+id, func() error { return p.Direct.Evacuate(ctx, id, dest) })
+	return p.change("evacuate "+id, func() error {
+		p.checkNoHostIsInMaintenance(id, dest)
+		return p.Direct.Evacuate(ctx, id, dest)
+	})
 }
 
 func (p *siteProcess) Reboot(ctx context.Context, id string) error {

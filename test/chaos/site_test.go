@@ -87,6 +87,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 			s.log("FAULT: %s (%s)", fault.name, h.name)
 			faults.Go(func() { fault.inject(s, about, h) })
 			faults.Go(func() { s.mayObject(about, h) })
+			faults.Go(func() { s.mayMaintain(about) })
 			s.pause("next "+about, time.Second, time.Duration(s.chance("gap "+about)*float64(25*time.Minute))+2*time.Second)
 		}
 		faults.Wait()
@@ -96,6 +97,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		s.haltGuests()
 		s.operateUntilRecovered()
 		s.checkDisks()
+		s.checkMaintenancesAreUndone()
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
@@ -582,6 +584,8 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 6},
 		{"the revision of a connection", func(s *site) { s.noRevisions, s.packaged = true, true }, "about to stop", 8},
 		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 12},
+		{"disabling a host in maintenance", func(s *site) { s.noDisabling = true }, "which is in maintenance", 43},
+		{"catching up with its end", func(s *site) { s.noCatchUp = true }, "still disabled after its maintenance", 22},
 		{"nova-compute's own disabled_reason", func(s *site) { s.noAuto = true }, "only its nova-compute has disabled it", 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -58,7 +58,8 @@ func (s *site) mayObject(about string, h *siteHost) {
 	}
 	possible := false
 	s.locked(func() {
-		possible = !s.clusterDown && !s.has(v.kind, v.host) && !(h.member && v.kind == stoppedConnection)
+		isRefused := h.member && v.kind == stoppedConnection || h.hasOperator && v.kind == disarming
+		possible = !s.clusterDown && !s.has(v.kind, v.host) && !isRefused
 	})
 	if !possible || s.setVeto(v, true) != nil {
 		return

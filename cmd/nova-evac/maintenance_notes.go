@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/screen"
+)
+
+// This file words what 'nova-evac maintenance' has found in Nova.
+
+// printNotes writes to standard error, because scripts read one line for each host from standard output.
+func printNotes(c *cli.Context, host string, notes []string) {
+	for _, note := range notes {
+		fmt.Fprintf(c.App.ErrWriter, "%s: %s\n", host, screen.OneLine(note))
+	}
+}
+
+// notesAtBeginning returns what an operator has to know before switching a host off.
+func notesAtBeginning(host parking.InNova) (notes []string) {
+	if host.Err != nil {
+		notes = append(notes, fmt.Sprintf("it could not be disabled in Nova, and may get instances until a supervisor "+
+			"has done that: %v", host.Err))
+	}
+	if len(host.Running) > 0 {
+		notes = append(notes, "these guests run there, and go down with it: "+describeServers(host.Running))
+	}
+	if len(host.Arriving) > 0 {
+		notes = append(notes, "these instances are arriving there: "+describeServers(host.Arriving))
+	}
+	if host.GuestsErr != nil {
+		notes = append(notes, fmt.Sprintf("other guests may run or arrive there: %v", host.GuestsErr))
+	}
+	if host.Service.ID == "" {
+		notes = append(notes, "it is unknown which guests run there")
+	}
+	return notes
+}
+
+// notesAtEnd returns why a host is not enabled after its maintenance, if it is not.
+func notesAtEnd(host parking.InNova) []string {
+	switch s := host.Service; {
+	case host.Err != nil:
+		return []string{fmt.Sprintf("it could not be enabled in Nova; a supervisor does that later: %v", host.Err)}
+	case s.Enabled, s.AwaitsEndOfMaintenance():
+		return nil
+	case s.DisabledByUs(), s.DisabledForMaintenance():
+		return []string{"it stays disabled in Nova until it has returned to service: see 'nova-evac status'"}
+	}
+	return []string{fmt.Sprintf("it stays disabled in Nova, with the reason %q", host.Service.OperatorReason())}
+}
+
+func describeServers(servers []nova.Server) string {
+	var names []string
+	for _, i := range servers {
+		names = append(names, fmt.Sprintf("%s (%s)", i.QuotedName(), i.ID))
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,39 @@
+package supervisor
+
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
+)
+
+// This file keeps instances off the hosts in 'nova-evac maintenance'.
+
+func (s *Supervisor) newDisabler() *parking.Disabler {
+	if s.keeper == nil || s.Roster == nil {
+		return nil
+	}
+	return parking.NewDisabler(parking.DisablerOptions{
+		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.Roster, Directory: s.cloud, EnsureQuorum: s.ensureQuorum,
+		Now: s.Now, Log: s.Log,
+	})
+}
+
+// lastRoster returns the roster of a few seconds ago, whatever the state of Nova. It is empty if this supervisor
+// disables no hosts.
+func (s *Supervisor) lastRoster() parking.Roster {
+	if s.disabler == nil {
+		return parking.Roster{}
+	}
+	return s.keeper.Roster()
+}
+
+// readMaintenance returns those of services whose hosts are in maintenance now, by host. It precedes each request that
+// enables a host.
+func (s *Supervisor) readMaintenance(ctx context.Context, services []nova.Service) (map[string]nova.Service, error) {
+	if s.Roster == nil {
+		return nil, nil
+	}
+	roster, err := s.Roster(ctx)
+	return roster.InMaintenance(s.cloud(services)), err
+}
