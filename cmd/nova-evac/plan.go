@@ -49,6 +49,9 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 		return plan, err
 	}
 	warnOfUnknownPolicy(c, conn.cfg)
+	for _, d := range conn.cfg.Supervisor.Policy.Rules.Dangling(c.Context, conn.nova) {
+		fmt.Fprintf(c.App.ErrWriter, "nova-evac: %v\n", d)
+	}
 	host, settings := h.Service.Host, conn.cfg.Supervisor
 	facts := check.Facts{Now: time.Now().UTC(), Cloud: &check.Cloud{Reached: true}, Supervisor: settings}
 	facts.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))

@@ -230,6 +230,9 @@ func (s *clusterSetup) input(text []byte, assigned config.Assignments) (setup.In
 	if in.Services, err = client.Services(s.ctx); err != nil {
 		return in, fmt.Errorf("%w -> %s", err, check.Advice(err))
 	}
+	for _, d := range cfg.Supervisor.Policy.Rules.Dangling(s.ctx, client) {
+		s.note("%v", d)
+	}
 	hypervisors, err := client.Hypervisors(s.ctx)
 	if err != nil {
 		s.note("Cannot determine which Nova hosts serve Ironic, whose machines are not evacuated (%v). "+

@@ -14,7 +14,7 @@ const (
 	// cleanly, its power devices must report it as off, or `absence_timeout` must have expired.
 	FenceGone Action = "fence a host that is gone"
 	// FenceUnhealthy: an attribute of `health_attributes` has been bad on it alone for `fence_unhealthy_after`, which is
-	// off by default, and all its running instances can move.
+	// off by default, and all its running instances can move. At most one host in an hour.
 	FenceUnhealthy Action = "fence a host that does not work"
 	// FenceNoBoot: it was powered on for instances that could move, and gives no sign of life for 15 minutes.
 	FenceNoBoot Action = "fence a host that does not boot"

@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,6 +39,13 @@ const (
 	// OpenStack's InstanceHA, from 1 to 1000. Its default, 500, is the default tier.
 	ByPriority = "priority"
 )
+
+// String returns the rule as it is written.
+func (r TierRule) String() string {
+	written := r.Selector
+	written.Action = cmp.Or(r.By, strconv.Itoa(r.Tier))
+	return written.String()
+}
 
 // Of returns the tier of an instance.
 func (t Tiers) Of(s nova.Server) int {

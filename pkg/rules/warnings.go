@@ -1,11 +1,9 @@
 package rules
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -52,9 +50,7 @@ func (l List) Warnings() (warnings []string) {
 // Warnings is like List.Warnings.
 func (t Tiers) Warnings() (warnings []string) {
 	for _, r := range t {
-		written := r.Selector
-		written.Action = cmp.Or(r.By, strconv.Itoa(r.Tier))
-		warnings = appendWarning(warnings, written.String(), r.Selector)
+		warnings = appendWarning(warnings, r.String(), r.Selector)
 	}
 	return warnings
 }

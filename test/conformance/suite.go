@@ -457,6 +457,15 @@ func (s *suite) doors() {
 	version, err := s.client.Microversion(s.Context())
 	s.must(err)
 	s.is("our client's microversion", strings.HasPrefix(version, "2.9"), true)
+
+	ids, err := s.client.ProjectsNamed(s.Context(), s.Project)
+	s.must(err)
+	s.is("projects of our name", len(ids), 1)
+	for _, id := range append(ids, s.Project) {
+		exists, err := s.client.HasProject(s.Context(), id)
+		s.must(err)
+		s.is("a project is found by its ID, and not by its name", exists, id != s.Project)
+	}
 }
 
 // The servers of states: the state of each when its host dies, and the result.
@@ -793,6 +802,9 @@ func (s *suite) course() {
 	room, err := s.client.AllocatedHosts(s.Context(), id)
 	s.must(err)
 	s.is("placement's allocations", room, []string{dest, source})
+	arriving, err := s.client.AllocationsOn(s.Context(), dest)
+	s.must(err)
+	s.is("the destination's allocations", slices.Contains(arriving, id), true)
 
 	time.Sleep(time.Second) // Launched is in whole seconds, and has to be later at the end
 	second := s.action(id, fmt.Sprintf(`{"evacuate":{"host":%q}}`, "nosuch"))

@@ -101,6 +101,33 @@ func (s *Server) authenticate(r *request) (any, error) {
 	return reply{code: http.StatusCreated, headers: headers, body: object{"token": answer}}, nil
 }
 
+func (s *Server) projects() []named {
+	return []named{{ID: adminProject, Name: s.cfg.Project}, {ID: tenant, Name: "tenant"}}
+}
+
+// listProjects is GET /v3/projects.
+func (s *Server) listProjects(r *request) (any, error) {
+	if !r.admin {
+		return keystoneError(403, "Forbidden", "You are not authorized to perform the requested action."), nil
+	}
+	name := r.URL.Query().Get("name")
+	return object{"projects": slices.DeleteFunc(s.projects(), func(p named) bool { return name != "" && p.Name != name }),
+		"links": object{"self": r.base + "/v3/projects", "previous": nil, "next": nil}}, nil
+}
+
+// showProject is GET /v3/projects/{id}.
+func (s *Server) showProject(r *request) (any, error) {
+	if !r.admin {
+		return s.listProjects(r)
+	}
+	for _, p := range s.projects() {
+		if p.ID == r.PathValue("id") {
+			return object{"project": p}, nil
+		}
+	}
+	return keystoneError(404, "Not Found", "Could not find project: "+r.PathValue("id")+"."), nil
+}
+
 func keystoneError(code int, title, message string) reply {
 	return reply{code: code, body: object{"error": object{"code": code, "title": title, "message": message}}}
 }

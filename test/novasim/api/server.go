@@ -104,10 +104,12 @@ func (s *Server) routes() {
 		handle handler
 	}
 	for pattern, r := range map[string]route{
-		"GET /{$}":             {"version", s.versions},
-		"GET /v3":              {"version", s.keystoneVersion},
-		"GET /v3/{$}":          {"version", s.keystoneVersion},
-		"POST /v3/auth/tokens": {"keystone", s.authenticate},
+		"GET /{$}":              {"version", s.versions},
+		"GET /v3":               {"version", s.keystoneVersion},
+		"GET /v3/{$}":           {"version", s.keystoneVersion},
+		"POST /v3/auth/tokens":  {"keystone", s.authenticate},
+		"GET /v3/projects":      {"projects", s.withToken(s.listProjects)},
+		"GET /v3/projects/{id}": {"projects", s.withToken(s.showProject)},
 
 		"GET /v2.1":                                               {"version", s.novaVersion},
 		"GET /v2.1/{$}":                                           {"version", s.novaVersion},
