@@ -29,12 +29,19 @@ clones: {description: The supervisors' resources., type: list, returned: success
 resources: {description: All resources of nova-evac., type: list, returned: success}
 remove_devices: {description: Those that delete the collection's fence devices., type: list, returned: success}
 unhook: {description: The commands that take nova-evac out of the fencing., type: list, returned: success}
+confine:
+  description: While there is no remote node, the resources that would run on one, each with the command that bans it.
+  type: list
+  returned: success
 remove: {description: Those that delete its stopped resources., type: list, returned: success}
 """
 
 OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience")
 OWN_DEVICE = "created by nova_evac.ha"
 NO_SUCH_ATTRIBUTE = 78
+# These may run on compute hosts: the probes that pkg/cibconfig/probes.go knows, and our own, which setup places.
+UNCONFINED = ("ping", "pingd", "ethmonitor", "storage-mon", "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART",
+              "nova-evacuate", "nova-evac-gate", "NovaEvacuate")
 
 
 def online_nodes(state: ElementTree.Element) -> list[str]:
@@ -65,6 +72,33 @@ def resources_of(config: ElementTree.Element, agents: tuple[str, ...]) -> list[s
     """Returns the primitives of these agents, or their clones. A group may have other members, and is left out."""
     return [top.attrib["id"] for top in config.iterfind("resources/*")
             if any(p.get("type") in agents for p in [top, *(top.findall("primitive") if top.tag == "clone" else [])])]
+
+
+def ban_from_remote_nodes(resource: str) -> ElementTree.Element:
+    name = f"{resource}-off-remote-nodes"
+    ban = ElementTree.Element("rsc_location", {"id": name, "rsc": resource, "resource-discovery": "never"})
+    rule = ElementTree.SubElement(ban, "rule", id=f"{name}-rule", score="-INFINITY")
+    ElementTree.SubElement(rule, "expression", id=f"{name}-kind", attribute="#kind", operation="eq", value="remote")
+    return ban
+
+
+def confine(config: ElementTree.Element) -> list[dict[str, object]]:
+    templates = {template.get("id"): template for template in config.iter("template")}
+
+    def agents(resource: ElementTree.Element) -> list[ElementTree.Element]:
+        return [templates.get(p.get("template"), p) for p in resource.iter("primitive")]
+
+    def may_run_anywhere(resource: ElementTree.Element) -> bool:
+        exempt = [a.get("class") == "stonith" or a.get("type") in UNCONFINED for a in agents(resource)]
+        return resource.tag == "bundle" or not all(exempt)
+
+    if any((a.get("provider"), a.get("type")) == ("pacemaker", "remote") for a in agents(config)):
+        return []
+    existing = {constraint.get("id") for constraint in config.iterfind("constraints/*")}
+    bans = [ban_from_remote_nodes(top.attrib["id"]) for top in config.iterfind("resources/*") if may_run_anywhere(top)]
+    create = ["cibadmin", "--create", "--scope", "constraints", "--xml-text"]
+    return [{"resource": ban.get("rsc"), "command": [*create, ElementTree.tostring(ban, encoding="unicode")]}
+            for ban in bans if ban.get("id") not in existing]
 
 
 def delete(xpath: str) -> list[str]:
@@ -123,6 +157,7 @@ def main() -> None:
         versions=sorted(set(re.findall(r'value="([^"]+)"', versions)) - {"(null)"}),
         clones=resources_of(config, ("nova-evacuate",)),
         resources=resources,
+        confine=confine(config),
         unhook=unhook(config),
         remove=[delete(f"//alert[@id='{a.get('id')}']") for a in config.iter("alert")
                 if a.get("path", "").endswith("/nova-evac")] + remove(config, resources),

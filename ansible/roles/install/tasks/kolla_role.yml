@@ -20,6 +20,9 @@
         nova_evac_absent: "{{ nova_evac_cluster.nodes | difference(nova_evac_cluster.online) }}"
       run_once: true
 
+    - name: Confine the resources that exist
+      ansible.builtin.import_tasks: confine.yml
+
     - name: Disable fencing
       ansible.builtin.command:
         argv: "{{ nova_evac_prefix + ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'] }}"

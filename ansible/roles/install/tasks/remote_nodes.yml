@@ -33,6 +33,9 @@
   ansible.builtin.import_tasks: fence_devices.yml
   vars: {nova_evac_fenced: "{{ nova_evac_with_bmc | selectattr('is_controller') }}"}
 
+- name: Confine the resources that exist
+  ansible.builtin.import_tasks: confine.yml
+
 - name: Create the remote nodes
   ansible.builtin.command:
     cmd: cibadmin --create --scope resources --xml-pipe
