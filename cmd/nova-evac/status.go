@@ -36,6 +36,8 @@ func statusCommand() *cli.Command {
 			},
 			durationFlag(waitFlag, "wait at most this `TIME` until the named hosts, or all, are protected; "+
 				"exit with 3 if they are not"),
+			&cli.StringSliceFlag{Name: allowFlag,
+				Usage: "with --" + waitFlag + ": accept that the fence devices of this `NODE` fail. May be repeated"},
 			statusFormats.flag("")),
 		Action: showStatus,
 	}

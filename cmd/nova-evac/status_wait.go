@@ -15,12 +15,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// waitFlag is the option of status that waits until hosts are protected.
-const waitFlag = "wait-protected"
+// waitFlag is the option of status that waits until hosts are protected, and allowFlag names exceptions to that.
+const waitFlag, allowFlag = "wait-protected", "allow-unfenceable"
 
 // checkWaitFlags rejects what cannot be combined with waitFlag.
 func checkWaitFlags(c *cli.Context, format string) error {
 	switch {
+	case !c.IsSet(waitFlag) && c.IsSet(allowFlag):
+		return misuse("status: --%s requires --%s", allowFlag, waitFlag)
 	case !c.IsSet(waitFlag):
 	case durationOf(c, waitFlag) <= 0:
 		return misuse("status: --%s needs a time limit above 0, such as 10m", waitFlag)
@@ -41,7 +43,7 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 	defer cancel()
 	obstacle := error(&exitError{exitNotYet, errors.New("the cluster or Nova has not answered")})
 	for range loop.Every(ctx, watchInterval, loop.Immediately) {
-		protected, err := r.requireProtection(ctx, c.Args().Slice())
+		protected, err := r.requireProtection(ctx, c.Args().Slice(), c.StringSlice(allowFlag))
 		if err == nil {
 			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(protected, hostname.MaxNamed))
 			return nil
@@ -57,7 +59,8 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 }
 
 // requireProtection returns the named hosts, or all, if they are protected now. Otherwise the error says why not.
-func (r *statusReader) requireProtection(ctx context.Context, names []string) ([]string, error) {
+// The fence devices of the nodes in unfenceable may fail.
+func (r *statusReader) requireProtection(ctx context.Context, names, unfenceable []string) ([]string, error) {
 	notYet := func(format string, args ...any) error { return &exitError{exitNotYet, fmt.Errorf(format, args...)} }
 	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil {
@@ -72,7 +75,7 @@ func (r *statusReader) requireProtection(ctx context.Context, names []string) ([
 		return nil, err
 	}
 	shown := status.Snapshot{Hosts: hosts, Census: r.supervisor.Census, NoQuorum: !view.Quorum}
-	switch p := shown.Protection(names...); {
+	switch p := shown.AllowingUnfenceable(unfenceable).Protection(names...); {
 	case r.supervisor.Degraded != "":
 		return nil, notYet("the supervisor of %s cannot evacuate: %s", r.supervisor.Node, r.supervisor.Degraded)
 	case p.IsComplete():

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -78,10 +79,10 @@ const (
 	Level Topic = "level"
 	// Hook: a fence_nova_evac that is missing, stopped, failing or disabled by record_only; an unknown parameter.
 	Hook Topic = "hook"
-	// Power: a fence device that is stopped or failing; a fenced compute host that reboots immediately; a fenced
-	// controller that stays off; a controller without a fence device; compute hosts that only a BMC can power off;
-	// retries that are missing, or that delay a fallback level; devices that are restarted while unreachable, or
-	// whose failures expire; a device that fences no cluster node.
+	// Power: no compute host that can be fenced; a fence device that is stopped or failing; a fenced compute host that
+	// reboots immediately; a fenced controller that stays off; a controller without a fence device; compute hosts that
+	// only a BMC can power off; retries that are missing, or that delay a fallback level; devices that are restarted
+	// while unreachable, or whose failures expire; a device that fences no cluster node.
 	Power Topic = "power"
 	// Patience: Pacemaker limits that are too low for fence_nova_patience, which probes unreachable hosts before
 	// their power is cut; resources that it exposes to split brain.
@@ -118,8 +119,14 @@ const (
 	// Names: nodes that match no Nova host, or several; Nova hosts that are not cluster nodes; wrong names and removed
 	// nodes in the host map.
 	Names Topic = "names"
-	// Hosts: hosts without a record whose instances may be down, or that Pacemaker does not monitor, as in status.
+	// Hosts: hosts without a record whose instances may be down, or that Pacemaker does not monitor or cannot
+	// fence, as in status.
 	Hosts Topic = "hosts"
+	// Health: a name in health_attributes that no node has, or that no resource sets; a [probe](../health.md) that is
+	// paused or failing, or can get its host fenced.
+	Health Topic = "health"
+	// Resources: an address or a service of the controllers that may also run on compute hosts.
+	Resources Topic = "resources"
 	// Heartbeats: nova-compute services without a recent heartbeat.
 	Heartbeats Topic = "silent"
 	// Down: hosts that are forced down, or disabled by nova-evac, without a record; notes of past fencings; hosts that
@@ -127,7 +134,8 @@ const (
 	Down Topic = "down"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
-	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped; instances
+	// capacity in placement; the faults of failed evacuations; Octavia's amphorae; rules that seem mistyped, or
+	// name a project, aggregate or zone that does not exist; instances
 	// whose guest a live migration may have left on another host, or that have no allocation in placement.
 	Instances Topic = "instances"
 	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
@@ -151,7 +159,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect, Patching, Masakari,
-	Disarmed, Unmanaged,
+	Disarmed, Unmanaged, Resources, Health,
 	Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
@@ -205,6 +213,8 @@ type Cluster struct {
 	Results  map[string]map[string]cluster.Result
 	// GateVersions holds the versions of the gates that have announced themselves, by node.
 	GateVersions map[string]string
+	// Attributes holds the values of the attributes in health_attributes, by name and then by node.
+	Attributes map[string]map[string]string
 	// Access holds what the ACLs show to each remote node, and AccessErr why that is unknown. Both are nil without ACLs.
 	Access    map[string]cluster.Access
 	AccessErr error
@@ -270,6 +280,8 @@ type Cloud struct {
 	// Aggregates and server Groups further restrict where instances fit.
 	Aggregates Result[[]nova.Aggregate]
 	Groups     Result[[]nova.Group]
+	// Dangling are the rules that name what the cloud does not have.
+	Dangling []rules.Dangling
 	// Masakari is empty if the cloud has none.
 	Masakari Result[[]nova.MasakariHost]
 }
@@ -289,7 +301,7 @@ func Findings(f Facts) []Finding {
 	ck.checkServices(f)
 	ck.checkQueues(f)
 	ck.checkMasakari(f, h)
-	ck.checkRules(f.Supervisor.Policy.Rules)
+	ck.checkRules(f)
 	ck.checkInstances(f)
 	losses := Losses(f)
 	ck.checkNPlusOne(f, losses)

@@ -196,6 +196,23 @@ func TestFindings(t *testing.T) {
 			f.Cluster.Results["ctl1"][id] = cluster.Result{Action: "monitor", Code: code}
 		}
 	}
+	foreign := edits{`</resources>`, `<primitive id="vip" class="ocf" provider="heartbeat" type="IPaddr2"/>` +
+		`<clone id="haproxy-clone"><primitive id="haproxy" class="systemd" type="haproxy"/></clone>` +
+		`<clone id="ping-clone"><primitive id="ping" class="ocf" provider="pacemaker" type="ping"/></clone></resources>`}
+	// probe adds the probe of the storage network. watched has it run on compute-1, with this result.
+	probe := func(more ...string) edits {
+		return append(edits{`</resources>`, `<clone id="net-clone"><primitive id="net" class="ocf" type="ping">` +
+			`<instance_attributes><nvpair name="name" value="storage"/><nvpair name="dampen" value="480h"/>` +
+			`</instance_attributes><operations><op name="stop" on-fail="ignore"/>` +
+			`<op name="monitor" interval="10s" on-fail="ignore"/></operations></primitive></clone></resources>`}, more...)
+	}
+	watched := func(code int) func(*Facts) {
+		return func(f *Facts) {
+			f.Supervisor.Health = settings.Health{Attributes: []string{"storage"}, FenceAfter: time.Hour}
+			f.Cluster.Attributes = map[string]map[string]string{"storage": {"compute-1": "1"}}
+			f.Cluster.Results["compute-1"] = map[string]cluster.Result{"net": {Action: "monitor", Code: code}}
+		}
+	}
 	gated := func(f *Facts) { f.Supervisor.Refence = false }
 	// asked gives compute-1 a level that asks it before its power is cut, by a device with these parameters.
 	asked := func(parameters string, more ...string) edits {
@@ -321,6 +338,34 @@ func TestFindings(t *testing.T) {
 		{"a CIB that takes no change keeps no record", nil, func(f *Facts) { f.Cluster.WriteErr = cib.ErrUnavailable },
 			[]string{"broken cib "}},
 
+		{"no compute host can be fenced", nil, func(f *Facts) {
+			f.StatusHosts = []status.Host{{Host: "*", Phase: status.Unprotected, Cause: status.Unfenceable, WaitingFor: "None."}}
+		}, []string{"broken power "}},
+		{"a controller cannot", nil, func(f *Facts) {
+			f.StatusHosts = []status.Host{{Host: "ctl2", Phase: status.Unprotected, Cause: status.Unfenceable, WaitingFor: "One."}}
+		}, []string{"warning hosts ctl2"}},
+		{"an address and a cloned service may run on compute hosts", foreign,
+			func(f *Facts) { f.Cluster.MayRun = func(string, string) bool { return true } },
+			[]string{"warning resources vip", "warning resources haproxy-clone"}},
+		{"one is confined to the controllers, and one to the compute hosts", foreign, func(f *Facts) {
+			f.Cluster.MayRun = func(id, node string) bool { return strings.HasPrefix(node, "ctl") == (id == "vip") }
+		}, nil},
+		{"the example's probe is fine", probe(), watched(0), nil},
+		{"a probe is paused", probe(`<clone id="net-clone">`,
+			`<clone id="net-clone"><meta_attributes><nvpair name="maintenance" value="true"/></meta_attributes>`),
+			watched(0), []string{"warning health net"}},
+		{"a probe hangs on a host", probe(), watched(1), []string{"warning health net"}},
+		{"a probe fences its host", probe(`interval="10s" on-fail="ignore"`, `interval="10s" on-fail="fence"`), watched(0),
+			[]string{"warning health net"}},
+		{"its failed stop does", probe(`<op name="stop" on-fail="ignore"/>`, ``), watched(0), []string{"warning health net"}},
+		{"its changes start transitions", probe(`480h`, `5s`), watched(0), []string{"warning health net"}},
+		{"no node has a misspelt attribute", probe(), func(f *Facts) {
+			f.Supervisor.Health.Attributes, f.Cluster.Attributes = []string{"storag"}, map[string]map[string]string{"storag": {}}
+		}, []string{"warning health health_attributes"}},
+		{"a script sets an attribute that is meant to fence", nil, watched(0), []string{"warning health health_attributes"}},
+		{"a rule names a project by its name", nil, func(f *Facts) {
+			f.Cloud.Dangling = []rules.Dangling{{Parameter: "instance_rules", Warning: "It matches nothing"}}
+		}, []string{"warning instances instance_rules"}},
 		{"hosts that status names", nil, func(f *Facts) {
 			f.StatusHosts = []status.Host{
 				{Host: "compute-1", Phase: status.Unfenced, Cause: status.Rebooted, WaitingFor: "Both have rebooted."},

@@ -45,6 +45,8 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkExpiringFailures(c.Config)
 	ck.checkBMCOnly(c.Config, h.nodes)
 	ck.checkSupervisors(c, f.Version)
+	ck.checkForeignResources(f, h)
+	ck.checkHealthAttributes(f)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone,
 		agents.Gate.Name: Gate} {
 		for _, p := range c.Config.OfType(kind) {

@@ -56,6 +56,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 			for _, p := range state.Config.OfType("fence_nova_evac") {
 				users = append(users, loginOf(p))
 			}
+			state.Attributes, clusterErr = queryAttributes(ctx, state.Config, facts.Supervisor.Health.Attributes)
 		}
 	}
 	users = distinctLogins(users)
@@ -168,9 +169,10 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 			func(p cibconfig.Primitive) bool { return !p.IsConnection() })
 		state.Access, state.AccessErr = cluster.AccessOf(ctx, text, cibconfig.IDs(connections))
 	}
-	if len(state.Config.OfType(cibconfig.Patience)) > 0 {
+	hasPatience := len(state.Config.OfType(cibconfig.Patience)) > 0
+	if hasPatience || len(foreignResources(state.Config, nil)) > 0 {
 		scores, err := cluster.Pacemaker{}.Scores(ctx)
-		if err != nil {
+		if err != nil && hasPatience { // the scheduler may time out in a large cluster, and only this risks split brain
 			return state, err
 		}
 		state.MayRun = scores.May
@@ -184,4 +186,23 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	state.Clocks, err = cluster.Clocks(ctx)
 	delete(state.Clocks, c.Machine) // queryCloud measures this machine's clock itself
 	return state, err
+}
+
+// queryAttributes returns the value of Cluster.Attributes. A transient value overrides a permanent one.
+func queryAttributes(ctx context.Context, c cibconfig.Config, names []string) (map[string]map[string]string, error) {
+	all := map[string]map[string]string{}
+	for _, name := range names {
+		transient, err := cluster.Attribute(name).Values(ctx)
+		if err != nil {
+			return all, err
+		}
+		all[name] = map[string]string{}
+		for _, n := range c.Nodes {
+			if value, isSet := n.Attributes[name]; isSet {
+				all[name][n.Name] = value
+			}
+		}
+		maps.Copy(all[name], transient)
+	}
+	return all, nil
 }

@@ -43,6 +43,7 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 			return client.LiveMigrations(ctx, host, cloud.Instances[host].Value, time.Now())
 		}))
 	cloud.ActionsErr = probeActions(ctx, client, listedInstances(cloud))
+	cloud.Dangling = set.Dangling(ctx, client)
 	cloud.Masakari = result(client.MasakariHosts(ctx, time.Now().Add(-MasakariReportMaxAge)))
 	cloud.Skew = client.Skew()
 	return cloud

@@ -18,12 +18,20 @@ import (
 const amphoraPrefix = "amphora-"
 
 // checkRules reports the rules that probably do not match what their author means.
-func (ck *checker) checkRules(set rules.Set) {
+func (ck *checker) checkRules(f Facts) {
+	const remedy = "correct the rule, and try it: nova-evac plan HOST"
+	set := f.Supervisor.Policy.Rules
 	for _, warning := range set.Instances.Warnings() {
-		ck.add(Warning, Instances, "instance_rules", warning, "correct the rule, and try it: nova-evac plan HOST")
+		ck.add(Warning, Instances, "instance_rules", warning, remedy)
 	}
 	for _, warning := range set.Tiers.Warnings() {
-		ck.add(Warning, Instances, "instance_tiers", warning, "correct the rule, and try it: nova-evac plan HOST")
+		ck.add(Warning, Instances, "instance_tiers", warning, remedy)
+	}
+	if f.Cloud == nil {
+		return
+	}
+	for _, d := range f.Cloud.Dangling {
+		ck.add(Warning, Instances, d.Parameter, d.Warning, remedy)
 	}
 }
 

@@ -9,14 +9,18 @@ import (
 )
 
 // unprotectedCauses are the causes of unprotected hosts that no other topic reports.
-var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown, status.Unhealthy}
+var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown, status.Unhealthy, status.Unfenceable}
 
-// checkUnrecordedHosts reports the hosts that status lists although they have no record. Each finding is only a
+// checkUnrecordedHosts reports the hosts that status lists although they have no record. A single host is only a
 // warning, because the supervisors' own alerts page for instances that are down.
 func (ck *checker) checkUnrecordedHosts(f Facts) {
 	var texts []string
 	hosts := map[string][]string{}
 	for _, h := range f.StatusHosts {
+		if h.Cause == status.Unfenceable && h.Host == record.AllHosts {
+			ck.add(Broken, Power, "", h.WaitingFor, "nova-evac status")
+			continue
+		}
 		if h.Phase != status.Unfenced &&
 			(h.Phase != status.Unprotected || !slices.Contains(unprotectedCauses, h.Cause)) {
 			continue

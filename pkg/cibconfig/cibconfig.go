@@ -18,6 +18,8 @@ type Config struct {
 	FeatureSet, ValidateWith string
 	// Properties are the cluster options that are set explicitly. The Property method also applies the defaults.
 	Properties map[string]string
+	// Notes are the values that nova-evac keeps in the property set RecordsSetID, by name.
+	Notes map[string]string
 	// Nodes are the entries of the nodes section: all full members, and the remote nodes that have an attribute.
 	// Remotes returns all remote nodes.
 	Nodes []Node

@@ -40,6 +40,7 @@ func Parse(cib []byte) (Config, error) {
 		}
 	})
 	r.Properties = r.properties(configuration.Find("crm_config", "cluster_property_set"))
+	r.Notes = r.values([]*Element{r.byID[RecordsSetID]})
 	r.RscDefaults = r.values(configuration.Find("rsc_defaults", "meta_attributes"))
 	r.OpDefaults = r.values(configuration.Find("op_defaults", "meta_attributes"))
 	for _, x := range configuration.Find("nodes", "node") {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
@@ -157,10 +156,9 @@ func connectionOf(c cibconfig.Config, times actionTimes, node string, member boo
 		return Connection{Began: times.oldest[node]}
 	}
 	resource, _ := c.Primitive(node)
-	meta := func(name, fallback string) string { return cmp.Or(resource.Meta[name], c.RscDefaults[name], fallback) }
 	return Connection{
-		Stopped:   strings.EqualFold(meta("target-role", ""), "stopped"),
-		Unmanaged: !cibconfig.IsTrue(meta("is-managed", "true")) || cibconfig.IsTrue(meta("maintenance", "false")),
+		Stopped:   c.IsStopped(resource),
+		Unmanaged: c.IsUnmanaged(resource),
 		Banned:    slices.ContainsFunc(c.Locations, func(l cibconfig.Location) bool { return l.ID == banPrefix+node }),
 		Began:     times.monitored[node],
 		Parked:    departureOf(c, node),

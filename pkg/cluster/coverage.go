@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Watchdog is the ID of Pacemaker's built-in fence device for nodes with sbd; a fence_watchdog resource has the same
@@ -42,6 +43,10 @@ type Coverage struct {
 	Started time.Time
 	// HealthAttributes has the names of all #health attributes, each with its permanent values by node.
 	HealthAttributes map[string]map[string]string
+	// Probed has, by attribute, the nodes on which a probe renews it. An attribute that no resource sets has no entry.
+	Probed map[string]map[string]bool
+	// LastHealthFencing is the last decision to fence a host for such an attribute.
+	LastHealthFencing record.HealthFencing
 	// Away are the nodes that a supervisor has marked as out of the cluster for a while. The mark outlasts the cluster,
 	// and so shows that a host was off before the rest of its site.
 	Away []string
@@ -67,6 +72,9 @@ type Cover struct {
 	// CutsPower is true if the node has fencing levels, and each of them cuts its power or is a grace period. Without
 	// a level, Pacemaker may call only the hook.
 	CutsPower bool
+	// Unfenceable is set if each way to cut the node's power has a failing device. It is the last of those failures. A
+	// node that has no such way is not meant.
+	Unfenceable DeviceFailure
 	// Connection is how the cluster would detect the node's failure.
 	Connection Connection
 }
@@ -80,11 +88,14 @@ func CoverageOf(c cibconfig.Config) Coverage {
 	}
 	times, results := actionTimesOf(c.Status), Results(c.Status)
 	all.Started, all.Away = times.first, nodesWithID(c, awayPrefix)
-	all.HealthAttributes = healthAttributesOf(c)
+	all.HealthAttributes, all.Probed = healthAttributesOf(c), ProbedNodes(c, results)
+	all.LastHealthFencing = record.ParseHealthFencing(c.Notes[healthFencingName])
+	failures := deviceFailures(c, results)
 	hooks, members := append(c.Hooks(), c.OfType("fence_evacuate")...), c.Members()
 	for _, node := range c.NodeNames() {
 		cover := coverOf(c, hooks, node)
 		cover.Member = slices.Contains(members, node)
+		cover.Unfenceable = unfenceable(c, failures, node)
 		cover.Connection = connectionOf(c, times, node, cover.Member)
 		if !cover.Member {
 			cover.Connection.noteResults(c.Status, results, node)

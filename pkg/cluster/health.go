@@ -1,14 +1,20 @@
 package cluster
 
 import (
+	"context"
+	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // healthPrefix begins the node attributes with which Pacemaker's own agents report a node's health.
 const healthPrefix = "#health"
+
+// IsHealthAttribute reports whether an attribute is one of those.
+func IsHealthAttribute(name string) bool { return strings.HasPrefix(name, healthPrefix) }
 
 // Health is what one node attribute says about its node.
 type Health int
@@ -23,7 +29,7 @@ const (
 // HealthOf interprets the value of an attribute. Pacemaker's health attributes are colours, and for them the number 0
 // is no fault. Any other attribute counts what works, as those of ocf:pacemaker:ping and ocf:heartbeat:ethmonitor do.
 func HealthOf(name, value string) Health {
-	if strings.HasPrefix(name, healthPrefix) {
+	if IsHealthAttribute(name) {
 		return map[string]Health{"green": HealthGood, "red": HealthBad}[strings.ToLower(value)]
 	}
 	switch n, err := strconv.Atoi(value); {
@@ -40,13 +46,13 @@ func HealthOf(name, value string) Health {
 func healthAttributesOf(c cibconfig.Config) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, pair := range c.Status.Find("node_state", "transient_attributes", "instance_attributes", "nvpair") {
-		if name := pair.Attr("name"); strings.HasPrefix(name, healthPrefix) {
+		if name := pair.Attr("name"); IsHealthAttribute(name) {
 			all[name] = nil
 		}
 	}
 	for _, node := range c.Nodes {
 		for name, value := range node.Attributes {
-			if !strings.HasPrefix(name, healthPrefix) {
+			if !IsHealthAttribute(name) {
 				continue
 			}
 			if all[name] == nil {
@@ -56,4 +62,39 @@ func healthAttributesOf(c cibconfig.Config) map[string]map[string]string {
 		}
 	}
 	return all
+}
+
+// ProbedNodes returns the value of Coverage.Probed. results are those of c's status. An attribute has no age, and keeps
+// its value when its probe is paused, hangs or fails. So only a successful last monitor shows that it is current.
+func ProbedNodes(c cibconfig.Config, results map[string]map[string]Result) map[string]map[string]bool {
+	probed := map[string]map[string]bool{}
+	for _, p := range c.Primitives {
+		name := p.Attribute()
+		if name == "" {
+			continue
+		}
+		if probed[name] == nil {
+			probed[name] = map[string]bool{}
+		}
+		if c.IsPaused(p) {
+			continue
+		}
+		for node, byResource := range results {
+			if r := byResource[p.ID]; r.Action == "monitor" && !r.probe && r.Code == 0 {
+				probed[name][node] = true
+			}
+		}
+	}
+	return probed
+}
+
+// healthFencingName is the name of the nvpair that holds Coverage.LastHealthFencing.
+const healthFencingName = "health-fencing"
+
+// NoteHealthFencing replaces Coverage.LastHealthFencing.
+func (Recovery) NoteHealthFencing(ctx context.Context, f record.HealthFencing) error {
+	if err := putNote(ctx, healthFencingName, f.Encode()); err != nil {
+		return fmt.Errorf("note that %s is fenced for its health: %w", f.Host, err)
+	}
+	return nil
 }

@@ -47,3 +47,37 @@ func TestCoverageHasTheHealthAttributes(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestWhereAProbeRuns(t *testing.T) {
+	var (
+		started = action("net_last_0", "start", 0, 10, 0, 100, "")
+		runs    = started + action("net_monitor_10000", "monitor", 10000, 11, 0, 101, "")
+		hangs   = runs + action("net_last_failure_0", "monitor", 10000, 11, 1, 200, "Resource agent did not complete")
+	)
+	type setting = map[string]string
+	for name, c := range map[string]struct {
+		history        string
+		own, ofClone   setting
+		disabled, want bool
+	}{
+		"it runs":                  {history: runs, want: true},
+		"its monitor is cancelled": {history: started},
+		"it hangs":                 {history: hangs},
+		"it was only probed":       {history: action("net_last_0", "monitor", 0, 5, 0, 90, "")},
+		"it is in maintenance":     {history: runs, ofClone: setting{"maintenance": "true"}},
+		"it is unmanaged":          {history: runs, own: setting{"is-managed": "false"}},
+		"it is being stopped":      {history: runs, ofClone: setting{"target-role": "Stopped"}},
+		"its monitor is disabled":  {history: runs, disabled: true},
+	} {
+		config := cibconfig.Config{
+			Primitives: []cibconfig.Primitive{{ID: "net", Class: "ocf", Type: "ping", Clone: "net-clone", Meta: c.own,
+				Parameters: setting{"name": "storage"},
+				Operations: []cibconfig.Operation{{Name: "monitor", Interval: "10s", Disabled: c.disabled}}}},
+			Clones: []cibconfig.Clone{{ID: "net-clone", Meta: c.ofClone}},
+			Status: statusOf(t, "net", map[string]string{"compute-1": c.history}),
+		}
+		if probed := CoverageOf(config).Probed; len(probed) != 1 || probed["storage"]["compute-1"] != c.want {
+			t.Errorf("%s: got %v", name, probed)
+		}
+	}
+}

@@ -157,10 +157,7 @@ func (Parking) Unpark(ctx context.Context, node string, c Connection) (err error
 // SetAway sets or clears the mark of Coverage.Away.
 func (Parking) SetAway(ctx context.Context, node string, away bool) (err error) {
 	if away {
-		mark := cibconfig.NewElement("crm_config").Add(
-			cibconfig.NewElement("cluster_property_set", "id", cibconfig.RecordsSetID).Add(
-				cibconfig.NewElement("nvpair", "id", awayPrefix+node, "name", awayName+node, "value", "yes")))
-		_, _, err = run(ctx, 0, "cibadmin", "--modify", "--scope", "crm_config", "--xml-text", mark.String())
+		err = putNote(ctx, awayName+node, "yes")
 	} else {
 		err = deleteElement(ctx, awayPrefix+node)
 	}
@@ -168,6 +165,15 @@ func (Parking) SetAway(ctx context.Context, node string, away bool) (err error) 
 		return fmt.Errorf("note whether %s is away: %w", node, err)
 	}
 	return nil
+}
+
+// putNote creates or replaces a value of cibconfig.Config.Notes.
+func putNote(ctx context.Context, name, value string) error {
+	note := cibconfig.NewElement("crm_config").Add(
+		cibconfig.NewElement("cluster_property_set", "id", cibconfig.RecordsSetID).Add(
+			cibconfig.NewElement("nvpair", "id", cibconfig.RecordsSetID+"-"+name, "name", name, "value", value)))
+	_, _, err := run(ctx, 0, "cibadmin", "--modify", "--scope", "crm_config", "--xml-text", note.String())
+	return err
 }
 
 // deleteElement deletes the element of the configuration with an ID, if there is one. An ID contains no quote.

@@ -64,18 +64,24 @@ func powerStatus(c cibconfig.Config, node string, ask func(cibconfig.Primitive) 
 // the output has to agree.
 func askDevice(ctx context.Context, device cibconfig.Primitive, node string) PowerStatus {
 	const exitOff = 2
-	metadata, _, err := run(ctx, 0, "stonith_admin", "--metadata", "--agent", device.Type)
-	input, usable := statusRequest(device, node, hostArgument(metadata))
-	if err != nil || !usable {
+	input, usable := deviceRequest(ctx, device, node)
+	if !usable {
 		return PowerUnknown
 	}
-	switch out, code := pacemaker.RunAgent(ctx, statusTimeout, device.Type, input); {
+	switch out, _, code := pacemaker.RunAgent(ctx, statusTimeout, device.Type, input); {
 	case code == 0 && bytes.Contains(out, []byte("Status: ON")):
 		return ReportedOn
 	case code == exitOff && bytes.Contains(out, []byte("Status: OFF")):
 		return ReportedOff
 	}
 	return PowerUnknown
+}
+
+// deviceRequest is statusRequest for the agent that is installed.
+func deviceRequest(ctx context.Context, device cibconfig.Primitive, node string) (input string, usable bool) {
+	metadata, _, err := run(ctx, 0, "stonith_admin", "--metadata", "--agent", device.Type)
+	input, usable = statusRequest(device, node, hostArgument(metadata))
+	return input, usable && err == nil
 }
 
 // hostArgument returns the parameter in which Pacemaker passes the target to an agent by default, or "".

@@ -22,6 +22,10 @@ type Recovery interface {
 	Reconnect(ctx context.Context) error
 	// PowerStatus asks a node's power devices.
 	PowerStatus(ctx context.Context, node string) (cluster.PowerStatus, error)
+	// AgentError asks a power device for a node's power, and returns its agent's error, or "".
+	AgentError(ctx context.Context, device, node string) string
+	// NoteHealthFencing stores the decision to fence a host for its health.
+	NoteHealthFencing(ctx context.Context, f record.HealthFencing) error
 	// Publish replaces this controller's list of nodes. Published returns the last one of each controller.
 	Publish(ctx context.Context, list cluster.NodeList, nodes []string) error
 	Published(ctx context.Context, list cluster.NodeList) (map[string][]string, error)
@@ -114,7 +118,7 @@ func (m *Monitor) act(ctx context.Context) error {
 		case fence:
 			m.startFencing(ctx, h)
 		case fenceUnhealthy:
-			m.startHealthFencing(ctx, h)
+			errs = append(errs, m.startHealthFencing(ctx, h))
 		case recordReboot:
 			errs = append(errs, m.recordAsRebooted(ctx, h))
 		}

@@ -43,6 +43,10 @@ type Facts struct {
 	// Health has the attributes that are watched. HealthSettings are the operator's parameters for them.
 	Health         HealthReadings
 	HealthSettings settings.Health
+	// HealthFencingSeenAt is when Coverage.LastHealthFencing was seen to change; zero if it has not. Machine is the name of
+	// the machine whose clock Now has read.
+	HealthFencingSeenAt time.Time
+	Machine             string
 	// Began is when the observations began.
 	Began time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
@@ -108,8 +112,13 @@ func Classify(f Facts) Account {
 		a.conditions[h.name] = h.classify()
 		found[a.conditions[h.name]] = true
 	}
+	noneFenceable := allUnfenceable(hosts)
 	for _, h := range hosts {
 		c := a.conditions[h.name]
+		if len(noneFenceable) > 0 && !h.disarmed && (c == protected || c == unfenceable) {
+			c = sharesCause
+			a.conditions[h.name] = c
+		}
 		if c == pending && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
@@ -144,8 +153,16 @@ func Classify(f Facts) Account {
 	for _, c := range slices.Sorted(maps.Keys(named)) {
 		a.Named = append(a.Named, c.entries(named[c])...)
 	}
+	if controllers := f.unfenceableControllers(); len(hosts) > 0 && len(noneFenceable) == 0 {
+		a.Named = append(a.Named, unfenceable.entries(controllers)...)
+		for _, h := range controllers {
+			a.conditions[h.name] = unfenceable
+		}
+	}
 	switch {
 	case len(hosts) == 0:
+	case len(noneFenceable) > 0:
+		a.Named = append(a.Named, noHostCanBeFenced(noneFenceable))
 	case f.Coverage.FencingOff && !isDisarmed(f.Disarmed, record.AllHosts, record.AllHosts, ""):
 		a.Named = append(a.Named, entryForAll(status.FencingOff, f.Now, fencingIsOff(f.Coverage.Option)))
 	case f.NovaErr != nil && (f.Final || f.Now.Sub(f.NovaFailedAt) >= gracePeriod/2):
@@ -176,6 +193,8 @@ func (h host) classify() condition {
 		return noHook
 	case c == protected && h.fencingOff:
 		return sharesCause
+	case c == protected && h.isUnfenceable():
+		return unfenceable
 	default:
 		return c
 	}

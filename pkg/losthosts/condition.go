@@ -16,7 +16,7 @@ const (
 	inMaintenance
 	// unused: an operator has disabled the empty host in Nova, or has had its record forgotten.
 	unused
-	// sharesCause: only what concerns all hosts is wrong: fencing is disabled, or Nova is unavailable.
+	// sharesCause: only what concerns all hosts is wrong: fencing is disabled or impossible, or Nova is unavailable.
 	sharesCause
 	// noFencingProblem is a result of judgeFencing alone: the host was not fenced, is online again, or has a record of
 	// this outage.
@@ -102,6 +102,8 @@ const (
 	unhealthyAndIdle
 	// noLibvirt: nova-compute has lost libvirt, and has disabled the host.
 	noLibvirt
+	// unfenceable: each way to cut the node's power has a failing device. It also applies to controllers.
+	unfenceable
 )
 
 // naming is how status shows a condition.
@@ -145,6 +147,7 @@ var namings = map[condition]naming{
 	cellDown:                 {status.NovaUnavailable, false},
 	uninspected:              {status.Unknown, false},
 	unhealthyAndIdle:         {status.Unhealthy, false},
+	unfenceable:              {status.Unfenceable, false},
 	noLibvirt:                {status.NoLibvirt, false},
 }
 

@@ -52,9 +52,10 @@ type healthCheck struct {
 	// since is since when every reading has been health. unresolved is true if none has been good since a bad one.
 	since      time.Time
 	unresolved bool
-	// wasGood is true if the attribute has been good since the host was last out of service. wasFenced is true if it was
-	// bad then, until it has been good for relapseTime.
-	wasGood, wasFenced bool
+	// wasGood is true if the attribute has been good since the host was last out of service.
+	wasGood bool
+	// hasProbe is true if a resource of the cluster sets the attribute, and probed if that renews it on this host.
+	hasProbe, probed bool
 	// named is true once the fault has outlasted faultGrace, on this host or on another.
 	named bool
 	// faulty are all hosts on which the attribute has a fault, by their names in Nova. witnesses is the number of hosts
@@ -100,12 +101,13 @@ func (f Facts) noteHealth(hosts []host) {
 			}
 			c := h.check(name)
 			c.listed = slices.Contains(f.HealthSettings.Attributes, name)
+			c.hasProbe, c.probed = f.Coverage.Probed[name] != nil, f.Coverage.Probed[name][h.name]
 			c.observe(health, f.Now, f.Final)
-			h.noteFencedWithFault(c)
+			h.noteGoodSinceReturn(c)
 			switch {
 			case c.hasFault():
 				faulty, named = append(faulty, h.novaName()), named || c.named
-			case health == cluster.HealthGood && h.isMonitored() && !h.isInMaintenanceMode(): // or no agent renews it
+			case health == cluster.HealthGood && c.probed && h.isMonitored() && !h.isInMaintenanceMode():
 				witnesses++
 			}
 		}

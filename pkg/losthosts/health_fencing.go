@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file decides whether a host with a bad attribute is fenced, and when it may return. It does no I/O. The host
@@ -18,8 +19,9 @@ const (
 	minWitnesses = 2
 	// minFenceAfter is the lower limit of fence_unhealthy_after. All hosts show a common fault well within it.
 	minFenceAfter = 2 * faultGrace
-	// relapseTime is how long an attribute must be good after a fencing, until another fault counts as a new one.
-	relapseTime = time.Hour
+	// healthFencingInterval is the least time between two such fencings in the cluster. A fault that moves from host to
+	// host, as when they are recabled one by one, is none of theirs.
+	healthFencingInterval = time.Hour
 	// reportTime is how long an agent may take to set its attribute on a host that has joined the cluster.
 	reportTime = 90 * time.Second
 	// forecastMaxAge is the age at which a forecast is renewed for a fencing that is due. One that is twice as old
@@ -28,16 +30,17 @@ const (
 )
 
 const (
-	vetoNotListed    veto = "health_attributes does not name that attribute"
-	vetoShared       veto = "other hosts have the same fault"
-	vetoWitnesses    veto = "fewer than two other hosts report the attribute as good"
-	vetoNeverGood    veto = "this supervisor has not seen the attribute good there"
-	vetoSameFault    veto = "it was fenced with this fault already"
-	vetoRecorded     veto = "it still has a record"
-	vetoController   veto = "a controller is down"
-	vetoNovaUnknown  veto = "Nova does not show it in service"
-	vetoNoForecast   veto = "the outcome of its evacuation could not be determined"
-	vetoNotMonitored veto = "the cluster has lost it"
+	vetoNotListed       veto = "health_attributes does not name that attribute"
+	vetoShared          veto = "other hosts have the same fault"
+	vetoWitnesses       veto = "fewer than two other hosts report the attribute as good"
+	vetoNeverGood       veto = "this supervisor has not seen the attribute good there"
+	vetoNoProbeResource veto = "no resource of the cluster sets that attribute"
+	vetoStaleAttribute  veto = "the attribute's probe is not running there"
+	vetoRecorded        veto = "it still has a record"
+	vetoController      veto = "a controller is down"
+	vetoNovaUnknown     veto = "Nova does not show it in service"
+	vetoNoForecast      veto = "the outcome of its evacuation could not be determined"
+	vetoNotMonitored    veto = "the cluster has lost it"
 )
 
 // healthFencing is how far a host is on the way to being fenced for a bad attribute.
@@ -67,7 +70,7 @@ func (f Facts) noteHealthFencings(hosts []host) {
 			forecast: before.forecast, forecastAt: before.forecastAt,
 		}
 		if now.veto == noVeto {
-			now.veto = f.otherOutage(h, hosts)
+			now.veto = cmp.Or(f.recentHealthFencing(), f.otherOutage(h, hosts))
 		}
 		if now.veto == noVeto && c.health == cluster.HealthBad {
 			now.eligibleSince = f.Now
@@ -87,15 +90,17 @@ func (h host) healthVeto(c *healthCheck) veto {
 		return vetoNotListed
 	case !h.acts:
 		return vetoNoSupervisor
+	case !c.hasProbe:
+		return vetoNoProbeResource
+	case !c.probed:
+		return vetoStaleAttribute
 	case len(c.faulty) > 1:
 		return vetoShared
 	case c.witnesses < minWitnesses:
 		return vetoWitnesses
 	case !h.vetoes.Allow(permit.FenceUnhealthy):
 		return veto(h.vetoes.Against(permit.FenceUnhealthy).String())
-	case c.wasFenced:
-		return vetoSameFault
-	case !c.wasGood: // the probe itself may be wrong, or an earlier supervisor has fenced the host for this fault
+	case !c.wasGood: // the probe itself may be wrong, or the host has been fenced for this fault
 		return vetoNeverGood
 	case h.record != nil:
 		return vetoRecorded
@@ -113,6 +118,15 @@ func (h host) healthVeto(c *healthCheck) veto {
 		return vetoNoInstances
 	}
 	return noVeto
+}
+
+// recentHealthFencing returns a veto if a host was fenced for its health within healthFencingInterval.
+func (f Facts) recentHealthFencing() veto {
+	last := f.Coverage.LastHealthFencing
+	if !last.IsWithin(healthFencingInterval, f.Now, f.Machine, f.HealthFencingSeenAt) {
+		return noVeto
+	}
+	return veto("it fences one host in an hour for its health, and has fenced " + record.Foreign(last.Host))
 }
 
 // otherOutage returns what else is wrong in the cluster, if that forbids taking another host out of it.
@@ -166,16 +180,10 @@ func (f healthFencing) isDue(now time.Time) bool {
 	return f.timeIsUp(now) && f.forecast == noVeto && now.Sub(f.forecastAt) < 2*forecastMaxAge
 }
 
-// noteFencedWithFault notes which attributes were bad when the host was taken out of service, and which have been good
-// for long enough to be trusted.
-func (h host) noteFencedWithFault(c *healthCheck) {
-	switch {
-	case h.isOutOfService():
-		c.wasGood, c.wasFenced = false, c.wasFenced || c.unresolved
-	case c.health != cluster.HealthGood, c.hasFault():
-	case !c.wasFenced, h.now.Sub(c.since) >= relapseTime:
-		c.wasGood, c.wasFenced = true, false
-	}
+// noteGoodSinceReturn notes whether an attribute has been good since the host was last out of service.
+func (h host) noteGoodSinceReturn(c *healthCheck) {
+	isGood := c.health == cluster.HealthGood && !c.hasFault()
+	c.wasGood = (c.wasGood || isGood) && !h.isOutOfService()
 }
 
 // awaitedAttribute returns an attribute of health_attributes that keeps a fenced host from returning to service, or "".

@@ -20,6 +20,9 @@ func (h host) healthMessage() record.Message {
 		Next:    "Its guests may hang. " + h.healthFencing.outlook(),
 		Action:  "Repair the host, or evacuate it: nova-evac host --fence " + h.novaName(),
 	}
+	if c.hasProbe && !c.probed {
+		m.Problem += " Its probe is not running, so that result may be old."
+	}
 	if h.isIdle() {
 		m.Next = "No instance runs there, but Nova may still start one."
 		m.Action = "Until it is repaired: openstack compute service set --disable " + h.novaName() + " nova-compute"

@@ -96,8 +96,14 @@ func (m *Monitor) forecast(ctx context.Context, h host) (veto, error) {
 	return veto(why), nil
 }
 
-// startHealthFencing has a host fenced in the background. Should that fail, its time starts over.
-func (m *Monitor) startHealthFencing(ctx context.Context, h host) {
+// startHealthFencing has a host fenced in the background. The CIB gets the decision first, so that it counts whoever dies
+// next, and whether or not the fencing succeeds.
+func (m *Monitor) startHealthFencing(ctx context.Context, h host) error {
+	decision := record.HealthFencing{Host: h.novaName(), Stamp: record.Stamp{At: m.Now(), By: m.Machine}}
+	m.coverageStale.Store(true)
+	if err := m.Recovery.NoteHealthFencing(ctx, decision); err != nil {
+		return err
+	}
 	log, node := m.Log.WithField("host", h.novaName()), h.name
 	log.Warnf("the health check %s has failed for %s on this host alone: it is fenced and evacuated",
 		h.fault().name, record.FormatDuration(h.healthFencing.after))
@@ -107,4 +113,5 @@ func (m *Monitor) startHealthFencing(ctx context.Context, h host) {
 			log.Warnf("fence the host: %v", err)
 		}
 	})
+	return nil
 }

@@ -34,6 +34,7 @@ func newRack() *rack {
 		Coverage:       cluster.Coverage{Nodes: map[string]cluster.Cover{}},
 		HealthSettings: settings.Health{Attributes: []string{"storage", "tenant"}, FenceAfter: 5 * time.Minute},
 	}}
+	r.Coverage.Probed = map[string]map[string]bool{"storage": {}, "tenant": {}}
 	for n := range 4 {
 		name := fmt.Sprint("c", n+1)
 		r.services = append(r.services, nova.Service{Host: name, Up: true, Enabled: true})
@@ -42,6 +43,9 @@ func newRack() *rack {
 		r.Memory[name] = &Memory{condition: protected, count: instanceCount{total: 2, running: 2, at: died}}
 		for _, readings := range r.Health {
 			readings[name] = good
+		}
+		for _, nodes := range r.Coverage.Probed {
+			nodes[name] = true
 		}
 	}
 	r.poll(time.Minute)
@@ -106,6 +110,13 @@ func TestAnUnhealthyHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 			r.setNode("c2", remote)
 			r.setNode("c3", remote)
 		}, string(vetoWitnesses)},
+		"no resource sets the attribute": {func(r *rack) { delete(r.Coverage.Probed, "storage") }, string(vetoNoProbeResource)},
+		"its probe is not running":       {func(r *rack) { delete(r.Coverage.Probed["storage"], "c1") }, string(vetoStaleAttribute)},
+		"those of the others are not": {
+			func(r *rack) { r.Coverage.Probed["storage"] = map[string]bool{"c1": true, "c2": true} }, string(vetoWitnesses)},
+		"another host was fenced for its health": {func(r *rack) {
+			r.Coverage.LastHealthFencing = record.HealthFencing{Host: "c2", Stamp: record.Stamp{At: r.Now}}
+		}, "one host in an hour"},
 		"another host has another fault": {func(r *rack) { r.Health["tenant"]["c2"] = bad }, "c2 fails a health check"},
 		"another host is evacuated":      {func(r *rack) { r.record("c2", record.Evacuated) }, "c2 is down"},
 		"a host outside is evacuating":   {func(r *rack) { r.record("c9", record.Evacuating) }, "c9 is down"},
@@ -171,6 +182,11 @@ func TestTheTimeUntilAFencingStartsOver(t *testing.T) {
 			r.poll(10 * time.Minute)
 			r.View.Maintenance = false
 		}, onTime},
+		"its probe was paused": {func(r *rack) {
+			r.Coverage.Probed["storage"]["c1"] = false
+			r.poll(10 * time.Minute)
+			r.Coverage.Probed["storage"]["c1"] = true
+		}, onTime},
 		"the polls have failed": {func(r *rack) { r.Now = r.Now.Add(maxProbeGap) }, onTime},
 	} {
 		r := newRack()
@@ -193,7 +209,7 @@ func TestAShortFenceUnhealthyAfterIsRaised(t *testing.T) {
 }
 
 func TestAHostIsFencedOnceForOneFault(t *testing.T) {
-	for goodFor, want := range map[time.Duration]time.Duration{0: 0, 50 * time.Minute: 0, 70 * time.Minute: onTime} {
+	for goodFor, want := range map[time.Duration]time.Duration{0: 0, 2 * time.Minute: onTime} {
 		r := newRack()
 		r.set(bad, "c1")
 		r.poll(onTime)
@@ -206,6 +222,33 @@ func TestAHostIsFencedOnceForOneFault(t *testing.T) {
 		r.set(bad, "c1")
 		if got := r.poll(10 * time.Minute); got != want {
 			t.Errorf("after it was good for %v, it is due after %v, want %v", goodFor, got, want)
+		}
+	}
+}
+
+func TestTheNextHealthFencingWaitsForAnHour(t *testing.T) {
+	const hour = time.Hour + 5*time.Minute
+	for name, c := range map[string]struct {
+		by    string
+		ahead time.Duration // of that machine's clock
+		seen  bool
+		want  time.Duration
+	}{
+		"this controller has fenced":           {"ctl1", 0, false, hour},
+		"it has seen another do so":            {"ctl2", -20 * time.Minute, true, hour},
+		"it has started since":                 {"ctl2", 0, false, hour + record.MaxClockSkew},
+		"and the other's clock is far behind":  {"ctl2", -record.MaxClockSkew, false, hour},
+		"a clock that is years ahead was seen": {"ctl2", 50000 * time.Hour, true, hour},
+	} {
+		r := newRack()
+		r.Machine = "ctl1"
+		r.Coverage.LastHealthFencing = record.HealthFencing{Host: "c2", Stamp: record.Stamp{At: r.Now.Add(c.ahead), By: c.by}}
+		if c.seen {
+			r.HealthFencingSeenAt = r.Now
+		}
+		r.set(bad, "c1")
+		if got := r.poll(2 * time.Hour); got != c.want {
+			t.Errorf("%s: it is due after %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -62,6 +62,7 @@ type Memory struct {
 	wasConnected bool
 	absence
 	healthMemory
+	deviceMemory
 	count   instanceCount
 	guests  inspection
 	attempt attempt

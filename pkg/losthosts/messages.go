@@ -179,6 +179,8 @@ func (c condition) message(s subject) record.Message {
 			"It is unknown whether instances are down.", "Check the cell's database and message queue.")
 	case noLibvirt:
 		return s.libvirtIsLost()
+	case unfenceable:
+		return s.cannotBeFenced()
 	case uninspected:
 		return with(warning, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
 			"Check the logs of the supervisor and of nova-compute.")

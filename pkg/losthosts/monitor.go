@@ -171,7 +171,7 @@ func New(o Options) *Monitor {
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
 		nodeLists: map[cluster.NodeList]publishedList{},
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
-			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout},
+			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
 }
 
@@ -336,6 +336,9 @@ func (m *Monitor) neededDelay() time.Duration {
 	if len(f.Coverage.Nodes) > 0 && (f.Coverage.FencingOff || f.Coverage.OutlivesQuorum && !f.View.Quorum) {
 		delay = busyInterval // no fencing follows a host's death, and so no alert on this controller
 	}
+	if f.hasFailingDevices() {
+		delay = min(delay, watchInterval)
+	}
 	for _, h := range f.hosts() {
 		delay = min(delay, h.pollInterval(), h.healthPollInterval())
 	}
@@ -383,6 +386,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.forecastEvacuation(ctx))
 	err = errors.Join(err, m.act(ctx))
+	m.explainDevices(ctx)
 	m.publish(m.classify(fencings), began)
 	return err
 }
@@ -404,8 +408,8 @@ func (m *Monitor) Survey(ctx context.Context) (Account, error) {
 // classify runs Classify, and remembers the conditions.
 func (m *Monitor) classify(fencings []cluster.Fencing) Account {
 	a := Classify(m.facts)
-	for node, c := range a.conditions {
-		if memory := m.facts.Memory[node]; c != memory.condition {
+	for node, memory := range m.facts.Memory {
+		if c := a.conditions[node]; c != memory.condition {
 			memory.condition, memory.conditionSince = c, m.facts.Now
 		}
 	}

@@ -68,6 +68,9 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	}
 	m.forgetRemovedNodes()
 	m.findIronic(ctx)
+	for _, h := range m.facts.nodes() {
+		h.noteDevices(m.coverageReadAt)
+	}
 	hosts := m.facts.hosts()
 	var doubted []host
 	for _, h := range hosts {
@@ -105,13 +108,20 @@ func hasLostRemoteNode(before, now cluster.View) bool {
 // read, the last ones count; but no action follows then.
 func (m *Monitor) readConfiguration(ctx context.Context, age freshness) error {
 	stale := m.coverageStale.Swap(false)
-	if !stale && age != fresh && !m.coverageReadAt.IsZero() && m.Now().Sub(m.coverageReadAt) < idleInterval {
+	maxAge := idleInterval
+	if m.facts.hasFailingDevices() {
+		maxAge = watchInterval
+	}
+	if !stale && age != fresh && !m.coverageReadAt.IsZero() && m.Now().Sub(m.coverageReadAt) < maxAge {
 		return nil
 	}
 	coverage, err := m.Coverage(ctx)
 	if err != nil {
 		m.coverageStale.Store(true)
 		return err
+	}
+	if !m.coverageReadAt.IsZero() && coverage.LastHealthFencing != m.facts.Coverage.LastHealthFencing {
+		m.facts.HealthFencingSeenAt = m.Now()
 	}
 	m.facts.Coverage, m.coverageReadAt = coverage, m.Now()
 	if m.Disarmings == nil {

@@ -36,14 +36,16 @@ func Run(ctx context.Context, timeout time.Duration, name string, args ...string
 }
 
 // RunAgent runs a fence agent with its parameters on standard input, and returns its output and its exit code, or -1
-// if there is none. The agent's errors are dropped, because they may quote a password.
-func RunAgent(ctx context.Context, timeout time.Duration, agent, input string) (out []byte, code int) {
+// if there is none. stderr may quote a password.
+func RunAgent(ctx context.Context, timeout time.Duration, agent, input string) (out, stderr []byte, code int) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, agent)
 	cmd.Env, cmd.Stdin, cmd.WaitDelay = Environ(), strings.NewReader(input), time.Second
+	var said bytes.Buffer
+	cmd.Stderr = &said
 	out, _ = cmd.Output()
-	return out, cmd.ProcessState.ExitCode()
+	return out, said.Bytes(), cmd.ProcessState.ExitCode()
 }
 
 // verifyTime bounds a run of crm_verify. For 300 remote nodes a run takes 3 s of CPU (2.1.5).

@@ -18,7 +18,8 @@ func (p Protection) IsComplete() bool {
 	return len(p.Protected) > 0 && len(p.Unprotected)+len(p.Unknown) == 0
 }
 
-// Protection judges the named hosts or, without names, all that are in use. A spare host may be off for good.
+// Protection judges the named hosts or, without names, all that are in use, and the controllers. A spare host may be off
+// for good.
 func (s Snapshot) Protection(names ...string) (p Protection) {
 	var census Census
 	if s.Census != nil {
@@ -48,7 +49,30 @@ func (s Snapshot) Protection(names ...string) (p Protection) {
 			p.Unprotected = append(p.Unprotected, host)
 		}
 	}
+	for _, h := range s.Hosts {
+		isController := h.Cause == Unfenceable && h.Host != record.AllHosts && !slices.Contains(census.Names, h.Host)
+		if isController && len(names) == 0 {
+			p.Unprotected = append(p.Unprotected, h.Host)
+		}
+	}
 	return p
+}
+
+// AllowingUnfenceable returns the snapshot as if the fence devices of these nodes worked. Only a host that is protected
+// in every other way has the cause Unfenceable.
+func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
+	if s.Census == nil || len(nodes) == 0 {
+		return s
+	}
+	s.Census = new(*s.Census)
+	for _, allowed := range Named(s.Hosts, nodes...) {
+		if allowed.Cause != Unfenceable || allowed.Host == record.AllHosts {
+			continue
+		}
+		s.Hosts = slices.DeleteFunc(slices.Clone(s.Hosts), func(h Host) bool { return h.Host == allowed.Host })
+		s.Census.ProtectedNames = append(slices.Clone(s.Census.ProtectedNames), allowed.Host)
+	}
+	return s
 }
 
 // contradictsProtection reports whether an entry concerns the host itself, or all hosts. The entries may be a few

@@ -43,3 +43,24 @@ func TestProtection(t *testing.T) {
 		}
 	}
 }
+
+func TestProtectionWithFailingFenceDevices(t *testing.T) {
+	census := &Census{Names: []string{"a", "b", "c"}, ProtectedNames: []string{"a"}}
+	shown := Snapshot{Census: census, Hosts: []Host{
+		{Host: "b", Node: "node-b", Phase: Unprotected, Cause: Unfenceable},
+		{Host: "c", Phase: Unprotected, Cause: NotMonitored},
+		{Host: "ctl1", Phase: Unprotected, Cause: Unfenceable},
+	}}
+	for _, c := range []struct{ names, allowed, unprotected []string }{
+		{nil, []string{"node-b", "ctl1"}, []string{"c"}},
+		{nil, nil, []string{"b", "c", "ctl1"}},
+		{nil, []string{"c"}, []string{"b", "c", "ctl1"}},
+		{[]string{"a", "b"}, nil, []string{"b"}},
+		{[]string{"a", "b"}, []string{"b"}, nil},
+	} {
+		got := shown.AllowingUnfenceable(c.allowed).Protection(c.names...)
+		if diff := cmp.Diff(c.unprotected, got.Unprotected); diff != "" {
+			t.Errorf("%v, allowing %v:\n%s", c.names, c.allowed, diff)
+		}
+	}
+}

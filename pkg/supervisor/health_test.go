@@ -33,6 +33,7 @@ func newHealthSite(t *testing.T, test func(s *healthSite), configure ...func(*no
 		s := &healthSite{site: plain.site, values: map[string]map[string]string{},
 			health: settings.Health{Attributes: []string{"storage"}}}
 		s.report("storage", "1", computes...)
+		s.config.Probed = map[string]map[string]bool{"storage": {"compute-1": true, "compute-2": true, "compute-3": true}}
 		options := s.options
 		s.options = func(o *supervisor.Options) {
 			options(o)

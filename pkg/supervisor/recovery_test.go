@@ -30,6 +30,7 @@ type recoveringSite struct {
 	// noPowerStatus is true if the fence devices cannot tell whether a machine is on.
 	noPowerStatus  bool
 	absenceTimeout time.Duration
+	agentRuns      int
 }
 
 // recovery is the losthosts.Recovery of one controller.
@@ -63,6 +64,18 @@ func (r recovery) PowerStatus(_ context.Context, node string) (status cluster.Po
 		}
 	})
 	return status, nil
+}
+
+func (r recovery) AgentError(context.Context, string, string) string {
+	r.s.set(func() { r.s.agentRuns++ })
+	return agentError
+}
+
+func (r recovery) NoteHealthFencing(_ context.Context, f record.HealthFencing) error {
+	r.s.site.mu.Lock()
+	defer r.s.site.mu.Unlock()
+	r.s.config.LastHealthFencing = record.ParseHealthFencing(f.Encode())
+	return nil
 }
 
 func (r recovery) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {

@@ -2,9 +2,11 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -44,4 +46,11 @@ func (p *process) Published(context.Context, cluster.NodeList) (map[string][]str
 		all[controller.(string)] = nodes.([]string)
 	}
 	return all, p.awaitRunnable()
+}
+
+func (*process) AgentError(context.Context, string, string) string { return "" }
+
+// NoteHealthFencing is never called: these hosts have no health attributes.
+func (*process) NoteHealthFencing(context.Context, record.HealthFencing) error {
+	return errors.ErrUnsupported
 }

@@ -95,6 +95,7 @@ type site struct {
 	novaDownUntil          time.Time
 	brokerDownUntil        time.Time
 	fencings               []cluster.Fencing
+	lastHealthFencing      record.HealthFencing
 	nodeLists              map[cluster.NodeList]map[string][]string
 	// vetoes has the beginning of each veto that is in force.
 	vetoes map[siteVeto]time.Time

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -33,8 +34,10 @@ const (
 
 // probe is a host's storage network and its agent. The site's mutex guards it.
 type probe struct {
-	// broken counts the faults that keep the probed address from the host, and stopped those of the agent.
-	broken, stopped int
+	// broken counts the faults that keep the probed address from the host, and stopped those of the agent. paused counts
+	// the operators who have paused it, and pausedAt is when the first did.
+	broken, stopped, paused int
+	pausedAt                time.Time
 	// value is the attribute, since a time; it is empty if that is missing. badAt and goodAt are when it last had these
 	// values.
 	value                string
@@ -53,8 +56,8 @@ type healthSite struct {
 	probes              map[string]*probe
 	fences, sharesDisks bool
 	// These turn guards off: see TestHealthFindsTheViolation. show returns a host's value as supervisors see it.
-	show                       func(host string, p *probe) string
-	noForecast, noDestinations bool
+	show                                         func(host string, p *probe) string
+	noForecast, noDestinations, noHour, noPauses bool
 }
 
 var healthFaults = []struct {
@@ -70,6 +73,8 @@ var healthFaults = []struct {
 	{"libvirtd stops", (*healthSite).stopLibvirt},
 	{"a host crashes", func(s *healthSite, about string, h *siteHost) { s.crash(about, h) }},
 	{"a supervisor crashes", func(s *healthSite, about string, h *siteHost) { s.crashSupervisor(about, h) }},
+	{"hosts are recabled one by one", (*healthSite).recable},
+	{"the probe is paused during a repair", (*healthSite).pauseProbe},
 }
 
 // runHealthSite runs the schedule of a seed, and returns its violations and its counts. weaken is as in runSite.
@@ -121,7 +126,7 @@ func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
 	s.show = func(_ string, p *probe) string { return p.value }
 	s.configure = func(p *siteProcess, o *supervisor.Options) {
 		h := healthProcess{p, s}
-		o.Nova, o.Power, o.Attribute, o.WhyNotMovable = h, h, h.Attribute, h.WhyNotMovable
+		o.Nova, o.Power, o.Coverage, o.Attribute, o.WhyNotMovable = h, h, h.Coverage, h.Attribute, h.WhyNotMovable
 		o.Health = settings.Health{Attributes: []string{"storage"}}
 		if s.fences {
 			o.Health.FenceAfter = fenceUnhealthyAfter
@@ -151,7 +156,7 @@ func (s *healthSite) runAgent(h *siteHost) {
 			switch {
 			case h.link != connected, p.stopped > 0, time.Since(h.connectedAt) < starts:
 				value = ""
-			case tick%int(agentInterval.Seconds()) != 0, !h.power, s.has(maintenanceMode, ""):
+			case tick%int(agentInterval.Seconds()) != 0, !h.power, s.has(maintenanceMode, ""), p.paused > 0:
 			case p.broken > 0:
 				value = "0"
 			default:
@@ -236,6 +241,38 @@ func (s *healthSite) stopAgents(about string, h *siteHost) {
 	add(-1)
 }
 
+// recable is a fault that moves from host to host. A supervisor restarts in the middle of it.
+func (s *healthSite) recable(about string, _ *siteHost) {
+	for n, h := range s.computes {
+		s.cut(h, func() { s.pause(about+h.name, 5*time.Minute, 9*time.Minute) })
+		s.pause(about+" after "+h.name, time.Minute, 5*time.Minute)
+		if n == 1 {
+			s.crashSupervisor(about, h)
+		}
+	}
+}
+
+// pauseProbe has an operator answer a page by pausing the probe on all hosts, and then repair the fault.
+func (s *healthSite) pauseProbe(about string, h *siteHost) {
+	add := func(n int) {
+		s.locked(func() {
+			for _, p := range s.probes {
+				if p.paused == 0 {
+					p.pausedAt = time.Now()
+				}
+				p.paused += n
+			}
+			s.configurationChanged()
+		})
+	}
+	s.cut(h, func() {
+		s.pause(about, time.Minute, 4*time.Minute)
+		add(1)
+	})
+	s.pause("paused "+about, 3*time.Minute, 12*time.Minute)
+	add(-1)
+}
+
 func (s *healthSite) stopLibvirt(about string, h *siteHost) {
 	_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Libvirt: new(false)})
 	s.pause(about, time.Second, 12*time.Minute)
@@ -287,6 +324,20 @@ func (p healthProcess) Attribute(context.Context, string) (map[string]string, er
 			}
 		}
 	})
+}
+
+func (p healthProcess) Coverage(ctx context.Context) (cluster.Coverage, error) {
+	c, err := p.siteProcess.Coverage(ctx)
+	c.Probed = map[string]map[string]bool{"storage": {}}
+	p.s.locked(func() {
+		for host, probe := range p.site.probes {
+			c.Probed["storage"][host] = probe.paused == 0 || p.site.noPauses
+		}
+		if !p.site.noHour {
+			c.LastHealthFencing = p.s.lastHealthFencing
+		}
+	})
+	return c, err
 }
 
 // WhyNotMovable knows no lack of capacity, because the site has none.
@@ -347,6 +398,9 @@ func (p healthProcess) checkFencing(node string) {
 func (s *healthSite) whyNotFence(node string, othersAreRecovered bool) string {
 	own, witnesses := s.probes[node], 0
 	for host, other := range s.probes {
+		if time.Since(other.fencedAt) < time.Hour-time.Minute { // the hour begins with the decision
+			return "a host was fenced for its health within the hour"
+		}
 		justBad := other.value == "0" && !other.isBadFor(fencingRace)
 		if host != node && time.Since(other.badAt) < fenceUnhealthyAfter-fencingRace && !justBad {
 			return "another host has had the fault"
@@ -359,6 +413,8 @@ func (s *healthSite) whyNotFence(node string, othersAreRecovered bool) string {
 	switch {
 	case !s.fences:
 		return "the option is off"
+	case own.paused > 0 && time.Since(own.pausedAt) > fencingRace:
+		return "its probe is paused"
 	case !own.isBadFor(fenceUnhealthyAfter-fencingRace) && !justChanged:
 		return "its attribute has not been bad for that long"
 	case witnesses < 2:
@@ -469,19 +525,21 @@ func TestHealthFindsTheViolation(t *testing.T) {
 		want   string
 		seed   uint64 // to begin with
 	}{
-		{"the attribute", shows("0", "", always), "does not page", 1},
+		{"the attribute", shows("0", "", always), "does not page", 2},
 		{"the other hosts' faults", shows("0", "1", func(_ *healthSite, host string, _ *probe) bool { return host != "compute-2" }),
-			"another host has had the fault", 2},
-		{"the witnesses", shows("", "1", func(_ *healthSite, _ string, p *probe) bool { return p.stopped > 0 }), "too few hosts", 15},
+			"another host has had the fault", 9},
+		{"the witnesses", shows("", "1", func(_ *healthSite, _ string, p *probe) bool { return p.stopped > 0 }), "too few hosts", 45},
 		{"the good readings of a flapping attribute",
 			shows("1", "0", func(_ *healthSite, _ string, p *probe) bool { return time.Since(p.badAt) < 2*time.Minute }),
-			"not been bad for that long", 9},
+			"not been bad for that long", 16},
 		{"the attribute of a returning host",
 			shows("0", "1", func(s *healthSite, host string, p *probe) bool { return p.fencedAt.After(p.goodAt) }),
 			"to service without its storage", 10},
 		{"the forecast", func(s *healthSite) { s.noForecast, s.sharesDisks = true, false }, "loses its disk", 9},
 		{"the vetoes that the cluster shows", func(s *healthSite) { s.noVetoes = true }, "off despite a veto", 7},
-		{"the named destinations", func(s *healthSite) { s.noDestinations = true }, "are healthy", 22},
+		{"the hour in the CIB", func(s *healthSite) { s.noHour = true }, "within the hour", 29},
+		{"the state of the probe", func(s *healthSite) { s.noPauses = true }, "its probe is paused", 60},
+		{"the named destinations", func(s *healthSite) { s.noDestinations = true }, "are healthy", 24},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := c.seed; seed <= c.seed+*search; seed++ {

@@ -389,3 +389,12 @@ func (r siteRecords) Delete(ctx context.Context, old cib.Stored) error {
 	}
 	return r.Records.Delete(ctx, old)
 }
+
+func (*siteProcess) AgentError(context.Context, string, string) string { return "" }
+
+func (p *siteProcess) NoteHealthFencing(_ context.Context, f record.HealthFencing) error {
+	return p.inCluster("health fencing", func(s *site) {
+		s.lastHealthFencing = record.ParseHealthFencing(f.Encode())
+		s.configurationChanged()
+	})
+}

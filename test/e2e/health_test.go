@@ -215,6 +215,33 @@ func TestHostLosesItsStorageNetwork(t *testing.T) {
 	c.awaitReturn(sick)
 	c.requireOneEvacuationEach(5)
 	c.expectEqual("power cuts", c.powerCuts(sick), 1)
+
+	c.shell("ctl1", "crm_resource --restart --resource nova-evacuate-clone")
+	c.awaitGoodAttributes()
+	began = time.Now()
+	c.must(c.Storage(c.Context(), "cut", healthy))
+	c.awaitPage(began, "one host in an hour")
+}
+
+// An operator answers the page by pausing the probe, and repairs the fault. The attribute stays bad.
+func TestAPausedProbeGetsNoHostFenced(t *testing.T) {
+	const host, fenceAfter = "compute-1", time.Minute
+	const pause = "crm_resource --resource storage-network-clone --meta --set-parameter maintenance --parameter-value "
+	c := startStorageLab(t, lab.Options{Cloud: lab.Novasim}, fenceAfter)
+	c.reset(map[string]int{host: 2})
+	c.awaitGoodAttributes()
+	c.shell("ctl1", "! nova-evac check | grep -E '^warning +health'")
+	c.must(c.Storage(c.Context(), "cut", host))
+	c.poll(`attrd_updater --query --node ` + host + ` --name storage | grep -q 'value="0"'`)
+	c.shell("ctl1", pause+"true; crm_resource --wait")
+	began := time.Now()
+	c.awaitPage(began, "probe is not running")
+	c.must(c.Storage(c.Context(), "mend", host))
+	c.shell("ctl1", "nova-evac check | grep -E '^warning +health +storage-network '")
+	time.Sleep(time.Until(began.Add(3 * fenceAfter))) // nothing must happen
+	c.shell("ctl1", pause+"false")
+	c.awaitGoodAttributes()
+	c.requireNoPowerCut()
 }
 
 // requirePlanAvoids requires that the plan for a host names a destination for each instance, and never the sick host.

@@ -200,6 +200,15 @@ func TestWatchdog(t *testing.T) {
 	run := func(name string, test func(c *cluster)) {
 		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab, sim: c.sim}) })
 	}
+	run("maintenance does not have sbd reset a host", func(c *cluster) {
+		const host = "compute-1"
+		c.reset(map[string]int{host: 2})
+		out, err := c.Exec(c.Context(), "ctl1", "sh", "-c", "! nova-evac maintenance --reason work "+host+" 2>&1")
+		if err != nil || !strings.Contains(out, "systemctl stop pacemaker_remote") || strings.Contains(c.cib(), "nova-evac-parked") {
+			c.Errorf("it was not refused: %s, %v", out, err)
+		}
+		c.requireNoViolations(2)
+	})
 	run("a host reboots in the middle of its evacuation", func(c *cluster) {
 		c.reset(map[string]int{"compute-1": 40})
 		hold := func(hang bool) { // the first rebuilds do not end

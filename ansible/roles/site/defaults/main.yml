@@ -5,6 +5,7 @@ nova_evac_address: "{{ ansible_host | default(inventory_hostname) }}"
 nova_evac_bmc: ""
 nova_evac_bmc_port: 623
 nova_evac_bmc_username: fence
+nova_evac_broken_bmcs: []
 nova_evac_shared_disks: ""
 nova_evac_username: nova-evac
 nova_evac_project_name: service

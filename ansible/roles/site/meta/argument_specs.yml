@@ -17,6 +17,10 @@ argument_specs:
         type: int
       nova_evac_bmc_username:
         description: The user of that BMC.
+      nova_evac_broken_bmcs:
+        description: The nodes whose fence devices are known to fail. The playbooks do not wait for those.
+        type: list
+        elements: str
       nova_evac_shared_disks:
         description: The aggregate of the hosts that share this compute host's instance disks.
       nova_evac_username:

@@ -1,0 +1,42 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+
+	agents "github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+)
+
+// foreignResources returns the site's own addresses and services, each by the ID that a constraint would name: that of
+// its clone or its group, if it has one. Probes are meant for the compute hosts, and fence devices run only on members.
+func foreignResources(c cibconfig.Config, healthAttributes []string) (ids []string) {
+	for _, p := range c.Primitives {
+		isOurs := p.Type == agents.Supervisor.Name || p.Type == agents.Gate.Name
+		isProbe := p.IsProbe() || slices.Contains(healthAttributes, p.Attribute())
+		id := cmp.Or(p.Clone, p.Group, p.ID)
+		if !isOurs && !isProbe && !p.IsFenceDevice() && !p.IsConnection() && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// checkForeignResources reports the resources that may run both on the controllers and on compute hosts. Pacemaker prefers
+// the emptiest node. One that runs only on compute hosts was put there on purpose.
+func (ck *checker) checkForeignResources(f Facts, h computeHosts) {
+	c := f.Cluster
+	if c.MayRun == nil {
+		return
+	}
+	for _, id := range foreignResources(c.Config, f.Supervisor.Health.Attributes) {
+		mayRun := func(node string) bool { return c.MayRun(id, node) }
+		onCompute := slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote && mayRun(n.name) })
+		if onCompute && slices.ContainsFunc(c.Config.Members(), mayRun) {
+			ck.add(Warning, Resources, id,
+				"It may run on compute hosts: it can move there, and a failed stop has that host powered off",
+				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote, "+
+					"and resource-discovery=never")
+		}
+	}
+}
