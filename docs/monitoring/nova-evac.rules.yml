@@ -75,6 +75,14 @@ groups:
         annotations:
           summary: "fencing has been disabled for 15 minutes: a host that fails is not evacuated"
           description: "Wait until `crm_mon -1` shows every node online. Then run on a controller: `nova-evac setup --apply`"
+      # The supervisors have already waited for five minutes.
+      - alert: NovaEvacCannotFence
+        expr: max by (cluster) (host:nova_evac_unprotected:last{host="*",cause="unfenceable"}) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "the fence devices of all compute hosts fail: a host that fails is not evacuated"
+          description: "Run `nova-evac status` on a controller for the agent's error. Check the BMCs' password, and their network."
       - alert: NovaEvacUnprotected
         expr: |
           max by (cluster, host, cause) (nova_evac_unprotected{cause="no_hook"} or (
@@ -88,7 +96,7 @@ groups:
           description: "Run `nova-evac status` on a controller for the cause and the fix."
       # One alert for each cause, however many hosts it concerns: a restart of RabbitMQ concerns all.
       - alert: NovaEvacHostsAtRisk
-        expr: count by (cluster, cause) (max by (cluster, host, cause) (nova_evac_unprotected{cause!~"fencing_off|no_hook"})) > 0
+        expr: count by (cluster, cause) (max by (cluster, host, cause) (nova_evac_unprotected{cause!~"fencing_off|no_hook"} unless nova_evac_unprotected{host="*",cause="unfenceable"})) > 0
         for: 1m
         labels:
           severity: warning
@@ -98,7 +106,9 @@ groups:
       # Every other case that needs an operator: held, on again, unknown to Nova, out of capacity.
       # It has no "for": the supervisors have already waited for troubles that end by themselves.
       - alert: NovaEvacNeedsOperator
-        expr: host:nova_evac_host_needs_operator:last > 0
+        expr: |
+          host:nova_evac_host_needs_operator:last > 0
+          unless on (cluster, host) host:nova_evac_unprotected:last{host="*",cause="unfenceable"}
         labels:
           severity: critical
         annotations:
@@ -154,7 +164,7 @@ groups:
           description: "`nova-evac status {{ $labels.host }} --instances` lists the remaining instances."
       # The next two fire once for a cluster: its supervisors share their code, and their password.
       - alert: NovaEvacUnhealthy
-        expr: count by (cluster) (nova_evac_healthy == 0)
+        expr: count by (cluster, job) (nova_evac_healthy == 0)
         for: 5m
         labels:
           severity: critical
@@ -162,7 +172,7 @@ groups:
           summary: "stuck supervisors:{{ range printf `nova_evac_healthy{cluster=%q} == 0` $labels.cluster | query | sortByLabel `instance` }} {{ .Labels.instance }}{{ end }}"
           description: "Pacemaker normally restarts them sooner. For the cause, read the log on such a controller: `/var/log/nova-evac.log` by default."
       - alert: NovaEvacLoginRefused
-        expr: count by (cluster) (nova_evac_degraded == 1)
+        expr: count by (cluster, job) (nova_evac_degraded == 1)
         for: 5m
         labels:
           severity: critical
@@ -190,20 +200,26 @@ groups:
   - name: nova-evac-check
     rules:
       # It leaves out the causes that have an alert above. Their findings outlast them until the next hourly check.
+      # So does the finding of a check that ran while fencing was off for some minutes, unless this alert is open already.
       - alert: NovaEvacWouldFail
         expr: |
           max by (cluster, check) (nova_evac_check_findings{severity="broken"}) > 0
           unless on (cluster, check) (
             nova_evac_check_findings{check="stonith"}
             and on (cluster) present_over_time(ALERTS{alertname="NovaEvacFencingOff"}[75m])
+            unless on (cluster, check) ALERTS{alertname="NovaEvacWouldFail",alertstate="firing"}
           )
           unless on (cluster, check) (
             nova_evac_check_findings{check="login"}
-            and on (cluster) present_over_time(ALERTS{alertname="NovaEvacLoginRefused"}[75m])
+            and on (cluster) present_over_time(ALERTS{alertname="NovaEvacLoginRefused",alertstate="firing"}[75m])
           )
           unless on (cluster, check) (
             nova_evac_check_findings{check=~"quorum|cib|hook|clone"}
-            and on (cluster) present_over_time(ALERTS{alertname=~"NovaEvacNoSupervisor|NovaEvacNoQuorum"}[75m])
+            and on (cluster) present_over_time(ALERTS{alertname=~"NovaEvacNoSupervisor|NovaEvacNoQuorum",alertstate="firing"}[75m])
+          )
+          unless on (cluster, check) (
+            nova_evac_check_findings{check="power"}
+            and on (cluster) present_over_time(ALERTS{alertname="NovaEvacCannotFence",alertstate="firing"}[75m])
           )
         for: 1m
         labels:

@@ -80,6 +80,18 @@ func TestAlerts(t *testing.T) {
 			[]samples{up("a"), up("b"), onAll("a", fencingOff, "1x30"), finding("a", "level", "1x30"),
 				finding("b", "stonith", "1x30")},
 			firing{"20m": "FencingOff/a WouldFail/a WouldFail/b"}},
+		"one scrape fails while a finding pages": {
+			[]samples{onAll("", "up", "1x4 0 1x20"), finding("", "hook", "1x30")}, firing{"4m": "WouldFail", "10m": "WouldFail"}},
+		"fencing is off for two minutes while one pages": {
+			[]samples{up(""), onAll("", fencingOff, "_x5 1 1 stale"), finding("", "stonith", "1x30")},
+			firing{"4m": "WouldFail", "10m": "WouldFail"}},
+		"no host can be fenced": {
+			[]samples{up(""), onAll("", `nova_evac_unprotected{host="*",cause="unfenceable"}`, "1x19 stale"),
+				onAll("", `nova_evac_host_needs_operator{host="*"}`, "1x19 stale"), finding("", "power", "_x5 1x60 stale")},
+			firing{"10m": "CannotFence", "30m": ""}},
+		"one host cannot": {
+			[]samples{up(""), onAll("", `nova_evac_unprotected{host="c1",cause="unfenceable"}`, "1x19")},
+			firing{"10m": "HostsAtRisk"}},
 		"all are stuck": {[]samples{up(""), onAll("", "nova_evac_healthy", "0x20")}, firing{"10m": "Unhealthy"}},
 		"one of two clusters has no quorum": {
 			[]samples{up("a"), up("b"), onAll("a", "nova_evac_quorum", "1x20"), onAll("b", "nova_evac_quorum", "0x20"),
@@ -154,8 +166,8 @@ func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
 		r := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })]
 		annotations := object{"summary": summary, "description": r.Annotations["description"]}
 		expectations = append(expectations, object{"alertname": alert, "eval_time": "6m", "exp_alerts": []object{
-			{"exp_labels": object{"severity": "critical"}, "exp_annotations": annotations},
-			{"exp_labels": object{"severity": "critical", "cluster": "b"}, "exp_annotations": annotations},
+			{"exp_labels": object{"severity": "critical", "job": "nova-evac"}, "exp_annotations": annotations},
+			{"exp_labels": object{"severity": "critical", "job": "nova-evac", "cluster": "b"}, "exp_annotations": annotations},
 		}})
 	}
 	evaluateRules(t, []object{{"interval": "1m", "alert_rule_test": expectations, "input_series": inputOf(
@@ -168,7 +180,8 @@ func TestAlertsKeepTheirNames(t *testing.T) {
 	rules := allRules(t)
 	for _, name := range strings.Fields(`HostNotFenced HostLost Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
-		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails`) {
+		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
+		CannotFence`) {
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
 			t.Errorf("NovaEvac%s is gone", name)
 		}

@@ -196,6 +196,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			sample: `nova_evac_compute_hosts{state="pending"} 1`, silent: brief},
 		"Maintenance": {cluster: census(status.Census{Maintenance: one}), event: event.Maintenance,
 			sample: `nova_evac_compute_hosts{state="maintenance"} 1`},
+		"Waiting": {cluster: census(status.Census{Waiting: []status.Waiting{{Host: "compute-1", Down: 2}}}),
+			sample: `nova_evac_compute_hosts{state="all"} 3`, silent: "the entry of the host's window reports it"},
 		"Unused": {cluster: census(status.Census{Unused: one}), sample: `nova_evac_compute_hosts{state="unused"} 1`,
 			silent: "an operator has taken an empty host out of use"},
 		"Unhealthy": {cluster: census(status.Census{Unhealthy: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,
@@ -212,6 +214,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 		state{name: "broken, and its old host is unprotected",
 			entry:   listed(status.Unprotected, status.NoHook, unprotected),
 			finding: results(1, verify.NeedsLook, verify.PortDown), event: event.NeedsOperator},
+		state{name: "no host can be fenced", event: event.NeedsOperator,
+			entry: listed(status.Unprotected, status.Unfenceable, says(record.ReasonUnprotected, record.ActionRequired))},
 		state{name: "degraded", degraded: "Keystone refuses the login.", sample: `nova_evac_degraded 1`,
 			event: event.NeedsOperator})
 }
