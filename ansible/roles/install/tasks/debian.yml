@@ -50,6 +50,16 @@
     - name: Write corosync.conf
       ansible.builtin.template: {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: false}
 
+- name: Share corosync's key
+  ansible.builtin.include_tasks: key.yml
+  vars: {nova_evac_key: /etc/corosync/authkey, nova_evac_key_group: root, nova_evac_key_mode: "0400"}
+  when: nova_evac_is_controller and nova_evac_corosync != 'other'
+
+# Before the package, which would generate a different key on each machine.
+- name: Share the key of the remote nodes
+  ansible.builtin.include_tasks: key.yml
+  vars: {nova_evac_key: /etc/pacemaker/authkey, nova_evac_key_group: haclient, nova_evac_key_mode: "0640"}
+
 - name: Install the cluster software that is missing
   ansible.builtin.apt:
     name: "{{ nova_evac_missing }}"
@@ -69,15 +79,6 @@
 - name: End a dry run on bare machines
   ansible.builtin.import_tasks: preview.yml
   vars: {nova_evac_needed: nova_evac_software}
-
-- name: Share corosync's key
-  ansible.builtin.include_tasks: key.yml
-  vars: {nova_evac_key: /etc/corosync/authkey, nova_evac_key_group: root, nova_evac_key_mode: "0400"}
-  when: nova_evac_is_controller and nova_evac_corosync != 'other'
-
-- name: Share the key of the remote nodes
-  ansible.builtin.include_tasks: key.yml
-  vars: {nova_evac_key: /etc/pacemaker/authkey, nova_evac_key_group: haclient, nova_evac_key_mode: "0640"}
 
 - name: Start a new controller
   ansible.builtin.systemd: {name: "{{ item }}", state: started, enabled: true}

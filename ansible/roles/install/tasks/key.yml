@@ -19,6 +19,10 @@
         quiet: true
       run_once: true
 
+    - name: Create the key's group
+      ansible.builtin.group: {name: "{{ nova_evac_key_group }}", system: true}
+      when: not nova_evac_key_file.stat.exists
+
     - name: Create the key's directory
       ansible.builtin.file:
         {path: "{{ nova_evac_key | dirname }}", state: directory, group: "{{ nova_evac_key_group }}", mode: "0755"}

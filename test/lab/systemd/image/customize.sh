@@ -9,10 +9,12 @@ base=(systemd systemd-sysv systemd-container dbus openssh-server needrestart log
 apt-get -qq update
 ipmi=fence-agents-ipmilan
 apt-cache show $ipmi >/dev/null 2>&1 || ipmi=fence-agents # Debian 12
-cluster=(pacemaker pacemaker-cli-utils corosync crmsh "$ipmi")
+cluster=(pacemaker pacemaker-common pacemaker-cli-utils corosync crmsh "$ipmi")
 
 apt-get -qq install -y --no-install-recommends "${base[@]}" "${cluster[@]}" ipmitool iputils-ping >/dev/null
 dpkg --purge "${cluster[@]}" >/dev/null
+userdel hacluster
+groupdel haclient
 mkdir -p /srv/apt
 cd /srv/apt
 apt-get -qq -o APT::Sandbox::User=root download "${cluster[@]}" pacemaker-remote nova-compute
