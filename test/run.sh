@@ -182,6 +182,8 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
     lab site "${site[@]}" -run '^TestSite$'
     lab operations env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ops" "${site[@]}" -run '^TestOperations$'
+    lab protection env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_pro" "${site[@]}" -run '^TestProtection$'
+    lab existing env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_old" "${site[@]}" -run '^TestExistingCluster$'
     lab work-13 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w13" "${site[@]}" -run '^TestMaintenance$'
     lab work-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w12" "${site[@]}" -run '^TestMaintenanceOnDebian12$'
     lab ansible env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ans" "${site[@]}" -run '^TestAnsible$'
@@ -197,6 +199,8 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
     part "Debian 13: the packages and the manual's commands under systemd" outcome site
     part "Debian 13: shutdowns, reboots and blackouts" outcome away
+    part "Debian 13: maintenance beside a failure, and failing BMCs" outcome protection
+    part "Debian 13: a cluster that has resources of its own" outcome existing
     part "Debian 13: work on healthy hosts" outcome work-13
     part "Debian 12: work on healthy hosts" outcome work-12
     part "Debian 13: drawn operations that overlap" outcome operations

@@ -15,6 +15,16 @@ func startCloud(s *site) {
 }
 
 func buildCluster(s *site) {
+	startControllers(s)
+	s.runOnAll(computes, s.manual.installRemote)
+	for _, host := range computes {
+		s.follow(forNode(host, s.manual.addRemoteNode))
+	}
+	s.awaitIdle(computes...)
+}
+
+// startControllers builds a cluster with all fence devices, and no remote node.
+func startControllers(s *site) {
 	s.runOnAll(controllers, s.manual.installCluster)
 	s.follow(s.manual.configureCluster)
 	s.runOnAll(controllers, s.adapt(s.manual.startCluster))
@@ -25,22 +35,22 @@ func buildCluster(s *site) {
 	for _, node := range slices.Concat(controllers, computes) {
 		s.follow(forNode(node, s.manual.addFenceDevice))
 	}
-	s.runOnAll(computes, s.manual.installRemote)
-	for _, host := range computes {
-		s.follow(forNode(host, s.manual.addRemoteNode))
-	}
-	s.awaitIdle(computes...)
 }
 
 // rpmCommand is the manual's alternative for other distributions.
 var rpmCommand = regexp.MustCompile(`(?m)^dnf .*$`)
 
-func install(s *site) {
+// buildPackages writes the packages and the collection to the directory that the machines see as /mnt.
+func (s *site) buildPackages() {
 	source := "."
 	if *commit != "" {
 		source = older.Source(s.T, *commit)
 	}
 	s.runLocally(`rm -f "$DIST"/*; cd "$SOURCE"`+"\n"+s.manual.build, "DIST="+s.Shared(), "SOURCE="+source)
+}
+
+func install(s *site) {
+	s.buildPackages()
 	s.runOnAll(controllers, rpmCommand.ReplaceAllString(s.manual.install, ""))
 	s.runOnAll(controllers, withInput(lab.Password, s.manual.writePassword))
 }

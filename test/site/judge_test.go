@@ -181,10 +181,16 @@ func (j *judge) checkGuests(ctx context.Context) error {
 	hosts, controller := j.readStatus(ctx)
 	known := j.notePages(hosts)
 	for _, i := range state.Instances {
-		mayLoseDisk := false
-		j.locked(func() { mayLoseDisk = j.mayLoseDisk[i.ID] })
+		var mayLoseDisk, isIntruder bool
+		j.locked(func() {
+			own, inMaintenance := j.maintained[i.Host]
+			mayLoseDisk = j.mayLoseDisk[i.ID]
+			isIntruder = inMaintenance && !slices.Contains(own, i.ID)
+		})
 		since := j.unpagedSince[i.ID]
 		switch {
+		case isIntruder:
+			return fmt.Errorf("%s was put on %s, which is in maintenance", i.Name, i.Host)
 		case i.Blank && !mayLoseDisk:
 			return fmt.Errorf("%s has lost its disk, although its host had not failed; it ran on %v", i.Name, i.RanOn)
 		case len(i.GuestsOn) > 0, known[i.Host], controller == "": // the site's own monitoring notices a dead cluster

@@ -14,7 +14,7 @@ const repository = "../.."
 type manual struct {
 	// The installation page: a new cluster
 	installCluster, configureCluster, startCluster, showCluster string
-	addFenceDevice, installRemote, addRemoteNode                string
+	addFenceDevice, confine, installRemote, addRemoteNode       string
 	// Its other sections
 	build, install, writePassword, propose, installGate    string
 	exposeMetrics, verify, drill, report                   string
@@ -44,8 +44,8 @@ func readManual(t *testing.T) manual {
 	}
 	var declareSharedDisks string // the site has no OpenStack client
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.installCluster, &m.configureCluster,
-		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode, &m.build, &m.install,
-		&m.writePassword, &m.propose, &m.installGate, &declareSharedDisks, &m.exposeMetrics, &m.verify, &m.drill,
+		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode, &m.confine, &m.build,
+		&m.install, &m.writePassword, &m.propose, &m.installGate, &declareSharedDisks, &m.exposeMetrics, &m.verify, &m.drill,
 		&m.report, &m.protectHost, &m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure,
 		&m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)

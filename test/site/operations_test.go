@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -62,6 +63,8 @@ var (
 	powerFailure = operationKind{"a power cut", 2, remoteNodes, 0, 0, (*day).cutPower}
 	longReboot   = operationKind{"a reboot with a firmware update", 3, remoteNodes, 90 * time.Second, 7 * time.Minute, (*day).reboot}
 
+	maintenance = operationKind{"a maintenance", 4, remoteNodes, 2 * time.Minute, 5 * time.Minute, (*day).maintain}
+
 	operationKinds = []operationKind{
 		{"a reboot", 7, remoteNodes, 10 * time.Second, time.Minute, (*day).reboot},
 		longReboot,
@@ -71,6 +74,7 @@ var (
 		{"a reboot of a controller", 4, controllers, 10 * time.Second, 90 * time.Second, (*day).reboot},
 		{"a change of the CIB", 5, controllers, 0, 0, (*day).changeCIB},
 		powerFailure,
+		maintenance,
 	}
 )
 
@@ -81,8 +85,8 @@ type operation struct {
 	duration, gap time.Duration
 }
 
-// drawOperations draws n operations. Among them are at least one power cut and one firmware update, and exactly one
-// shutdown of the site.
+// drawOperations draws n operations. Among them are at least one firmware update, one maintenance with a power cut
+// elsewhere, and exactly one shutdown of the site.
 func drawOperations(seed uint64, n int) []operation {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(shortest, longest time.Duration) time.Duration {
@@ -92,8 +96,8 @@ func drawOperations(seed uint64, n int) []operation {
 	for _, kind := range operationKinds {
 		weighted = append(weighted, slices.Repeat([]operationKind{kind}, kind.weight)...)
 	}
-	kinds := []operationKind{siteShutdown, powerFailure, longReboot}
-	for len(kinds) < n {
+	kinds := []operationKind{siteShutdown, longReboot}
+	for len(kinds) < n-2 {
 		kinds = append(kinds, weighted[random.IntN(len(weighted))])
 	}
 	random.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
@@ -108,7 +112,9 @@ func drawOperations(seed uint64, n int) []operation {
 		}
 		all = append(all, o)
 	}
-	return all
+	at, hosts := random.IntN(len(all)+1), random.Perm(len(remoteNodes))
+	return slices.Insert(all, at, operation{maintenance, remoteNodes[hosts[0]], maintenance.longest, time.Minute},
+		operation{powerFailure, remoteNodes[hosts[1]], 0, between(time.Minute, 2*time.Minute)})
 }
 
 // day is a run of operations.
@@ -124,6 +130,8 @@ type day struct {
 	failed, switchedOff map[string]bool
 	// mayLoseDisk has the instances that were on a host when it failed.
 	mayLoseDisk map[string]bool
+	// maintained has the instances that each host in maintenance had when the command returned.
+	maintained map[string][]string
 	// followUps has the command that the operator runs when a host is back.
 	followUps map[string]string
 	// clusterStarts is true from a shutdown of the site until Pacemaker has given up on the hosts that are late.
@@ -132,7 +140,8 @@ type day struct {
 
 func newDay(s *site) *day {
 	d := &day{site: s, began: time.Now(), busy: map[string]bool{}, failed: map[string]bool{},
-		switchedOff: map[string]bool{}, mayLoseDisk: map[string]bool{}, followUps: map[string]string{}}
+		switchedOff: map[string]bool{}, mayLoseDisk: map[string]bool{}, followUps: map[string]string{},
+		maintained: map[string][]string{}}
 	for _, i := range s.instances() { // with -keep, an earlier day may have had a power cut
 		d.mayLoseDisk[i.ID] = i.Blank
 	}
@@ -280,6 +289,48 @@ func (d *day) powerOff(ctx context.Context, o operation) error {
 	return d.awaitMachine(ctx, o.target)
 }
 
+// maintain drains a host, which the scheduler then prefers, and leaves it running in maintenance. The operator repeats a
+// command that fails, as it does while its controller reboots.
+func (d *day) maintain(ctx context.Context, o operation) error {
+	command := func(arguments string) error {
+		return lab.Wait(ctx, 10*time.Minute, "nova-evac maintenance "+arguments, func(ctx context.Context) error {
+			_, controller := d.readStatus(ctx)
+			_, err := d.exec(ctx, 3*time.Minute, cmp.Or(controller, "ctl1"), "nova-evac maintenance "+arguments+" "+o.target)
+			return err
+		})
+	}
+	for _, id := range d.host(o.target).Guests {
+		_ = d.cloud.LiveMigrate(ctx, id, hyperconverged) // one that stays is no harm
+	}
+	if err := command("--reason work"); err != nil {
+		return err
+	}
+	own := []string{}
+	for _, i := range d.instances() {
+		if i.Host == o.target {
+			own = append(own, i.ID)
+		}
+	}
+	d.locked(func() { d.maintained[o.target] = own })
+	err := pause(ctx, o.duration)
+	d.locked(func() { delete(d.maintained, o.target) })
+	if err := errors.Join(err, command("--end")); err != nil {
+		return err
+	}
+	return d.awaitInService(ctx, o.target)
+}
+
+func (d *day) awaitInService(ctx context.Context, host string) error {
+	return lab.Wait(ctx, 10*time.Minute, host+" to take instances", func(ctx context.Context) error {
+		state, err := d.cloud.State(ctx)
+		takes := func(h novasim.HostState) bool { return h.Name == host && inService(h) }
+		if err == nil && !slices.ContainsFunc(state.Hosts, takes) {
+			err = errors.New("it is not in service")
+		}
+		return err
+	})
+}
+
 func restartOf(unit string) func(*day, context.Context, operation) error {
 	return func(d *day, ctx context.Context, o operation) error {
 		_, err := d.exec(ctx, 5*time.Minute, o.target, "systemctl restart "+unit)
@@ -310,14 +361,7 @@ func (d *day) cutPower(ctx context.Context, o operation) error {
 	if stop(); err != nil {
 		return err
 	}
-	err = lab.Wait(ctx, 10*time.Minute, o.target+" to take instances", func(ctx context.Context) error {
-		state, err := d.cloud.State(ctx)
-		takes := func(h novasim.HostState) bool { return h.Name == o.target && inService(h) }
-		if err == nil && !slices.ContainsFunc(state.Hosts, takes) {
-			err = errors.New("it is not in service")
-		}
-		return err
-	})
+	err = d.awaitInService(ctx, o.target)
 	d.locked(func() { delete(d.failed, o.target) })
 	for _, batch := range []novasim.Batch{{Count: 2}, {FromImage: true}} {
 		if err == nil {
