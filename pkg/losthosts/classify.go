@@ -218,7 +218,7 @@ func (h host) judgeEvidence() condition {
 		return recovering
 	case len(h.guests.off) > 0 && h.startVeto() == noVeto &&
 		h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
-		return pending // some supervisor is about to start them
+		return h.pendingOrInMaintenance() // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
 	case h.disarmed && !h.isHealthy():
@@ -293,15 +293,20 @@ func (h host) pagesUntilInspected() bool {
 func (h host) judgeUninspected() condition {
 	switch {
 	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
-		if h.disarmed {
-			return inMaintenance
-		}
-		return pending
+		return h.pendingOrInMaintenance()
 	case h.count.provesNoneDown():
 	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):
 		return guestsMayBeOff
 	}
 	return uninspected
+}
+
+// pendingOrInMaintenance classifies a host about which more will be known soon.
+func (h host) pendingOrInMaintenance() condition {
+	if h.disarmed {
+		return inMaintenance
+	}
+	return pending
 }
 
 // afterGrace returns c once the host has lacked evidence for the grace period, or for a normal boot if it has announced

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -173,4 +174,13 @@ func (w siteWindows) Arm(ctx context.Context, d record.Disarmed) error {
 		w.s.configurationChanged()
 	})
 	return w.Disarmings.Arm(ctx, d)
+}
+
+// In these schedules, a host boots in its maintenance. It stays in maintenance until its guests have a record.
+func TestAHostThatBootsInItsMaintenanceIsListed(t *testing.T) {
+	for _, seed := range []uint64{9500000111, 9500000121} {
+		if o := runSite(t, seed, nil, false); len(o.violations) > 0 || o.faults["a maintenance"] == 0 {
+			t.Errorf("seed %d has %d maintenances, and the violations %q", seed, o.faults["a maintenance"], o.violations)
+		}
+	}
 }
