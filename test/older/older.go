@@ -21,6 +21,7 @@ var Peers = []string{
 	"b3ec667b", // 0.3.0
 	"f87ef86d", // 0.3.1
 	"e3f711dc", // 0.4.0
+	"0b5b71ca", // 0.4.1
 }
 
 // Commits are all versions from which an upgrade is supported.
