@@ -44,6 +44,7 @@ type Client struct {
 	relogin  atomic.Int64 // when endpointChanged last reloaded the catalogue, in Unix nanoseconds
 	api      atomic.Pointer[api]
 	skew     skewTracker
+	faults   Faults
 
 	hypervisors sync.Map // cache of Hypervisor by host
 	providers   sync.Map // cache of host name by resource provider ID

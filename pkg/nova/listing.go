@@ -10,9 +10,13 @@ import (
 )
 
 // Servers lists the instances on a host, across projects, except soft-deleted ones. The list is complete, but some
-// entries may be Partial; see ReconcileLists.
+// entries may be Partial; see ReconcileLists and Faults.
 func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
-	return ReconcileLists(ctx, host, c.listing, c.Server)
+	servers, err := ReconcileLists(ctx, host, c.listing, c.Server)
+	if err == nil {
+		c.faults.Complete(ctx, host, servers, c.Server)
+	}
+	return servers, err
 }
 
 // Listing holds Nova's two lists of a host's instances, which can differ in three cases. The server list omits

@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/remaining"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -61,6 +62,8 @@ type process struct {
 	frozen  chan struct{} // closed when it goes on; nil: it is not frozen
 	// powerOnFailed is true once the cluster has told the process that a power-on has failed.
 	powerOnFailed atomic.Bool
+	// faults is a part of its client of Nova.
+	faults nova.Faults
 }
 
 var errDead = errors.New("this process is dead")

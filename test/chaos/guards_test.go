@@ -47,6 +47,7 @@ type guards struct {
 	noPlacement           bool // a supervisor does not ask placement where an instance was sent before
 	noCutOff              bool // a supervisor does not see that a rebuild has failed for want of Nova's database
 	noArrived             bool // a supervisor does not see which instances have left a host that an operator wants back
+	noFaultsByID          bool // lists have no faults, and a supervisor does not fetch them
 	noByID                bool // a supervisor takes a list that lacks an instance for a failure of the database
 	noTaskReset           bool // a supervisor does not see that Nova refuses an instance for its task
 	noPostCopy            bool // a supervisor does not ask for live migrations in post-copy
@@ -184,6 +185,7 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the sweep of the instances that have moved", guards{noSweep: true}, leftInError, 14},
 		{"where placement has an instance that a restored database has on its old host", guards{noPlacement: true}, "split_brain", 4},
 		{"the look at why a rebuild has failed", guards{noCutOff: true}, "split_brain", 87},
+		{"the question by id for a fault that a list lacks", guards{noFaultsByID: true}, "not finished", 1},
 		{"the question by id for an instance that a list lacks", guards{noByID: true}, "not finished", 1},
 		{"the end of a task for which an older Nova refuses", guards{noTaskReset: true}, "not finished", 1},
 		{"the look for live migrations in post-copy", guards{noPostCopy: true}, "split_brain", 135},

@@ -108,6 +108,9 @@ func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, er
 		return l.Servers, err
 	}
 	servers, err := nova.ReconcileLists(ctx, host, d.listing, d.Server)
+	if err == nil && !d.w.guards.noFaultsByID {
+		d.faults.Complete(ctx, host, servers, d.Server)
+	}
 	for _, i := range servers {
 		if i.Partial {
 			d.w.env.noteHidden(i.ID)
@@ -120,6 +123,11 @@ func (d novaDirect) Servers(ctx context.Context, host string) ([]nova.Server, er
 func (d novaDirect) listing(ctx context.Context, host string) (l nova.Listing, err error) {
 	all, err := d.lists().Servers(ctx, host)
 	all = slices.DeleteFunc(all, func(i nova.Server) bool { return d.w.env.isUnreadable(i.ID) })
+	if d.w.guards.noFaultsByID || d.w.chance("nova-api has cell0's database") < 0.5 {
+		for n := range all {
+			all[n].Fault, all[n].FaultDetail = "", ""
+		}
+	}
 	if l.Servers, err = truncateIfLost(d, "servers", host, all, err); err != nil {
 		return l, err
 	}

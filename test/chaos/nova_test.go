@@ -94,7 +94,11 @@ func (w *world) currentFault(kind, id string) string {
 }
 
 // direct reaches Nova from the process's controller, without the faults of ask.
-func (p *process) direct() novaDirect { return p.w.nova(p.node.name) }
+func (p *process) direct() novaDirect {
+	d := p.w.nova(p.node.name)
+	d.faults = &p.faults
+	return d
+}
 
 func (p *process) Skew() nova.Skew { return p.w.skew(p.node.name, time.Since(p.began)) }
 
@@ -472,11 +476,13 @@ type novaDirect struct {
 	novasim.Direct
 	w  *world
 	at string // the controller that asks
+	// faults is its client's.
+	faults *nova.Faults
 }
 
 // nova reaches Nova from a controller.
 func (w *world) nova(from string) novaDirect {
-	return novaDirect{novasim.Direct{Cloud: w.cloud}, w, from}
+	return novaDirect{novasim.Direct{Cloud: w.cloud}, w, from, new(nova.Faults)}
 }
 
 // Skew is what a client knows that has run for an hour.

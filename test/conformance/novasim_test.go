@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// The microversions are the highest of Nova in Debian 12 and 13.
+// The microversions are the highest of Nova in Debian 12 and 13. One cloud has nova-api on its cell's database.
 func TestTheSimulatedCloud(t *testing.T) {
 	for _, microversion := range []string{"2.93", "2.96"} {
 		t.Run(microversion, func(t *testing.T) {
@@ -26,7 +26,8 @@ func TestTheSimulatedCloud(t *testing.T) {
 func simulated(t *testing.T, microversion string) {
 	cloud := novasim.New(novasim.Config{Hosts: []string{"compute-1", "compute-2", "compute-3", "compute-4"},
 		RebuildTime: 50 * time.Millisecond, ReportInterval: 100 * time.Millisecond, RPCTimeout: 500 * time.Millisecond})
-	server := httptest.NewServer(api.New(cloud, api.Config{MaxMicroversion: microversion}))
+	listsFaults := microversion == "2.96"
+	server := httptest.NewServer(api.New(cloud, api.Config{MaxMicroversion: microversion, ListsFaults: listsFaults}))
 	defer server.Close()
 	change := func(host string, c novasim.HostChange) error { return cloud.ChangeHost(host, c) }
 	freeze := func(service, what string) error {
@@ -34,7 +35,7 @@ func simulated(t *testing.T, microversion string) {
 			"scheduler": {Scheduler: what}, "database": {Database: what}, "writes": {Writes: what},
 			"cinder": {Cinder: what}}[service])
 	}
-	Run(t, Cloud{Libvirt: true,
+	Run(t, Cloud{Libvirt: true, ListsFaults: listsFaults,
 		Keystone: server.URL + "/v3", User: "admin", Password: "secret", Project: "admin", HTTP: server.Client(),
 		Boot: func(_ context.Context, n int, host string) ([]string, error) {
 			ids, err := cloud.AddInstances(novasim.Batch{Count: n - n/2, Host: host, FromImage: true})

@@ -62,6 +62,8 @@ type Cloud struct {
 	// Libvirt: a nova-compute treats a message about a guest that has gone as it does with libvirt's driver. With the
 	// lab's driver (virt/fake.py) it refuses.
 	Libvirt bool
+	// ListsFaults: nova-api's own database is the cell's. Otherwise it is cell0's, as under kolla-ansible.
+	ListsFaults bool
 }
 
 // Hosts are the compute hosts: the source, two destinations that die, and one more.
@@ -658,6 +660,7 @@ func (s *suite) failures() {
 	if f := s.fault(fails); !strings.Contains(f, "no space left on device") {
 		s.Errorf("fault: %s", f)
 	}
+	s.listedFault(fails)
 	s.evacuate(stopped, other)
 	s.until("a rebuild that fails of one that was stopped", "ERROR error - "+source,
 		func() string { return s.looks(stopped) })

@@ -9,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +36,7 @@ func (c *cluster) conformanceCloud() conformance.Cloud {
 	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
 		Boot: c.Boot, Group: c.BootGroup, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
 		Thaw: c.Thaw, Volume: c.SetVolumeStatus, Knob: c.SetKnob, Guests: c.Guests, SoftDelete: c.SoftDelete,
-		DeadCell: c.DeadCell}
+		DeadCell: c.DeadCell, ListsFaults: os.Getenv("API_DATABASE") == "nova"}
 }
 
 func TestClusterWithRealNova(t *testing.T) {

@@ -21,6 +21,6 @@ fi
 # The API reads the cells once. The setting is that of docs/reference/cloud-settings.md.
 printf '[database]\nmax_retries = 0\n' >"$RUN/etc/cell.conf"
 stop nova-api KILL
-spawn nova-api nova-api --config-file="$RUN"/etc/{nova,nova-db,cell}.conf
+spawn nova-api nova-api --config-file="$RUN"/etc/{nova,nova-top-db,cell}.conf
 wait_http "$P_NOVA" / 240 nova-api || die nova-api
 [ -z "$id" ] || { rm "$socket"; sql -e "kill user cell2@localhost"; }

@@ -42,7 +42,7 @@ purge*)
         "$(grep '^enabled_filters' "$RUN/etc/nova.conf"),NUMATopologyFilter$(printf ',Aggregate%s' InstanceExtraSpecsFilter \
             ImagePropertiesIsolation MultiTenancyIsolation TypeAffinityFilter NumInstancesFilter)" >"$RUN/etc/strict.conf"
     stop nova-scheduler KILL
-    spawn nova-scheduler nova-scheduler $(printf -- '--config-file %s ' "$RUN"/etc/{nova,nova-db,strict}.conf); exit ;;
+    spawn nova-scheduler nova-scheduler $(printf -- '--config-file %s ' "$RUN"/etc/{nova,nova-top-db,strict}.conf); exit ;;
 "run "*) . "$RUN/etc/rabbit.sh"; cd "$RUN" && PATH=/usr/lib/rabbitmq/bin:$PATH exec "${@:2}"; exit ;;
 "freeze database") sql -e "alter user cell@localhost account lock; kill user cell@localhost"; exit ;;
 "thaw database")   sql -e "alter user cell@localhost account unlock"; exit ;;

@@ -19,6 +19,7 @@ COMPUTES="compute-1 compute-2 compute-3 compute-4"
 TOKEN_EXPIRATION=${TOKEN_EXPIRATION:-3600}   # seconds, keystone [token]expiration
 SERVICE_DOWN_TIME=${SERVICE_DOWN_TIME:-60}   # nova's default; forced_down does not wait for it
 REPORT_INTERVAL=${REPORT_INTERVAL:-2}        # nova's default is 10; most tests wait for a heartbeat
+API_DATABASE=${API_DATABASE:-nova_cell0}     # nova-api's own, as under kolla-ansible; OpenStack-Ansible's is nova
 
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$NOVA/py LC_ALL=C.UTF-8
 export OS_AUTH_URL=http://127.0.0.1:$P_KEYSTONE/v3 OS_USERNAME=admin OS_PASSWORD=$ADMIN_PASS \

@@ -103,6 +103,7 @@ auth_strategy = keystone
 workers = 1
 [scheduler]
 workers = 1
+max_attempts = 10
 [filter_scheduler]
 shuffle_best_same_weighed_hosts = true
 enabled_filters = ComputeFilter,ComputeCapabilitiesFilter,ServerGroupAntiAffinityFilter,ServerGroupAffinityFilter
@@ -144,6 +145,18 @@ cat >"$RUN/etc/nova-db.conf" <<E
 connection = $(db nova_api)
 [database]
 connection = $(db nova)
+E
+# As under kolla-ansible, nova-api and the scheduler know only cell0's database, and find the cell through its mapping.
+cat >"$RUN/etc/nova-top-db.conf" <<E
+[api_database]
+connection = $(db nova_api)
+connection_recycle_time = 10
+max_pool_size = 1
+[database]
+connection = $(db "$API_DATABASE")
+connection_recycle_time = 10
+max_pool_size = 1
+max_overflow = 1000
 E
 cat >"$RUN/etc/my.cnf" <<E
 [mysqld]
@@ -285,12 +298,13 @@ if [ -e /usr/lib/python3/dist-packages/nova/cmd/api_os_compute.py ]; then
     servers+=" api"
 else                        # since Nova 34 its API has no server of its own
     wsgi nova-api "$P_NOVA" "--processes 2 --threads 32 --wsgi-file $NOVA/py/launch.py" \
-        LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-db.conf"
+        LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-top-db.conf"
 fi
 # A quorum queue has members only on the nodes that are in the cluster when it is declared.
 wait $rabbit || die rabbit
 for s in $servers; do
-    spawn nova-$s nova-$s --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" || die nova-$s
+    databases=nova-top-db; [ "$s" != conductor ] || databases=nova-db
+    spawn nova-$s nova-$s --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/$databases.conf" || die nova-$s
 done
 wait_port "$P_NOVA" 240 nova-api || die nova-api
 say "nova-api answers"

@@ -29,6 +29,9 @@ type Config struct {
 	MaxMicroversion string
 	// PageLimit is Nova's max_limit, by default 1000.
 	PageLimit int
+	// ListsFaults makes lists of instances show their faults, as they do if nova-api's own database is the cell's, and
+	// since Nova 33. By default only a single instance does, as under kolla-ansible.
+	ListsFaults bool
 	// Latency is added to every request, except for those to the control API.
 	Latency time.Duration
 	// User is the administrator, by default admin. Password is by default secret, and Project by default admin. The

@@ -81,6 +81,11 @@ func (s *Server) listServers(r *request) (any, error) {
 		return nil, err
 	}
 	slices.Reverse(list)
+	for n := range list {
+		if !s.cfg.ListsFaults {
+			list[n].Fault = ""
+		}
+	}
 	id := func(i novasim.Server) string { return i.ID }
 	return page(s, r, "servers", list, id, serverBody, "marker [%s] not found")
 }
