@@ -58,16 +58,17 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	if facts.Disarmed, err = conn.records.Disarmed(c.Context); err != nil {
 		return plan, err
 	}
-	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now, facts.Unhealthy...)
-	if err != nil {
-		return plan, err
-	}
 	services := &facts.Cloud.Services
 	services.Value, services.Err = conn.nova.Services(c.Context)
 	if services.Err != nil {
 		return plan, services.Err
 	}
 	facts.Cloud.QueryInventory(c.Context, conn.nova, settings.Policy.Rules)
+	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now,
+		evacuate.Destinations{Unhealthy: facts.Unhealthy, Forecast: check.NewScheduler(facts).Forecast()})
+	if err != nil {
+		return plan, err
+	}
 	if err := facts.Cloud.Instances[host].Err; err != nil {
 		return plan, err // its obstacles would go unnoticed
 	}

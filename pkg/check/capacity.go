@@ -54,7 +54,8 @@ type Loss struct {
 	// Instances is the number that would be evacuated, and Unplaced the number of those that fit on no host.
 	Instances int `json:"instances"`
 	Unplaced  int `json:"without_room"`
-	// OtherZone is the number of unplaced instances that would fit in another availability zone.
+	// OtherZone is the number of unplaced instances that would fit in another availability zone, unless they are
+	// pinned to theirs. Nova shows that only since 2024.1.
 	OtherZone int `json:"room_in_another_zone,omitempty"`
 	// Names are the names of the unplaced instances.
 	Names []string `json:"names,omitempty"`
@@ -66,6 +67,7 @@ type Loss struct {
 	Uncertain int `json:"uncertain,omitempty"`
 
 	shortagesByID map[string][]Shortage // the shortages of each unplaced instance
+	leavesZone    bool                  // some instance is placed in another zone
 }
 
 // otherZoneNote returns a sentence about the instances that fit only in another zone, or "" if there are none. Nova
@@ -151,7 +153,11 @@ func (inv inventory) simulateLoss(failed *hostCapacity, instances []instance) Lo
 	defer restore()
 	moves, unplaced := zone.fit(instances)
 	defer zone.undo(moves)
-	for _, m := range moves {
+	outside, unplaced := inv.fitOutside(failed.zone, unplaced)
+	if loss.leavesZone = len(outside) > 0; loss.leavesZone {
+		defer inv.outside(failed.zone).undo(outside)
+	}
+	for _, m := range slices.Concat(moves, outside) {
 		if m.instance.uncertain {
 			loss.Uncertain++
 		}
@@ -171,15 +177,15 @@ func (inv inventory) simulateLoss(failed *hostCapacity, instances []instance) Lo
 	slices.Sort(loss.Names)
 	loss.Shortages = shortagesOf(unplaced, zone.hosts)
 	others := inv.outside(failed.zone)
-	elsewhere, nowhere := others.fit(unplaced)
+	elsewhere, _ := others.fit(unplaced)
 	others.undo(elsewhere)
-	loss.Unplaced, loss.OtherZone = len(unplaced), len(unplaced)-len(nowhere)
+	loss.Unplaced, loss.OtherZone = len(unplaced), len(elsewhere)
 	return loss
 }
 
 // LossOf returns the loss of a host that fails now, considering only the instances with the given IDs. hosts lists, for
-// each of them, the hosts in the same zone on which it would fit by itself. ok is false if placement did not respond,
-// or does not know the host.
+// each of them, the hosts on which it would fit by itself: those in the same zone, unless Nova shows its pin. ok is
+// false if placement did not respond, or does not know the host.
 func LossOf(f Facts, host string, ids []string) (loss Loss, hosts map[string][]string, ok bool) {
 	inv, _ := newInventory(f)
 	i := slices.IndexFunc(inv.hosts, func(h *hostCapacity) bool { return h.host == host })
@@ -192,7 +198,11 @@ func LossOf(f Facts, host string, ids []string) (loss Loss, hosts map[string][]s
 	hosts = map[string][]string{}
 	for _, inst := range instances {
 		hosts[inst.id] = []string{}
-		for _, h := range zone.hosts {
+		candidates := zone.hosts
+		if inst.pin.Known {
+			candidates = slices.Concat(candidates, inv.outside(inv.hosts[i].zone).hosts)
+		}
+		for _, h := range candidates {
 			if h.shortage(inst) == "" {
 				hosts[inst.id] = append(hosts[inst.id], h.host)
 			}
@@ -369,6 +379,9 @@ func (ck *checker) checkNPlusOne(f Facts, losses []Loss) {
 		found := fmt.Sprintf("Any one of %s can fail: its instances fit elsewhere. %d can fail in succession, "+
 			"the fullest first",
 			plural(len(losses), "host with instances", "hosts with instances"), tolerance.Hosts)
+		if slices.ContainsFunc(losses, func(l Loss) bool { return l.leavesZone }) {
+			found += ", if all instances stay in their zones"
+		}
 		if len(tolerance.Shortages) > 0 {
 			found += ". For a further host, these are lacking: " + joinShortages(tolerance.Shortages)
 		}

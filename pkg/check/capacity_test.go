@@ -102,6 +102,14 @@ func TestLosses(t *testing.T) {
 			c.boot("b", "2", 1, 3000)
 			c.service("c").Zone = "two"
 		}, []string{"a 1/1 1904 MEMORY_MB; 1 elsewhere", "b 1/1 1904 MEMORY_MB; 1 elsewhere"}},
+		{"unless Nova shows that they are not pinned", []string{"a", "b"}, func(c *Cloud) {
+			c.boot("a", "1", 1, 3000).Pin = nova.Pin{Known: true}
+			c.boot("b", "2", 1, 1000).Pin = nova.Pin{Known: true, Zone: "two"}
+			c.service("b").Zone = "two"
+		}, []string{"b 1/1 usable hosts in its availability zone", "a 0/1"}},
+		{"an instance is pinned to a zone that is gone", []string{"a", "b"}, func(c *Cloud) {
+			c.boot("a", "1", 1, 1).Pin = nova.Pin{Known: true, Zone: "old"}
+		}, []string{"a 1/1 " + pinShortage("old")}},
 		{"a trait is required", []string{"a", "b", "c"}, func(c *Cloud) {
 			c.boot("a", "1", 1, 1).ExtraSpecs = map[string]string{"trait:HW_GPU": "required"}
 			c.traits("a", "HW_GPU")

@@ -64,14 +64,9 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	}
 	// Each host's result has its own error.
 	cloud.Instances, _ = queryEach(ctx, hosts, func(ctx context.Context, host string) (Result[[]nova.Server], error) {
-		return result(client.Servers(ctx, host)), nil
+		return result(client.ServersWithPins(ctx, host)), nil
 	})
-	if has, err := client.HasPlacement(ctx); err == nil && !has {
-		cloud.NoPlacement = true
-	} else {
-		cloud.Placement = result(queryPlacement(ctx, client))
-	}
-	cloud.Aggregates = result(client.Aggregates(ctx))
+	cloud.queryCapacity(ctx, client)
 	ids, hasVolumes := map[string]bool{}, false
 	for _, instances := range cloud.Instances {
 		for _, i := range instances.Value {
@@ -82,7 +77,6 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
 	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	cloud.NewerThanFlamingo, _ = client.IsNewerThanFlamingo(ctx)
-	cloud.Groups = result(client.Groups(ctx))
 	cloud.RootOnVolume = queryInstances(ctx, cloud.unknownRootDisks(set), client.RootOnVolume)
 	cloud.Shares = queryInstances(ctx, cloud.mayHaveShares(), func(ctx context.Context, i nova.Server) (bool, error) {
 		return client.HasShares(ctx, i.ID)
@@ -91,6 +85,17 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 	if hasVolumes {
 		cloud.queryVolumes(ctx, client)
 	}
+}
+
+// queryCapacity fills in what the hosts have room for, and what restricts them.
+func (cloud *Cloud) queryCapacity(ctx context.Context, client *nova.Client) {
+	if has, err := client.HasPlacement(ctx); err == nil && !has {
+		cloud.NoPlacement = true
+	} else {
+		cloud.Placement = result(queryPlacement(ctx, client))
+	}
+	cloud.Aggregates = result(client.Aggregates(ctx))
+	cloud.Groups = result(client.Groups(ctx))
 }
 
 // queryInstances runs query for each of the instances, which are keyed by ID. It omits those that were deleted in the

@@ -40,7 +40,7 @@ type InstanceForecast struct {
 	// the next tier waits until all instances of this one are recovered.
 	Position int `json:"turn"`
 	Tier     int `json:"tier"`
-	// To is the host that a rule sends it to. It is empty if Nova's scheduler chooses.
+	// To is the host that its request names. It is empty if Nova's scheduler chooses, or that host has no room for it.
 	To string `json:"to,omitempty"`
 	// Hosts are the hosts that currently have capacity for it, or nil if that is unknown.
 	Hosts []string `json:"hosts"`
@@ -96,6 +96,9 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 			remaining = append(remaining, p)
 		default:
 			p.Position, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
+			if p.Hosts != nil && !slices.Contains(p.Hosts, p.To) && i.MayRunOn == "" {
+				p.To = "" // the scheduler would refuse that host, and the next request names another
+			}
 			p.setOutcome(loss, o)
 			if i.MayRunOn != "" {
 				p.Outcome, p.Obstacle, p.Rule = Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule

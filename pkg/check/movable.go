@@ -35,7 +35,7 @@ func (f Facts) avoidedHosts(failed string) []string {
 func WhyNotMovable(
 	ctx context.Context, client *nova.Client, s settings.Settings, host string, unhealthy []string,
 ) (string, error) {
-	predictions, err := evacuate.Predict(ctx, client, host, s.Policy, time.Now, unhealthy...)
+	predictions, err := evacuate.Predict(ctx, client, host, s.Policy, time.Now, evacuate.Destinations{Unhealthy: unhealthy})
 	if err != nil {
 		return "", err
 	}

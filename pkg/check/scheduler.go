@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -23,6 +24,8 @@ type hostCapacity struct {
 	aggregates        restrictions
 	instances         int            // the number of its instances
 	members           map[string]int // the number of its instances in each server group, by group ID
+	// consumers are the allocations on its hypervisor, by instance or migration.
+	consumers map[string]map[string]int64
 	// capacity, free and units are keyed by resource class. units bounds a single instance's allocation.
 	capacity, free map[string]int64
 	units          map[string]nova.Inventory
@@ -44,7 +47,9 @@ type instance struct {
 	confined            bool              // it can go only to the aggregates of its project
 	uncertain           bool              // it may not fit where placement has capacity
 	group               nova.Group        // set if the group restricts the instance's hosts
-	peers               map[string]bool   // the hosts that can reach its disk; nil if unrestricted
+	softGroup           nova.Group        // set if the group only prefers some hosts
+	pin                 nova.Pin
+	peers               map[string]bool // the hosts that can reach its disk; nil if unrestricted
 	// shape is equal for instances that fit on the same hosts.
 	shape string
 }
@@ -63,11 +68,20 @@ const (
 	affinity     = "affinity"
 )
 
+// The policies of server groups that only order the hosts (nova/scheduler/weights/affinity.py).
+const (
+	softAntiAffinity = "soft-anti-affinity"
+	softAffinity     = "soft-affinity"
+)
+
 // The shortages of an instance whose server group has the policy affinity, or anti-affinity.
 const (
 	affinityShortage     = "hosts with another member of its affinity server group"
 	antiAffinityShortage = "hosts without another member of its anti-affinity server group"
 )
+
+// pinShortage is the shortage of an instance that is pinned to a zone.
+func pinShortage(zone string) string { return "hosts in the zone " + zone + ", to which it is pinned" }
 
 // disabledTrait marks a provider on which Nova schedules no instances, regardless of the state of the host's service
 // (nova/compute/manager.py, update_compute_provider_status).
@@ -110,9 +124,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 	groups := map[string]nova.Group{} // by their members
 	for _, g := range f.Cloud.Groups.Value {
 		for _, id := range g.Members {
-			if g.Policy == antiAffinity || g.Policy == affinity {
-				groups[id] = g
-			}
+			groups[id] = g
 		}
 	}
 	allocations, isListed, avoided := p.allocations(), map[string]bool{}, f.avoidedHosts("")
@@ -122,6 +134,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			continue
 		}
 		dest := newHostCapacity(h.Host, providers[h.ID], p.Usage)
+		dest.consumers = p.Usage[h.ID].Allocations
 		facts := factsOf(h.Host)
 		dest.zone, dest.aggregates, dest.instances = service.Zone, restrictionsOf(facts.Aggregates),
 			len(f.Cloud.Instances[h.Host].Value)
@@ -203,15 +216,20 @@ func newHostCapacity(host string, providers []nova.Provider, usage map[string]no
 
 // newInstance returns an instance with its allocations and constraints. home is its own host.
 func newInstance(d demand, needs map[string]int64, group nova.Group, home *hostCapacity) instance {
-	inst := instance{id: d.ID, name: d.name(), project: d.Project, flavor: d.Flavor, image: d.image, group: group,
+	inst := instance{id: d.ID, name: d.name(), project: d.Project, flavor: d.Flavor, image: d.image, pin: d.Pin,
 		aggregate: metadataRequiredBy(d.ExtraSpecs, home.aggregates), needs: sortedNeeds(needs)}
+	if group.Policy == antiAffinity || group.Policy == affinity {
+		inst.group = group
+	} else {
+		inst.softGroup = group
+	}
 	for _, n := range inst.needs {
 		inst.classes += n.class + " "
 	}
 	inst.required, inst.forbidden = d.traits()
 	inst.parts = home.partNeeds(inst)
 	inst.shape = fmt.Sprintln(inst.needs, inst.required, inst.forbidden, inst.aggregate, inst.project, inst.flavor,
-		inst.group.ID, inst.image, inst.parts)
+		inst.group.ID, inst.image, inst.parts, inst.pin)
 	return inst
 }
 
@@ -220,6 +238,9 @@ func newInstance(d demand, needs map[string]int64, group nova.Group, home *hostC
 func (h *hostCapacity) shortage(inst instance) string {
 	if inst.peers != nil && !inst.peers[h.host] {
 		return "hosts that share its disk"
+	}
+	if inst.pin.Zone != "" && inst.pin.Zone != h.zone {
+		return pinShortage(inst.pin.Zone)
 	}
 	for _, trait := range inst.required {
 		if !h.traits[trait] {
@@ -256,7 +277,7 @@ func (h *hostCapacity) add(inst instance) {
 	if len(inst.parts) > 0 {
 		h.taken[inst.id] = h.takeParts(inst.parts)
 	}
-	h.members[inst.group.ID]++
+	h.members[cmp.Or(inst.group.ID, inst.softGroup.ID)]++
 	h.instances++
 }
 
@@ -266,7 +287,7 @@ func (h *hostCapacity) release(inst instance) {
 		h.free[n.class] += n.amount
 	}
 	h.returnParts(inst.parts, h.taken[inst.id])
-	h.members[inst.group.ID]--
+	h.members[cmp.Or(inst.group.ID, inst.softGroup.ID)]--
 	h.instances--
 }
 
@@ -330,6 +351,23 @@ func (inv inventory) outside(zone string) *pool {
 	return inv.outsideZone[zone]
 }
 
+// fitOutside places, among the instances that do not fit in a zone, those that are known to be allowed another one. It
+// returns the moves, which belong to the pool that outside returns, and the other instances.
+func (inv inventory) fitOutside(zone string, instances []instance) (moves []move, unplaced []instance) {
+	var free []instance
+	for _, inst := range instances {
+		if inst.pin.Known && inst.pin.Zone != zone {
+			free = append(free, inst)
+		} else {
+			unplaced = append(unplaced, inst)
+		}
+	}
+	if len(free) > 0 {
+		moves, free = inv.outside(zone).fit(free)
+	}
+	return moves, append(unplaced, free...)
+}
+
 // Scheduler determines on which hosts instances fit as they move off their own hosts.
 type Scheduler struct {
 	hosts     map[string]*hostCapacity
@@ -357,8 +395,8 @@ func NewScheduler(f Facts) *Scheduler {
 	return s
 }
 
-// Fits reports whether an instance fits on a host in its own zone. The host holds its original instances, and those in
-// others, which have arrived since. Fits returns true for an instance that placement does not know.
+// Fits reports whether an instance fits on a host in a zone that it may use. The host holds its original instances, and
+// those in others, which have arrived since. Fits returns true for an instance that placement does not know.
 func (s *Scheduler) Fits(instanceID, host string, others []string) bool {
 	inst, known := s.instances[instanceID]
 	h := s.hosts[host]
@@ -371,5 +409,5 @@ func (s *Scheduler) Fits(instanceID, host string, others []string) bool {
 			current.add(other)
 		}
 	}
-	return current.shortage(inst) == "" && h.usable && h.zone == s.origin[instanceID].zone
+	return current.shortage(inst) == "" && h.usable && (inst.pin.Known || h.zone == s.origin[instanceID].zone)
 }

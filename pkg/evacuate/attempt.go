@@ -11,6 +11,8 @@ import (
 type Attempt struct {
 	// Pending is true while the request has no response.
 	Pending bool
+	// Dest is the host that the request names, or empty.
+	Dest string
 	// Answered is when this process noticed the last response, or its loss.
 	Answered time.Time
 	// Lost is open if the response was lost and the request may still take effect.
@@ -46,6 +48,10 @@ type Attempt struct {
 	// instance.
 	Named []string
 }
+
+// maxExcused is how many hosts may fail an instance before its backoff grows. A fault does not show whether its cause is
+// the destination's. But the more hosts have failed, the less likely that is, and each attempt moves ports and volumes.
+const maxExcused = 16
 
 // failed returns the attempt with one more failure, and its backoff.
 func (a Attempt) failed(p Policy, now time.Time) Attempt {
@@ -103,7 +109,7 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	case !recorded:
 		return a.failed(p, s.Now)
 	case mayMoveOn && i.DestinationRejected(): // nova-evac chose an unsuitable host, which is not the instance's failure
-	case mayMoveOn && i.RebuildFailed() && !history.IsShared(i.Server.Fault) && s.hasUntriedHost(i):
+	case mayMoveOn && i.RebuildFailed() && a.Excused < maxExcused && s.hasUntriedHost(i):
 		a.Failures, a.Excused, a.NotBefore = a.Failures+1, a.Excused+1, s.Now.Add(p.RetryMin)
 	case i.Failed, i.Last.Events.Err != "":
 		return a.failed(p, s.Now)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // router chooses the destinations that the requests of one plan name. From microversion 2.29 on, the scheduler still
@@ -15,28 +17,49 @@ type router struct {
 	usable []string
 	// sent counts the requests to each host since the fencing, and failed those that failed.
 	sent, failed map[string]int
+	// outlook is nil without a forecast.
+	outlook Outlook
 }
 
 func newRouter(plan Plan, s Situation) *router {
 	r := &router{s: s, usable: s.History.Destinations()}
 	r.sent, r.failed = s.History.Requests()
+	if s.Forecast != nil {
+		r.outlook = s.Forecast()
+		for id, host := range s.History.Arrivals() {
+			r.outlook.Add(id, host)
+		}
+		for id, a := range s.Attempts {
+			if !a.Finished {
+				r.outlook.Add(id, a.Dest)
+			}
+		}
+	}
 	for _, send := range plan.Send {
-		r.sent[send.Dest]++
+		r.count(send)
 	}
 	return r
+}
+
+// count notes that a request is about to be sent.
+func (r *router) count(send Send) {
+	r.sent[send.Dest]++
+	if r.outlook != nil {
+		r.outlook.Add(send.ID, send.Dest)
+	}
 }
 
 // route sets the destination of a request, and counts it.
 func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 	candidates := r.usable
-	if i.SharedDisk {
+	if i.NeedsPeer {
 		candidates = r.s.peers()
 	}
 	send.Dest = r.destination(i, inst, candidates)
 	if !r.s.guest(inst).MayRun() {
 		send.PreviousHosts = r.previousHosts(inst, candidates)
 	}
-	r.sent[send.Dest]++
+	r.count(send)
 	return send
 }
 
@@ -49,7 +72,7 @@ func (r *router) destination(i Verdict, inst history.Instance, candidates []stri
 		return guest.Host
 	case len(healthy) > 0:
 		return r.best(inst, healthy)
-	case i.SharedDisk: // the scheduler does not know which hosts have the disk
+	case i.NeedsPeer: // the scheduler does not know which hosts have the disk
 		return r.best(inst, candidates)
 	case len(inst.FailedRebuilds()) > 0: // the scheduler prefers the emptiest host, which is the one that fails
 		return r.best(inst, r.alternatives(inst, candidates))
@@ -90,9 +113,9 @@ func (r *router) previousHosts(inst history.Instance, candidates []string) []str
 const failureWeight = 4
 
 // best returns the host to try next for an instance, or "" if there are no hosts. Every host is tried once before any
-// is retried. Those in the dead host's zone come first, because they most likely reach its volumes and networks. Ties
-// are broken so as to spread instances evenly. The hash keeps the evacuations of small hosts from all filling the same
-// destinations.
+// is retried, and those that the scheduler is expected to refuse come last. Those in the dead host's zone come first,
+// because they most likely reach its volumes and networks. Then the instance's server group decides, and the free room,
+// as they would in the scheduler. The hash keeps the evacuations of small hosts from all filling the same destinations.
 func (r *router) best(inst history.Instance, hosts []string) string {
 	if len(hosts) == 0 {
 		return ""
@@ -100,14 +123,37 @@ func (r *router) best(inst history.Instance, hosts []string) string {
 	tries := r.s.tries(inst, time.Time{})
 	ranks := map[string][]int{}
 	for _, host := range hosts {
-		otherZone := 0
-		if service, _ := r.s.History.ServiceOf(host); service.Zone != r.s.History.Service.Zone {
-			otherZone = 1
+		service, _ := r.s.History.ServiceOf(host)
+		var fit Fit
+		failed := 0
+		if r.outlook != nil { // a host on which all rebuilds fail stays the emptiest
+			fit, failed = r.outlook.Fit(inst.Server.ID, host), r.failed[host]
 		}
-		ranks[host] = []int{tries[host], otherZone, r.sent[host] + failureWeight*r.failed[host],
+		ranks[host] = []int{tries[host], lastIf(fit.Refused), lastIf(service.Zone != r.s.History.Service.Zone),
+			fit.Crowding, failed, -int(fit.Free * 100), r.sent[host] + failureWeight*r.failed[host],
 			int(crc32.ChecksumIEEE([]byte(inst.Server.ID+host)) >> 1)}
 	}
 	return slices.MinFunc(hosts, func(a, b string) int { return slices.Compare(ranks[a], ranks[b]) })
+}
+
+func lastIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// needsPeer reports whether an instance has a shared disk, and Nova has a host that does not share it. A host counts in
+// any state, because it may be enabled, or be up again, by the time that the scheduler chooses.
+func (s Situation) needsPeer(server nova.Server) bool {
+	shared, _ := s.Facts.SharesDiskOf(server)
+	return shared && !s.AllShareDisks
+}
+
+// allShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.
+func allShareDisks(facts rules.HostFacts, services []nova.Service) bool {
+	peers := facts.Peers()
+	return !slices.ContainsFunc(services, func(s nova.Service) bool { return !peers[s.Host] })
 }
 
 // peers returns the usable hosts that share their disks with the dead one.
@@ -117,7 +163,7 @@ func (s Situation) peers() []string {
 }
 
 // inZoneOf returns those of hosts that are in the same availability zone as host. An instance may be pinned to a zone,
-// which Nova does not show; then the scheduler rejects hosts of other zones.
+// which its polls do not show; then the scheduler rejects hosts of other zones.
 func (s Situation) inZoneOf(host string, hosts []string) []string {
 	reference, _ := s.History.ServiceOf(host)
 	return slices.DeleteFunc(slices.Clone(hosts), func(other string) bool {
@@ -137,7 +183,7 @@ func (s Situation) untried(inst history.Instance, hosts []string) []string {
 // hasUntriedHost reports whether a host that can have an instance's disk has neither failed nor refused it.
 func (s Situation) hasUntriedHost(inst history.Instance) bool {
 	hosts := s.History.Destinations()
-	if shared, _ := s.Facts.SharesDiskOf(inst.Server); shared {
+	if s.needsPeer(inst.Server) {
 		hosts = s.peers()
 	}
 	return len(s.untried(inst, s.preferred(hosts))) > 0

@@ -40,7 +40,7 @@ func retries(
 			t.Fatalf("after %v: %+v", tried, plan)
 		}
 		ledger.observePlan(plan, s.situation())
-		ledger.send("a", false, s.Now)
+		ledger.send(Send{ID: "a"}, s.Now)
 		response := reply{id: "a", dest: plan.Send[0].Dest}
 		host, name := response.dest, response.dest
 		if host == "" {
@@ -95,10 +95,8 @@ func TestRetriesTryEachHostBeforeTheBackoffGrows(t *testing.T) {
 			"*b1 a1 b2 c1 a1 b2 c1 b1", "[5 5 5 5 10 20 40 80]"},
 		{"only the broken host has room", map[string]string{"b1": broken}, rejects,
 			"*b1 a1 b2 c1 b1 a1 b2 c1", "[5 0 0 0 5 0 0 0]"},
-		{"Cinder fails every host", nil, "ClientException",
-			"*b1 a1 b2 c1 a1 b2 c1 b1", "[5 10 20 40 80 160 300 300]"},
-		{"the image is gone", nil, "Image 1 could not be found.",
-			"*b1 a1 b2 c1 a1 b2 c1 b1", "[5 10 20 40 80 160 300 300]"},
+		{"a storage array accepts only the last host", map[string]string{"c1": arrives}, "ClientException",
+			"*b1 a1 b2 c1", "[5 5 5]"},
 		{"a guest may have started", map[string]string{"b1": "Instance a already exists."}, arrives,
 			"*b1 b1 b1 b1 b1 b1 b1 b1", "[5 10 20 40 80 160 300 300]"},
 	} {
@@ -122,6 +120,12 @@ func TestRetriesInALargeCloud(t *testing.T) {
 		tried, _ := retries(t, hosts, func(host string) string { return cmp.Or(results[host], rejects) }, maxRejections+2)
 		if tried[len(tried)-1] != "a1" {
 			t.Errorf("tried %v", tried)
+		}
+	})
+	t.Run("the backoff grows if many hosts fail", func(t *testing.T) {
+		_, waits := retries(t, hosts, func(string) string { return "ClientException" }, maxExcused+3)
+		if got := fmt.Sprint(waits[maxExcused-1:]); got != "[5 5 10 20]" {
+			t.Errorf("the backoffs are %v", waits)
 		}
 	})
 	t.Run("the other host is found before the backoff grows", func(t *testing.T) {
@@ -161,7 +165,7 @@ func TestUnhealthyHostsAreAvoided(t *testing.T) {
 		{"no healthy host takes it", "a1", map[string]string{"a2": rejects, "b1": anotherCell}, "a2 b1 *a1", "[0 5]"},
 		{"all are unhealthy", "a1 a2 b1", nil, "*a1", "[]"},
 		{"Cinder fails the healthy hosts", "a1", map[string]string{"a2": "ClientException", "b1": "ClientException"},
-			"a2 b1 a2 b1 a2 b1", "[5 10 20 40 80 160]"},
+			"a2 b1 a2 b1 a2 b1", "[5 5 10 20 40 80]"},
 		{"the backoff grows without the unhealthy one", "a1", map[string]string{"a2": broken, "b1": broken},
 			"a2 b1 a2 b1 a2 b1", "[5 5 10 20 40 80]"},
 		{"the healthy ones are asked again", "a1", map[string]string{"a1": broken, "a2": rejects, "b1": rejects},

@@ -113,6 +113,9 @@ type Engine struct {
 	// OnPoll receives the services of each poll before anything is decided. The owner may update its own state then, or
 	// end the evacuation. It returns what the cluster knows about fenced hosts. If OnPoll is nil, that is nothing.
 	OnPoll func([]nova.Service) FencedHosts
+	// Forecast returns the forecast for the instances of a host, or nil if there is none. It is called in the background,
+	// until Run's context ends, and may be nil.
+	Forecast func(ctx context.Context, host string) (Forecast, error)
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
@@ -144,6 +147,8 @@ type Engine struct {
 	cloud               rules.CloudFacts
 	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
 	hypervisor          nova.Hypervisor
+	forecast            Forecast
+	forecasting         *forecastQuery      // the latest; nil before the first
 	capacitySince       time.Time           // when Run began, or a compute host last became usable
 	obstacles           map[string]Obstacle // by instance; nil before the first check
 	nextObstacleCheck   time.Time

@@ -114,8 +114,8 @@ func permanentFailure(i Verdict, inst history.Instance, s Situation) Reason {
 	case s.Obstacles[i.ID].Status.InError():
 		return VolumeInError
 	case inst.NoValidHost() && inst.NoValidHostCount(scheduled) >= maxAttempts,
-		i.SharedDisk && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
-		i.SharedDisk && s.peersFull(inst, scheduled) >= maxAttempts:
+		i.NeedsPeer && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
+		i.NeedsPeer && s.peersFull(inst, scheduled) >= maxAttempts:
 		return NoCapacity
 	case a.Declined && a.Failures-a.Excused >= maxAttempts:
 		return AlwaysRefused
@@ -139,7 +139,7 @@ func failsEverywhere(i Verdict, inst history.Instance, s Situation) bool {
 		return false
 	}
 	hosts := s.peers()
-	if !i.SharedDisk {
+	if !i.NeedsPeer {
 		hosts = s.inZoneOf(inst.Last.Dest, s.History.Destinations())
 	}
 	slices.Sort(failed)

@@ -58,6 +58,8 @@ func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s 
 	e.fetchRootDisks(ctx, snapshot.Servers, e.cloud.Of(service))
 
 	s.Facts, s.Unhealthy = e.cloud.Of(service), e.unhealthy
+	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
+	e.addForecast(ctx, s)
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type
 	}

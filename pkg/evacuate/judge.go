@@ -46,6 +46,7 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	i.Decision.Rule, i.Decision.Stopped = decision.Rule, decision.Stopped
 	var missing rules.Fact
 	i.SharedDisk, missing = s.Facts.SharesDiskOf(inst.Server)
+	i.NeedsPeer = s.needsPeer(inst.Server)
 	// The operator's rules never skip an instance if an evacuation has left its guest elsewhere, or if its disk is
 	// lost: it has nothing to wait for on its host.
 	if (guest.State == history.NoGuest || guest.LiveMigrating) && !inst.DiskLost() {
@@ -67,7 +68,7 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	if reason := waitsForOwnHost(i, inst, s); reason != NoReason {
 		return is(reason)
 	}
-	if i.SharedDisk && !guest.MayRun() && waitsForPeer(inst, s, p) {
+	if i.NeedsPeer && !guest.MayRun() && waitsForPeer(inst, s, p) {
 		return is(NoPeer)
 	}
 	if inst.StaleRequestOn != "" {

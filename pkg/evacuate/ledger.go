@@ -146,11 +146,11 @@ func (l *Ledger) next(rebuilding []string) (send Send, found bool) {
 // maySend reports whether this process knows of no open request for an instance.
 func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 
-// send records that a request is being submitted; its response arrives on l.answers. stop is true if the instance must
-// be stopped after its arrival.
-func (l *Ledger) send(id string, stop bool, now time.Time) {
-	a := l.attempts[id]
-	l.attempts[id] = Attempt{Pending: true, LastRecord: l.newest[id], Failures: a.Failures, Stop: stop || a.Stop,
+// send records that a request is being submitted; its response arrives on l.answers.
+func (l *Ledger) send(send Send, now time.Time) {
+	id, a := send.ID, l.attempts[send.ID]
+	l.attempts[id] = Attempt{Pending: true, Dest: send.Dest, LastRecord: l.newest[id], Failures: a.Failures,
+		Stop:     send.Stop || a.Stop,
 		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest,
 		FirstSent: cmp.Or(a.FirstSent, now), Excused: a.Excused, Named: a.Named}
 	l.slots[id], l.sent[id] = now, true

@@ -48,7 +48,7 @@ func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	l := NewLedger(policy)
 	l.observePlan(plan, situation)
 	for _, send := range plan.Send {
-		l.send(send.ID, false, s.Now)
+		l.send(Send{ID: send.ID}, s.Now)
 	}
 	if _, found := l.next(nil); found || l.maySend("a") || !l.Open() {
 		t.Error("sent beyond the slots, or beside a request that is out")

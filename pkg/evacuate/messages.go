@@ -293,7 +293,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		return failed("%s cannot be rebuilt on other hosts (%s).", name,
 			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova gives no reason")))
 	case NoCapacity:
-		if i.SharedDisk {
+		if i.NeedsPeer {
 			return failed("%s", noPeer(name, s))
 		}
 		return failed("No other host accepts %s (%s).",

@@ -23,8 +23,9 @@ type Verdict struct {
 	Dest string
 	// Reset is the vm_state to which the instance must be reset before its evacuation, or empty for no reset.
 	Reset string
-	// SharedDisk is true if the instance has a disk that only some hosts can access. Its request names one of them.
-	SharedDisk bool
+	// SharedDisk is true if the instance has a disk that the host is declared to share. NeedsPeer is true if Nova also
+	// has hosts that cannot access it, so that its request names a peer.
+	SharedDisk, NeedsPeer bool
 	// Decision is the result of the operator's rules for the instance.
 	Decision rules.Decision
 	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.

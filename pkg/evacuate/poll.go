@@ -70,6 +70,7 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	e.queryArrivals(ctx, s)
 	e.noteOrphans(s)
 	s.Facts = e.cloud.Of(s.History.Service) // as of the last poll; runQueries renews them
+	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
 	s.Attempts = UpdateAttempts(s, e.Policy)
 	if capacityGrew {
 		e.capacitySince = e.Now()

@@ -30,14 +30,19 @@ type Prediction struct {
 	Rule string
 }
 
+// Destinations is what is known of the other hosts, besides what Nova's lists show. The fields are as in Situation.
+type Destinations struct {
+	Unhealthy []string
+	Forecast  Forecast
+}
+
 // Predict returns what would be done with each instance of a host if the host died now. host is its name in Nova.
-// Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing. unhealthy is as in
-// Situation.
+// Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing.
 func Predict(
-	ctx context.Context, n Nova, host string, p Policy, now func() time.Time, unhealthy ...string,
+	ctx context.Context, n Nova, host string, p Policy, now func() time.Time, others Destinations,
 ) ([]Prediction, error) {
 	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
-	e.unhealthy = unhealthy
+	e.unhealthy, e.forecast = others.Unhealthy, others.Forecast
 	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return nil, err

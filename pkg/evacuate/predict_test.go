@@ -47,7 +47,7 @@ func TestWhatIsForeseenIsWhatIsSent(t *testing.T) {
 				c.policy(&w.engine.Policy)
 				w.engine.Policy.MaxInFlight = 1
 				before := w.cloud.State()
-				foreseen, err := evacuate.Predict(context.Background(), w.nova, dead, w.engine.Policy, time.Now)
+				foreseen, err := evacuate.Predict(context.Background(), w.nova, dead, w.engine.Policy, time.Now, evacuate.Destinations{})
 				w.must(err)
 				after := w.cloud.State()
 				after.Now = before.Now

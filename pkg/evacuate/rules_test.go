@@ -133,7 +133,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		}
 	}
 	var said []string
-	foreseen, err := evacuate.Predict(t.Context(), nova, dead, policy, time.Now)
+	foreseen, err := evacuate.Predict(t.Context(), nova, dead, policy, time.Now, evacuate.Destinations{})
 	if err != nil {
 		t.Fatal(err)
 	}

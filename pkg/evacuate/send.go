@@ -58,7 +58,7 @@ func (e *Engine) send(send Send) {
 	if !e.Ledger.maySend(send.ID) {
 		return
 	}
-	e.Ledger.send(send.ID, send.Stop, e.Now())
+	e.Ledger.send(send, e.Now())
 	answers := e.Ledger.answers
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITimeout)

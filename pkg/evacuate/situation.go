@@ -62,6 +62,10 @@ type Situation struct {
 	UnsupportedHypervisor string
 	// Facts are the facts about the host that the rules need.
 	Facts rules.HostFacts
+	// AllShareDisks is true if every host that Nova knows is declared to share the host's disks.
+	AllShareDisks bool
+	// Forecast orders the destinations that requests name. It may be nil.
+	Forecast Forecast
 	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

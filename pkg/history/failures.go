@@ -86,21 +86,3 @@ func IsPermanent(fault string) bool {
 		return found
 	})
 }
-
-// serviceFaults are the beginnings of the faults with which a service that all hosts use fails a rebuild. For an
-// exception that is not its own, Nova reports only the class.
-var serviceFaults = []string{
-	"Connection to glance host", "Not authorized", "HTTPInternalServerError", "HTTPServiceUnavailable", // Glance
-	"Connection to cinder host", "Invalid input received", "Invalid volume", "ClientException", // Cinder
-	"Networking client is experiencing", "NeutronClientException", "InternalServerError", // Neutron
-	"Unauthorized", "Forbidden", // Keystone, or any policy
-	"KeyManagerError", "ManagedObjectNotFoundError", // Barbican
-}
-
-// IsShared reports whether the fault of a rebuild is known to come from the instance or from a service, so that another
-// host would fail too. Any other fault may be its destination's: an incomplete list costs one attempt per host.
-func IsShared(fault string) bool {
-	begins := func(prefix string) bool { return strings.HasPrefix(fault, prefix) }
-	return IsPermanent(fault) || isPlacementFault(fault) || isDatabaseFault(fault) ||
-		slices.ContainsFunc(serviceFaults, begins)
-}

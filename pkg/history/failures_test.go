@@ -24,22 +24,3 @@ func TestOnlyKnownFaultsArePermanent(t *testing.T) {
 		}
 	}
 }
-
-func TestOnlyKnownFaultsAreSharedByAllHosts(t *testing.T) {
-	for fault, want := range map[string]bool{
-		"Image 6f0c could not be found.":               true,
-		"ClientException":                              true,
-		"ServiceUnavailable":                           true,
-		"MessagingTimeout":                             true,
-		"Connection to glance host http://g failed: x": true,
-
-		"":             false,
-		"libvirtError": false,
-		"Binding failed for port 9a2b, please check neutron logs for more information.": false,
-		"Build of instance 1 aborted: Insufficient compute resources.":                  false,
-	} {
-		if got := IsShared(fault); got != want {
-			t.Errorf("%q: shared: %v", fault, got)
-		}
-	}
-}

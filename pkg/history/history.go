@@ -298,6 +298,18 @@ func (h History) Requests() (all, failed map[string]int) {
 	return all, failed
 }
 
+// Arrivals returns the destinations of the evacuations from the host since the fencing that have not failed, by
+// instance. It has the newest of each.
+func (h History) Arrivals() map[string]string {
+	hosts := map[string]string{}
+	for id, evacuations := range h.reader.byInstance {
+		if e := h.reader.last(evacuations); e != nil && !e.unsuccessful() && e.Dest != "" {
+			hosts[id] = e.Dest
+		}
+	}
+	return hosts
+}
+
 // HasInstance reports whether Nova has the given instance on the host.
 func (h History) HasInstance(instance string) bool { return h.onHost[instance] }
 

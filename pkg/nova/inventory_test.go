@@ -40,11 +40,12 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk"},
 			"created": "2026-03-01T03:00:00Z",
 			"updated": "2026-03-01T03:00:20Z", "OS-SRV-USG:launched_at": "2026-03-01T03:00:10.000000",
+			"pinned_availability_zone": "az1",
 			"tenant_id": "p", "metadata": {"role": "web"}, "tags": ["ha"], "image": {"id": "i", "links": []},
 			"flavor": {"original_name": "big", "vcpus": 8, "ephemeral": 200, "extra_specs": {"trait:HW_GPU": "required"}},
 			"os-extended-volumes:volumes_attached": [{"id": "v"}], "OS-EXT-SRV-ATTR:root_device_name": "/dev/vda"},
 		{"id": "b", "name": "vm-b", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "active", "image": "",
-			"flavor": {"original_name": "tiny", "swap": 2048, "ephemeral": 0}},
+			"pinned_availability_zone": null, "flavor": {"original_name": "tiny", "swap": 2048, "ephemeral": 0}},
 		{"id": "c"}]}`}))
 	got, err := cloud.client().Servers(t.Context(), "one")
 	if err != nil {
@@ -56,8 +57,8 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 			Updated: time.Date(2026, 3, 1, 3, 0, 20, 0, time.UTC), Launched: time.Date(2026, 3, 1, 3, 0, 10, 0, time.UTC),
 			Project: "p", Metadata: map[string]string{"role": "web"}, Tags: []string{"ha"}, FromImage: true, Image: "i",
 			Flavor: "big", ExtraSpecs: map[string]string{"trait:HW_GPU": "required"},
-			Ephemeral: true, Volumes: []string{"v"}, RootDevice: "/dev/vda"},
-		{ID: "b", Name: "vm-b", Host: "one", VMState: "active", Flavor: "tiny"},
+			Ephemeral: true, Volumes: []string{"v"}, RootDevice: "/dev/vda", Pin: Pin{Known: true, Zone: "az1"}},
+		{ID: "b", Name: "vm-b", Host: "one", VMState: "active", Flavor: "tiny", Pin: Pin{Known: true}},
 		{ID: "c", Partial: true},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {

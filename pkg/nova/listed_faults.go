@@ -59,10 +59,12 @@ func (f *Faults) Complete(
 			case errors.Is(err, ErrNotFound), errors.Is(err, ErrRefused): // just deleted, or hidden by a policy
 			case err != nil:
 				servers[n] = Server{ID: listed.ID, Partial: true, Fault: details(err).Message}
-			case shown.IsUnchangedSince(known.server):
-				servers[n], results[n] = shown, fetchedFault{shown, at, known.since}
 			case strings.EqualFold(shown.Host, host):
-				servers[n], results[n] = shown, fetchedFault{shown, at, time.Now()}
+				if !shown.IsUnchangedSince(known.server) {
+					known.since = time.Now()
+				}
+				shown.Pin = listed.Pin
+				servers[n], results[n] = shown, fetchedFault{shown, at, known.since}
 			default: // it has just moved, or its cell is down. The next list shows which
 				servers[n] = Server{ID: listed.ID, Partial: true}
 			}

@@ -12,7 +12,26 @@ import (
 // Servers lists the instances on a host, across projects, except soft-deleted ones. The list is complete, but some
 // entries may be Partial; see ReconcileLists and Faults.
 func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
-	servers, err := ReconcileLists(ctx, host, c.listing, c.Server)
+	return c.servers(ctx, host, request{maxVersion: noSystemMetadata})
+}
+
+// ServersWithPins is Servers with each instance's Pin, if Nova shows that. It costs Nova more.
+func (c *Client) ServersWithPins(ctx context.Context, host string) ([]Server, error) {
+	_, a, err := c.ready(ctx, "list instances of "+host)
+	if err != nil {
+		return nil, err
+	}
+	if min(a.highest, c.allowed) < pinsVersion {
+		return c.Servers(ctx, host)
+	}
+	return c.servers(ctx, host, request{exactly: pinsVersion})
+}
+
+// servers is Servers at the microversion of r.
+func (c *Client) servers(ctx context.Context, host string, r request) ([]Server, error) {
+	r.op, r.path, r.query = "list instances of "+host, "servers/detail", onHost(host)
+	list := func(ctx context.Context, host string) (Listing, error) { return c.listing(ctx, r, host) }
+	servers, err := ReconcileLists(ctx, host, list, c.Server)
 	if err == nil {
 		c.faults.Complete(ctx, host, servers, c.Server)
 	}
@@ -97,16 +116,15 @@ func showEach(ctx context.Context, ids []string, show func(context.Context, stri
 }
 
 // listing fetches both lists of a host's instances.
-func (c *Client) listing(ctx context.Context, host string) (l Listing, err error) {
-	op := "list instances of " + host
-	if l.Servers, err = c.serversAsListed(ctx, op, host); err != nil {
+func (c *Client) listing(ctx context.Context, r request, host string) (l Listing, err error) {
+	if l.Servers, err = c.serversAsListed(ctx, r, host); err != nil {
 		return l, err
 	}
 	l.OnHost, err = c.InstanceIDsOn(ctx, host)
 	if !c.failedElsewhere(ctx, err, host) {
 		return l, err
 	}
-	second, err := c.serversAsListed(ctx, op, host)
+	second, err := c.serversAsListed(ctx, r, host)
 	for _, s := range second {
 		l.OnHost = append(l.OnHost, s.ID)
 	}
@@ -115,19 +133,21 @@ func (c *Client) listing(ctx context.Context, host string) (l Listing, err error
 
 // noSystemMetadata is the highest microversion at which Nova lists instances without loading their system metadata,
 // which adds a tenth to its work (nova/api/openstack/compute/servers.py, _get_servers; measured on Nova 26.2). Server
-// has no field of a later one.
+// has only one field of a later one, Pin.
 const noSystemMetadata microversion = 72
 
+// pinsVersion is the first microversion that shows the zone to which an instance is pinned. It came with Nova 29 (2024.1).
+const pinsVersion microversion = 96
+
 // serversAsListed returns Nova's server list for a host, which may be incomplete.
-func (c *Client) serversAsListed(ctx context.Context, op, host string) ([]Server, error) {
-	r := request{op: op, path: "servers/detail", query: onHost(host), maxVersion: noSystemMetadata}
+func (c *Client) serversAsListed(ctx context.Context, r request, host string) ([]Server, error) {
 	all, err := list[server](ctx, c, r, "servers")
 	if err != nil {
 		return nil, err
 	}
 	servers := make([]Server, 0, len(all))
 	for _, s := range all {
-		if err := s.check(op, host); err != nil {
+		if err := s.check(r.op, host); err != nil {
 			return nil, err
 		}
 		servers = append(servers, s.server())

@@ -53,9 +53,18 @@ type Server struct {
 	// made. Both are empty if a policy hides them.
 	Flavor     string
 	ExtraSpecs map[string]string
+	// Pin is known only from Client.ServersWithPins.
+	Pin Pin
 	// Partial is true if only the instance's ID is known: its cell is down (since 2.69), or the host's hypervisor
 	// lists it but Nova neither lists nor shows it. In the second case Fault holds Nova's error.
 	Partial bool
+}
+
+// Pin is the availability zone that an instance's user has asked for, and outside which the scheduler accepts no host.
+type Pin struct {
+	Known bool
+	// Zone is empty if the instance may go to any zone.
+	Zone string
 }
 
 // Evacuable reports whether Nova accepts an evacuation in the instance's vm_state (nova/compute/api.py, evacuate;
@@ -106,6 +115,7 @@ type server struct {
 	Metadata  map[string]string
 	Tags      []string // since 2.26
 	Fault     serverFault
+	Pin       optionalString `json:"pinned_availability_zone"`
 	// Image is an object, or an empty string if the root disk is a volume.
 	Image  json.RawMessage `json:"image"`
 	Flavor struct {
@@ -147,7 +157,7 @@ func (s server) server() Server {
 		FaultDetail: s.Fault.detail(), Created: s.Created.Time,
 		Updated: s.Updated.Time, Launched: s.Launched.Time, Project: s.Project, Metadata: s.Metadata, Tags: s.Tags,
 		FromImage: image.ID != "", Image: image.ID, Flavor: s.Flavor.Name, ExtraSpecs: s.Flavor.Specs,
-		Ephemeral: s.Flavor.Ephemeral > 0, Volumes: volumes, RootDevice: s.RootDevice,
+		Ephemeral: s.Flavor.Ephemeral > 0, Volumes: volumes, RootDevice: s.RootDevice, Pin: Pin{s.Pin.present, s.Pin.text},
 	}
 }
 

@@ -16,7 +16,7 @@ const (
 	// minVersion is the lowest supported microversion (Pike): services have a UUID, and one request can both force
 	// them down and disable them.
 	minVersion microversion = 53
-	// maxVersion is the highest microversion used, except by EvacuateStopped and HasShares.
+	// maxVersion is the highest microversion used, except by EvacuateStopped, HasShares and ServersWithPins.
 	maxVersion = stoppedVersion - 1
 	// stoppedVersion is the first with which Nova leaves evacuated instances stopped. It came with Nova 27.0
 	// (2023.1).

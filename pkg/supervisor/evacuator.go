@@ -145,6 +145,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		Source:          e.source,
 		MachineOff:      e.machineOff,
 		LostHosts:       e.s.lostHosts,
+		Forecast:        e.s.Forecast,
 		OnProgress:      e.report,
 		MarkUnconfirmed: e.markUnconfirmed,
 		AbandonedUpTo:   func() int { return e.stored().AbandonedUpTo },

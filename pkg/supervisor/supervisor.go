@@ -108,6 +108,8 @@ type Options struct {
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
 	// WhyNotMovable is as in package check. Optional.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
+	// Forecast is as in evacuate.Engine. Optional.
+	Forecast func(ctx context.Context, host string) (evacuate.Forecast, error)
 	// Recovery lets the supervisor recover hosts that the cluster does not fence. Optional.
 	Recovery losthosts.Recovery
 	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.

@@ -142,6 +142,10 @@ func newPlanCloud(c *cluster) planCloud {
 	c.must(c.SetKnob(failingHost, "huge_pages", "1024"))
 	c.must(c.ComputeStop(failingHost))
 	c.must(c.ComputeStart(failingHost))
+	return planCloudOf(c)
+}
+
+func planCloudOf(c *cluster) planCloud {
 	api := c.nova()
 	at := func(port string) novaAPI { return novaAPI{strings.Replace(c.CloudURL(), ":15000", port, 1), api.token} }
 	return planCloud{api, c, at(":15000/v3"), at(":19292/v2"), at(":18776/v3")}
@@ -247,16 +251,16 @@ func (a planCloud) inNewProject(name string) novaAPI {
 func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check.Outcome {
 	c, happened := a.c, map[string]check.Outcome{}
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "a result for each instance that Nova accepts", func(context.Context) (open error) {
-		var listed struct {
-			Servers []struct {
-				novaServer
-				ID    string
-				Fault struct{ Message string }
+		for _, p := range plan {
+			var shown struct { // Nova's list may lack the fault
+				Server struct {
+					novaServer
+					ID    string
+					Fault struct{ Message string }
+				}
 			}
-		}
-		a.get(c, "/servers/detail?all_tenants=1", &listed)
-		for _, s := range listed.Servers {
-			switch {
+			a.get(c, "/servers/"+p.ID, &shown)
+			switch s := shown.Server; {
 			case s.Task != nil:
 			case s.Host != failingHost:
 				happened[s.ID] = check.Recovered
@@ -265,8 +269,6 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check
 			case s.Status == "ERROR" && s.Fault.Message != "":
 				happened[s.ID] = check.Fails
 			}
-		}
-		for _, p := range plan {
 			if happened[p.ID] == "" && p.Outcome != check.Refused && p.Outcome != check.Skipped {
 				open = fmt.Errorf("%s has none", p.Name)
 			}
