@@ -154,6 +154,10 @@ var toHost = []string{
 	"migrate", "resize", "revertResize", "detach_volume",
 }
 
+// apiOnly lists the actions that never reach a nova-compute, so that their events show nothing about its queue. A backup
+// script may lock an instance every night (nova/compute/api.py, lock and unlock).
+var apiOnly = []string{"lock", "unlock"}
+
 // relayed lists the actions that the source and the destination pass to each other, with one message for each step.
 // The event of the last step begins with lastStepPrefix (nova/compute/manager.py, finish_resize and
 // finish_revert_resize).
@@ -209,6 +213,9 @@ func pendingAction(one Action, events []ActionEvent) PendingAction {
 func (a ActionLog) PendingActions(host string) ([]PendingAction, error) {
 	var pending []PendingAction
 	for n, one := range a.Actions {
+		if slices.Contains(apiOnly, one.Name) {
+			continue
+		}
 		events, err := a.Events(n)
 		if err != nil {
 			return nil, err
@@ -309,7 +316,8 @@ func (c *Client) EvacuateActions(ctx context.Context, id string, since time.Time
 }
 
 // PendingActions returns the actions of an instance that may still be queued for a host; see
-// ActionLog.PendingActions. It costs one request, plus one per action since the last one that the host began.
+// ActionLog.PendingActions. It costs one request, plus one per action since the last one that the host began,
+// other than a lock.
 func (c *Client) PendingActions(ctx context.Context, id, host string) ([]PendingAction, error) {
 	log, err := c.actionLog(ctx, id)
 	if err != nil {

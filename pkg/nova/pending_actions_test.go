@@ -1,6 +1,7 @@
 package nova
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -39,6 +40,15 @@ func TestPendingActions(t *testing.T) {
 				t.Errorf("AwaitsCompute: %v, %v", waits, err)
 			}
 		})
+	}
+}
+
+func TestLocksCostNoRequest(t *testing.T) {
+	actions := append(slices.Repeat([]Action{{Name: "unlock"}, {Name: "lock"}}, 100), Action{Name: "stop"})
+	requests := 0
+	found, err := ActionLog{actions, func(int) ([]ActionEvent, error) { requests++; return nil, nil }}.PendingActions("a")
+	if err != nil || len(found) != 1 || requests != 1 {
+		t.Errorf("%v, %v after %d requests", found, err, requests)
 	}
 }
 
