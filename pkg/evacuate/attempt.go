@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -53,6 +54,9 @@ type Attempt struct {
 // the destination's. But the more hosts have failed, the less likely that is, and each attempt moves ports and volumes.
 const maxExcused = 16
 
+// lockedDiskBackoff is the longest backoff while a disk is locked. Nothing in Nova shows that the lock has ended.
+const lockedDiskBackoff = time.Minute
+
 // failed returns the attempt with one more failure, and its backoff.
 func (a Attempt) failed(p Policy, now time.Time) Attempt {
 	a.Failures++
@@ -76,7 +80,11 @@ func UpdateAttempts(s Situation, p Policy) map[string]Attempt {
 	updated := map[string]Attempt{}
 	for _, i := range s.History.Instances {
 		if a, tried := s.Attempts[i.Server.ID]; tried {
-			updated[i.Server.ID] = a.update(i, s, p)
+			a = a.update(i, s, p)
+			if i.WasDeclaredDead() && i.HasEvacuationAfter(a.LastRecord) { // an operator has asked for the retry
+				a.NotBefore = time.Time{}
+			}
+			updated[i.Server.ID] = a
 		}
 	}
 	for id, a := range s.Attempts {
@@ -111,6 +119,9 @@ func (a Attempt) update(i history.Instance, s Situation, p Policy) Attempt {
 	case mayMoveOn && i.DestinationRejected(): // nova-evac chose an unsuitable host, which is not the instance's failure
 	case mayMoveOn && i.RebuildFailed() && a.Excused < maxExcused && s.hasUntriedHost(i):
 		a.Failures, a.Excused, a.NotBefore = a.Failures+1, a.Excused+1, s.Now.Add(p.RetryMin)
+	case mayMoveOn && i.RebuildFailed() && history.IsDiskLocked(i.Server):
+		a = a.failed(p, s.Now)
+		a.NotBefore = slices.MinFunc([]time.Time{a.NotBefore, s.Now.Add(lockedDiskBackoff)}, time.Time.Compare)
 	case i.Failed, i.Last.Events.Err != "":
 		return a.failed(p, s.Now)
 	}

@@ -434,7 +434,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Evacuations[1].Created = t0.Add(time.Hour)
 			}),
 			want: "a:rebuilding b:rebuilding",
-			wait: "2 rebuilds have taken more than 4 minutes: vm-a, vm-b.",
+			wait: "2 rebuilds have taken more than 5 minutes: vm-a, vm-b.",
 		},
 		{
 			name: "a destination that took it after it was fenced is alive again, and works on it",

@@ -109,6 +109,20 @@ func TestRetriesTryEachHostBeforeTheBackoffGrows(t *testing.T) {
 	}
 }
 
+func TestAnOperatorsRetrySkipsTheBackoff(t *testing.T) {
+	for abandonedUpTo, waits := range map[int]bool{6: true, 7: false} {
+		s := newScene(func(s *scene) {
+			s.ForcedDownConfirmed, s.Snapshot.Servers = true, []nova.Server{inError("a")}
+			s.Snapshot.Evacuations = []nova.Migration{evacuation(7, "a", nova.StatusError, "")}
+			s.Snapshot.AbandonedUpTo = abandonedUpTo
+			s.Attempts = map[string]Attempt{"a": {Finished: true, LastRecord: 6, NotBefore: s.Now.Add(time.Minute)}}
+		})
+		if a := UpdateAttempts(s.situation(), policy)["a"]; a.NotBefore.After(s.Now) != waits {
+			t.Errorf("after a retry of evacuation %d: %+v", abandonedUpTo, a)
+		}
+	}
+}
+
 // Of 201 hosts, the scheduler accepts the broken a1, and at most one other.
 func TestRetriesInALargeCloud(t *testing.T) {
 	hosts := []string{"a1"}

@@ -71,16 +71,37 @@ func stillDownMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
 		if i.State != Failed && i.State != Skipped && !i.Overdue && s.failingFor(inst) >= alertAfter {
-			return record.Message{
+			m := record.Message{
 				Reason: record.ReasonInstancesFailed,
 				Problem: fmt.Sprintf("%s has been down for more than %d minutes. %s",
 					displayName(i), int(alertAfter.Minutes()), notEvacuated(i, inst, s)),
 				Next:   "nova-evac is retrying.",
 				Action: "To find the cause: nova-evac check",
 			}
+			if isLockedBySource(inst, s) {
+				return explainLock(m, s.History.Host)
+			}
+			return m
 		}
 	}
 	return record.Message{}
+}
+
+// isLockedBySource reports whether an instance's disk is locked, and nothing suggests a guest of it on another host.
+func isLockedBySource(inst history.Instance, s Situation) bool {
+	return history.IsDiskLocked(inst.Server) && !s.guest(inst).MayRun() && inst.MigratedTo == "" &&
+		len(inst.OtherGuestHosts("")) == 0
+}
+
+// explainLock adds to the message about a failed rebuild that the dead host's locks are the cause.
+func explainLock(m record.Message, host string) record.Message {
+	m.Next = fmt.Sprintf("An NFSv3 server keeps the locks of %s until it boots. nova-evac retries every minute.", host)
+	if !m.NeedsOperator() {
+		return m
+	}
+	return m.Requiring(record.Steps(
+		fmt.Sprintf("On the NFS server, clear only the locks of %s.", host),
+		"Or, only if it has the gate, power it on at its BMC."))
 }
 
 // removeLeftoverGuests returns the steps for an instance whose destination has found a guest of it. That one comes last:

@@ -408,6 +408,8 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			}
 		}
 		switch {
+		case isLockedBySource(inst, s):
+			m = explainLock(m, s.History.Host)
 		case !inst.Guest.Exists || inst.Last.Dest == "":
 		case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
 			m.Problem = fmt.Sprintf("A live migration has moved the guest of %s to %s without Nova's knowledge.",

@@ -66,8 +66,8 @@ const (
 	keptOffTimeout = 5 * time.Second
 
 	// minOverdue and MaxOverdue limit History.OverdueAfter. minOverdue is longer than redeliveryTimeout, so that a
-	// queued message is not overdue, and short enough to page an operator within five minutes of the fencing.
-	minOverdue, MaxOverdue = 4 * time.Minute, 20 * time.Minute
+	// queued message is not overdue, and lets Nova itself fail a rebuild that waits for Neutron.
+	minOverdue, MaxOverdue = timing.VIFPluggingTimeout + 30*time.Second, 20 * time.Minute
 	// overdueFactor is how many times as long as the longest successful rebuild another one may take.
 	overdueFactor = 3
 )

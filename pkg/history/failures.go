@@ -86,3 +86,14 @@ func IsPermanent(fault string) bool {
 		return found
 	})
 }
+
+// IsDiskLocked reports whether an instance's rebuild has failed because another process holds the lock of a disk file.
+// That is the dead host's guest, or a second one (QEMU, block/file-posix.c; libvirt, virtlockd).
+func IsDiskLocked(server nova.Server) bool {
+	cause := server.FaultCause()
+	return slices.ContainsFunc([]string{`"write" lock`, "Is another process using the image", "Lockspace resource"},
+		func(text string) bool { return strings.Contains(cause, text) })
+}
+
+// WasDeclaredDead reports whether the instance's last evacuation is no newer than one that an operator has had retried.
+func (i Instance) WasDeclaredDead() bool { return i.Last != nil && i.Last.ID <= i.reader.AbandonedUpTo }

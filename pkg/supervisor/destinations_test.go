@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -184,7 +185,8 @@ func TestOverdueRebuilds(t *testing.T) {
 			w.Error("a rebuild is overdue at once")
 		}
 		r := w.awaitRecord("overdue", func(r record.Record) bool { return r.Status.Reason == record.ReasonRebuildOverdue })
-		if took := time.Since(began); took > 5*time.Minute || r.Status.Urgency != record.ActionRequired {
+		if took := time.Since(began); took < timing.VIFPluggingTimeout || took > 6*time.Minute ||
+			r.Status.Urgency != record.ActionRequired {
 			w.Errorf("after %v: %s", took, r.Encode())
 		}
 		time.Sleep(10 * time.Minute)
@@ -202,8 +204,8 @@ func TestOverdueRebuilds(t *testing.T) {
 			w.Errorf("%d requests after one rebuild has been given up", n)
 		}
 		w.must(w.operator().Retry(w.Context(), "compute-1", []string{overdue[1].ID}))
-		time.Sleep(30 * time.Second)
-		if a, b := w.instance(overdue[0].ID).Accepted, w.instance(overdue[1].ID).Accepted; a+b != 3 || w.accepted() != 10 {
+		time.Sleep(90 * time.Second) // while instances wait for a slot, full polls are rare
+		if a, b := w.instance(overdue[0].ID).Accepted, w.instance(overdue[1].ID).Accepted; a+b != 4 || w.accepted() != 10 {
 			w.Errorf("%d and %d requests for those that were given up, %d in all", a, b, w.accepted())
 		}
 	})

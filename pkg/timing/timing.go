@@ -15,6 +15,12 @@ const (
 	// RPCResponseTimeout is how long one of Nova's services waits for the response of another (oslo.messaging,
 	// rpc_response_timeout).
 	RPCResponseTimeout = time.Minute
+	// VIFPluggingTimeout is how long a rebuild waits for Neutron before it fails (nova/conf/compute.py,
+	// vif_plugging_timeout).
+	VIFPluggingTimeout = 5 * time.Minute
+	// ComputeShutdown is how long nova-compute may take to stop. That of Nova 33 always takes 160 seconds
+	// (nova/conf/base.py, graceful_shutdown_timeout).
+	ComputeShutdown = 3 * time.Minute
 	// BrokerHeartbeat is the heartbeat interval of Nova's connections to RabbitMQ (oslo.messaging,
 	// heartbeat_timeout_threshold; RabbitMQ, heartbeat).
 	BrokerHeartbeat = time.Minute

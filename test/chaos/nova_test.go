@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -517,7 +518,7 @@ func (d novaDirect) ForceDown(ctx context.Context, s nova.Service, reason string
 func (p *process) checkSlots(id, host string, sent time.Time) {
 	underWay, overdue := 0, false
 	for _, m := range p.w.cloud.Migrations(host) { // Nova's APIs may have other clocks than its database
-		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > 4*time.Minute-maxAPIClockOffset
+		overdue = overdue || m.Source == host && m.Kind == novasim.Evacuation && p.w.clock(novaClock)().Sub(m.Created) > timing.VIFPluggingTimeout-maxAPIClockOffset
 	}
 	for _, i := range p.w.cloud.State().Instances {
 		p.w.mu.Lock()

@@ -102,7 +102,7 @@ func databaseIsDown(c *cluster) {
 	c.awaitSpawning(slots)
 	began := time.Now()
 	running := func(want int) {
-		c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
+		c.must(lab.Wait(c.Context(), 7*time.Minute, fmt.Sprint(want, " guests to run"), func(context.Context) error {
 			if n := len(c.guests()); n < want {
 				return fmt.Errorf("%d do", n)
 			}

@@ -41,6 +41,10 @@
   changed_when: false
   when: not nova_evac_is_controller
 
+- name: Look at the NFS mounts
+  ansible.builtin.include_tasks: nfs.yml
+  when: not nova_evac_is_controller
+
 - name: Run nova-evac check
   ansible.builtin.command: /usr/sbin/nova-evac check --output json
   register: nova_evac_check
