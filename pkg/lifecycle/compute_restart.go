@@ -20,7 +20,7 @@ const (
 	MaxRestarts = 5
 	// RestartTimeout is how long a request may have no effect before an operator is asked. A nova-compute that has
 	// stopped is reported by NotStarted instead.
-	RestartTimeout = 3 * time.Minute
+	RestartTimeout = timing.ComputeShutdown + 2*time.Minute
 	// RestartPause is the wait between the effect of one request and the next request. nova-compute completes the
 	// evacuations early in its start, and should finish that.
 	RestartPause = timing.ServiceDownTime / 2

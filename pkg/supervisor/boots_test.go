@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -181,6 +182,23 @@ func TestFailedEvacuationIsNoSignOfAnotherBoot(t *testing.T) {
 		if r := s.record(); r.IsReboot() {
 			s.Error(r.Encode())
 		}
+	})
+}
+
+// Somebody else has requested an evacuation while the host was away, and its destination may yet start the guest.
+func TestGuestsWaitAfterABootWhileAnEvacuationIsOpen(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		guests := s.guests()
+		s.must(s.cloud.ChangeControllers(novasim.ControllerChange{Conductor: "freeze"}))
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(5 * time.Second)
+		s.must(s.cloud.SetService("compute-1", nova.Down("")))
+		s.must(s.cloud.Evacuate(guests[0], "", false, "req-1"))
+		s.must(s.cloud.SetService("compute-1", nova.Up()))
+		s.supervise()
+		time.Sleep(10 * time.Minute)
+		s.expectListed("compute-1 unfenced rebooted")
+		s.expectGuests(false, guests[1:]...)
 	})
 }
 

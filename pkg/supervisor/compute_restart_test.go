@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -46,11 +47,14 @@ func TestAHostIsAskedToRestartItsNovaCompute(t *testing.T) {
 		name     string
 		starts   int
 		executes bool
+		// stopping is how long nova-compute keeps running after SIGTERM.
+		stopping time.Duration
 		change   func(*supervisor.Options)
 		requests int
 		pages    bool
 	}{
 		{name: "once", starts: 2, executes: true, requests: 1},
+		{name: "with Nova 33, which is slow to stop", starts: 2, executes: true, stopping: timing.ComputeShutdown, requests: 1},
 		{name: "as often as it may", starts: 1 + lifecycle.MaxRestarts, executes: true, requests: lifecycle.MaxRestarts},
 		{name: "and no more", starts: 2 + lifecycle.MaxRestarts, executes: true, requests: lifecycle.MaxRestarts, pages: true},
 		{name: "in vain", starts: 2, requests: 1, pages: true},
@@ -85,6 +89,9 @@ func TestAHostIsAskedToRestartItsNovaCompute(t *testing.T) {
 					}
 					last, requests = r.RestartID(), append(requests, time.Now())
 					if c.executes {
+						if time.Sleep(c.stopping + c.stopping/6); pages() {
+							w.Errorf("it pages during the restart: %s", w.record().Status)
+						}
 						w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "kill"}))
 						w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 					}
