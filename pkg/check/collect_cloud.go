@@ -67,14 +67,7 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 		return result(client.ServersWithPins(ctx, host)), nil
 	})
 	cloud.queryCapacity(ctx, client)
-	ids, hasVolumes := map[string]bool{}, false
-	for _, instances := range cloud.Instances {
-		for _, i := range instances.Value {
-			ids[i.Image], hasVolumes = true, hasVolumes || len(i.Volumes) > 0
-		}
-	}
-	delete(ids, "") // an instance on a volume has no image
-	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
+	cloud.queryImages(ctx, client)
 	cloud.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	cloud.NewerThanFlamingo, _ = client.IsNewerThanFlamingo(ctx)
 	cloud.RootOnVolume = queryInstances(ctx, cloud.unknownRootDisks(set), client.RootOnVolume)
@@ -82,7 +75,7 @@ func (cloud *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set
 		return client.HasShares(ctx, i.ID)
 	})
 	cloud.VNICs = result(client.SpecialVNICs(ctx))
-	if hasVolumes {
+	if slices.ContainsFunc(listedInstances(*cloud), func(i nova.Server) bool { return len(i.Volumes) > 0 }) {
 		cloud.queryVolumes(ctx, client)
 	}
 }
@@ -96,6 +89,16 @@ func (cloud *Cloud) queryCapacity(ctx context.Context, client *nova.Client) {
 	}
 	cloud.Aggregates = result(client.Aggregates(ctx))
 	cloud.Groups = result(client.Groups(ctx))
+}
+
+// queryImages fills in the images of cloud.Instances.
+func (cloud *Cloud) queryImages(ctx context.Context, client *nova.Client) {
+	ids := map[string]bool{}
+	for _, i := range listedInstances(*cloud) {
+		ids[i.Image] = true
+	}
+	delete(ids, "") // an instance on a volume has no image
+	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(ids)), client.Image))
 }
 
 // queryInstances runs query for each of the instances, which are keyed by ID. It omits those that were deleted in the

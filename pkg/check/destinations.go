@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
@@ -103,12 +101,7 @@ func (f *Forecaster) Of(ctx context.Context, host string) (evacuate.Forecast, er
 		cloud.Instances[h.Host] = others
 	}
 	cloud.Instances[host] = result(servers, nil)
-	images := map[string]bool{}
-	for _, i := range servers {
-		images[i.Image] = true
-	}
-	delete(images, "")
-	cloud.Images = result(queryEach(ctx, slices.Collect(maps.Keys(images)), f.client.Image))
+	cloud.queryImages(ctx, f.client)
 	cloud.Volumes.Err = errNotQueried
 	cloud.StopsEvacuated, _ = f.client.CanEvacuateStopped(ctx) // Nova's version is known by now
 	return NewScheduler(Facts{Cloud: &cloud, Supervisor: f.settings}).Forecast(), nil
