@@ -12,9 +12,9 @@ import (
 func TestTheRequestsOfAnEvacuation(t *testing.T) {
 	for instances, want := range map[int]map[string]int{
 		// Each full poll lists the services. "servers" counts both the full polls' lists and the slot polls.
-		16: {"evacuate": 16, "services": 7, "migrations": 11, "servers": 7, "hypervisors": 8,
+		16: {"evacuate": 16, "services": 8, "migrations": 13, "servers": 7, "hypervisors": 8,
 			"keystone": 1, "version": 1, "service": 1, "volumes": 1},
-		50: {"evacuate": 50, "services": 7, "migrations": 11, "servers": 7 + 29, "hypervisors": 8,
+		50: {"evacuate": 50, "services": 7, "migrations": 12, "servers": 7 + 29, "hypervisors": 7,
 			"keystone": 1, "version": 1, "service": 1, "volumes": 1},
 	} {
 		t.Run(fmt.Sprint(instances, " instances"), func(t *testing.T) {

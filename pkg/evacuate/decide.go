@@ -61,9 +61,7 @@ func decideHost(plan *Plan, s Situation) {
 	// gate holds its nova-compute: the gate opens only after the evacuation, so waiting for heartbeats would deadlock.
 	off := !service.Up && s.Heartbeat == history.Silent &&
 		(s.MachineOff && s.Source == SourceOff || s.Source == SourceGated)
-	// The host's evacuations show that it was forced down before. Now it is up, so somebody has returned it to service.
-	backInService := !service.ForcedDown && service.Up && s.History.EvacuationStarted
-	plan.Returned = !s.ForcedDownConfirmed && (backInService || s.History.HeartbeatAfterFencing && !off)
+	plan.Returned = !s.ForcedDownConfirmed && (backInService(s.History) || s.History.HeartbeatAfterFencing && !off)
 	// Nova shows a dead host as up for a minute, so an operator's word needs a heartbeat or a machine that may be on.
 	alive := s.Heartbeat == history.Alive
 	plan.ReadyToEnable = plan.Returned && service.Up &&
@@ -73,6 +71,12 @@ func decideHost(plan *Plan, s Situation) {
 	if service.ForcedDown && !s.Source.Safe() {
 		plan.Held = plan.count(func(m stateTraits) bool { return m.mayRunOnSource })
 	}
+}
+
+// backInService reports whether somebody has returned the host to service: its evacuations show that it was forced down
+// before, and now it is up.
+func backInService(h history.History) bool {
+	return !h.Service.ForcedDown && h.Service.Up && h.EvacuationStarted
 }
 
 // keepsAll reports whether a host that is powered on again keeps its instances: no evacuation from or to it was

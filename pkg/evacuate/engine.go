@@ -102,6 +102,11 @@ type Engine struct {
 	Now func() time.Time
 	// CheckQuorum is called before every request that changes something. An error blocks the request.
 	CheckQuorum func() error
+	// Listed is the latest list of services that the owner has requested since it wrote its claim, or zero. If it is
+	// recent, it serves to write that claim to Nova.
+	Listed ServiceList
+	// BeforeFirstPoll, if not nil, is called once after that. It may wait for what Source and OnPoll are to return.
+	BeforeFirstPoll func()
 	// BeforeFirstRequest, if not nil, is called once before the first instance is submitted. It may take a long time.
 	BeforeFirstRequest func()
 	// Source returns the host's power state, given the liveness of its nova-compute. It is called at every poll and
@@ -149,6 +154,7 @@ type Engine struct {
 	hypervisor          nova.Hypervisor
 	forecast            Forecast
 	forecasting         *forecastQuery      // the latest; nil before the first
+	capacityGrew        bool                // a compute host has become usable, and the backoffs have yet to end
 	capacitySince       time.Time           // when Run began, or a compute host last became usable
 	obstacles           map[string]Obstacle // by instance; nil before the first check
 	nextObstacleCheck   time.Time
@@ -279,6 +285,10 @@ func (e *Engine) Run(ctx context.Context) error {
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
 		e.inFlight.Since = e.Now()
 	}
+	e.claimEarly(ctx)
+	if e.BeforeFirstPoll != nil {
+		e.BeforeFirstPoll()
+	}
 	failed := 0
 	for {
 		delay, done, err := e.step(ctx)
@@ -316,11 +326,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	if err != nil {
 		return 0, false, err
 	}
-	if plan, isNext := e.claimPlan(snapshot); isNext {
-		if _, err = e.observeServices(ctx, &snapshot); err == nil {
-			err = e.act(ctx, plan)
-		}
-		e.forceDownSent = err == nil
+	if sent, err := e.claim(ctx, snapshot); sent || err != nil {
 		return 0, false, err // read back immediately
 	}
 	s, err := e.situation(ctx, snapshot)

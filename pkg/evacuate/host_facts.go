@@ -37,9 +37,9 @@ func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
 	}
 }
 
-// addHostFacts adds to a situation the facts about the host and its instances. It fetches only those that affect an
-// instance: the aggregates periodically, and the hypervisor, each image and each root disk once.
-func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s *Situation) (err error) {
+// fetchHostFacts fetches the facts about the host and its instances, but only those that affect an instance: the
+// aggregates periodically, and the hypervisor, each image and each root disk once.
+func (e *Engine) fetchHostFacts(ctx context.Context, services []nova.Service, servers []nova.Server) (err error) {
 	if e.cloud.CanEvacuateStopped, err = e.Nova.CanEvacuateStopped(ctx); err != nil {
 		return err
 	}
@@ -48,24 +48,26 @@ func (e *Engine) addHostFacts(ctx context.Context, snapshot history.Snapshot, s 
 		// The client has it cached since it listed the instances. Without an answer, the evacuation is attempted.
 		e.hypervisor, _ = e.Nova.Hypervisor(ctx, e.Host)
 	}
-	service, _ := history.ServiceOf(snapshot.Services, e.Host)
+	service, _ := history.ServiceOf(services, e.Host)
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		e.fetchAggregates(ctx, snapshot.Servers, e.cloud.WithoutAggregates().Of(service))
-		if !e.fetchImages(ctx, snapshot.Servers, e.cloud.Of(service)) {
+		e.fetchAggregates(ctx, servers, e.cloud.WithoutAggregates().Of(service))
+		if !e.fetchImages(ctx, servers, e.cloud.Of(service)) {
 			break
 		}
 	}
-	e.fetchRootDisks(ctx, snapshot.Servers, e.cloud.Of(service))
+	e.fetchRootDisks(ctx, servers, e.cloud.Of(service))
+	return nil
+}
 
-	s.Facts, s.Unhealthy = e.cloud.Of(service), e.unhealthy
+// addHostFacts adds the facts about the host and its instances to the situation of a snapshot.
+func (e *Engine) addHostFacts(snapshot history.Snapshot, s *Situation) {
+	s.Facts, s.Unhealthy = e.cloud.Of(s.History.Service), e.unhealthy
 	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
-	e.addForecast(ctx, s)
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type
 	}
 	s.NeverOff, s.AdmitRequested = snapshot.MaybeRunning[e.Host], e.AdmitRequested
 	s.CanReturn = e.CanReturn != nil && e.CanReturn()
-	return nil
 }
 
 // fetchImages fetches each image on which a rule's decision depends, once. It reports whether any was missing.

@@ -119,7 +119,7 @@ func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, 
 func (o Observation) wholeSituation(ctx context.Context, n Nova, p Policy, now func() time.Time) (Situation, error) {
 	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
 	if err == nil {
-		observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s)
+		observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s, nil)
 	}
 	return s, err
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -74,9 +75,36 @@ func suspects(inst history.Instance) []nova.Dependency {
 	return []nova.Dependency{nova.Placement, nova.Neutron, nova.Cinder}
 }
 
+// volumeQuery returns the statuses of volumes, by their IDs.
+type volumeQuery func() (map[string]nova.VolumeStatus, error)
+
+// queryVolumes returns the statuses of volumes, within the time that a check has for that.
+func (e *Engine) queryVolumes(ctx context.Context, volumes []string) (map[string]nova.VolumeStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, obstacleQueryTimeout)
+	defer cancel()
+	return e.Nova.VolumeStatuses(ctx, volumes)
+}
+
+// prefetchVolumes begins the query of the first check, which covers all instances. result is nil if there is none to
+// make. stop is as in loop.Prefetch.
+func (e *Engine) prefetchVolumes(ctx context.Context, servers []nova.Server) (result volumeQuery, stop func()) {
+	var volumes []string
+	if e.obstacles == nil {
+		for _, s := range servers {
+			volumes = append(volumes, s.Volumes...)
+		}
+	}
+	if len(volumes) == 0 {
+		return nil, func() {}
+	}
+	return loop.Prefetch(ctx, func(ctx context.Context) (map[string]nova.VolumeStatus, error) {
+		return e.queryVolumes(ctx, volumes)
+	})
+}
+
 // addObstacles checks for obstacles if that is due, and adds them to s. An instance whose obstacle is gone is retried
-// without waiting for its backoff.
-func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
+// without waiting for its backoff. prefetched is the result of prefetchVolumes, or nil.
+func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volumeQuery) {
 	defer func() { s.Obstacles, s.PlacementFailedAt = e.obstacles, e.placementFailedAt }()
 	began, first := e.Now(), e.obstacles == nil
 	if began.Before(e.nextObstacleCheck) {
@@ -90,7 +118,7 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
 			instances = append(instances, inst)
 		}
 	}
-	check := e.checkObstacles(ctx, instances)
+	check := e.checkObstacles(ctx, instances, prefetched)
 	if check.errs[nova.Placement] != nil {
 		e.placementFailedAt = e.Now()
 	}
@@ -117,7 +145,10 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation) {
 }
 
 // checkObstacles queries the statuses of the instances' volumes, and each service that is a suspect for one of them.
-func (e *Engine) checkObstacles(ctx context.Context, instances []history.Instance) obstacleCheck {
+// prefetched is as in addObstacles.
+func (e *Engine) checkObstacles(
+	ctx context.Context, instances []history.Instance, prefetched volumeQuery,
+) obstacleCheck {
 	check := obstacleCheck{errs: map[nova.Dependency]error{}}
 	var volumes []string
 	suspected := map[nova.Dependency]bool{}
@@ -127,19 +158,20 @@ func (e *Engine) checkObstacles(ctx context.Context, instances []history.Instanc
 			suspected[service] = true
 		}
 	}
-	ask := func(service nova.Dependency, needed bool, query func(context.Context) error) {
-		if needed {
+	ask := func(service nova.Dependency, query func(context.Context) error) {
+		if suspected[service] {
 			ctx, cancel := context.WithTimeout(ctx, obstacleQueryTimeout)
 			defer cancel()
 			check.errs[service] = query(ctx)
 		}
 	}
-	ask(nova.Placement, suspected[nova.Placement], e.Nova.CheckPlacement)
-	ask(nova.Neutron, suspected[nova.Neutron], e.Nova.CheckNeutron)
-	ask(nova.Cinder, len(volumes) > 0, func(ctx context.Context) (err error) {
-		check.volumes, err = e.Nova.VolumeStatuses(ctx, volumes)
-		return err
-	})
+	ask(nova.Placement, e.Nova.CheckPlacement)
+	ask(nova.Neutron, e.Nova.CheckNeutron)
+	if prefetched != nil {
+		check.volumes, check.errs[nova.Cinder] = prefetched()
+	} else if len(volumes) > 0 {
+		check.volumes, check.errs[nova.Cinder] = e.queryVolumes(ctx, volumes)
+	}
 	return check
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -15,8 +17,8 @@ import (
 )
 
 // observeServices notes what a poll's services show of the database, the claim and the host's heartbeats, and adds the
-// cluster's facts to the snapshot. It reports whether a compute host has become usable since the last poll.
-func (e *Engine) observeServices(ctx context.Context, snapshot *history.Snapshot) (capacityGrew bool, err error) {
+// cluster's facts to the snapshot.
+func (e *Engine) observeServices(ctx context.Context, snapshot *history.Snapshot) error {
 	var conductors []nova.Service
 	if history.NeedsConductors(snapshot.Services) {
 		conductors, _ = e.Nova.Conductors(ctx) // without them, this poll shows no write
@@ -25,24 +27,14 @@ func (e *Engine) observeServices(ctx context.Context, snapshot *history.Snapshot
 	e.inFlight = e.inFlight.Advance(e.writes, e.Now(), e.Policy.APITimeout)
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
 	if err := e.compareMarker(ctx, service); err != nil {
-		return false, err
+		return err
 	}
 	e.noteHeartbeats(service)
 	e.sharedHeartbeat.Store(int32(e.heartbeat))
 	e.addClusterFacts(snapshot)
-	capacityGrew = moreCapacity(e.services, snapshot.Services)
+	e.capacityGrew = e.capacityGrew || moreCapacity(e.services, snapshot.Services)
 	e.services = snapshot.Services
-	return capacityGrew, nil
-}
-
-// claimPlan returns the plan that adds this owner's claim to a service that is already forced down, if that is the next
-// step. Decide would return it whatever the instances are, because such a host has not returned, and nothing is
-// submitted before the claim is read back. So Nova need not list them twice.
-func (e *Engine) claimPlan(snapshot history.Snapshot) (plan Plan, isNext bool) {
-	service, _ := history.ServiceOf(snapshot.Services, e.Host)
-	disable, needed := service.ForceDownUpdate(e.fencing.AddTo(e.Marker).DisabledReason())
-	isNext = service.ForcedDown && needed && !e.forceDownSent && !e.forcedDownConfirmed
-	return Plan{Service: service, ForceDown: true, Disable: disable}, isNext
+	return nil
 }
 
 // situation completes a poll that has listed the services, runs the follow-up queries, and returns the input of Decide.
@@ -50,13 +42,18 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	if err := e.pollInstances(ctx, &snapshot); err != nil {
 		return s, err
 	}
-	capacityGrew, err := e.observeServices(ctx, &snapshot)
-	if err != nil {
+	if err := e.observeServices(ctx, &snapshot); err != nil {
+		return s, err
+	}
+	snapshot.Now, snapshot.Clock = e.Now(), e.clock() // the lists show nothing of the time that the details take
+	volumes, stop := e.prefetchVolumes(ctx, snapshot.Servers)
+	defer stop()
+	if err := e.fetchDetails(ctx, &snapshot); err != nil {
 		return s, err
 	}
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
-	snapshot.Now, snapshot.Clock, snapshot.SeenPoweredOn = e.Now(), e.clock(), source != SourceOff
+	snapshot.SeenPoweredOn = source != SourceOff
 	s = Situation{
 		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat,
 		Source: source, InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent,
@@ -69,11 +66,10 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	e.noteArrivals(s)
 	e.queryArrivals(ctx, s)
 	e.noteOrphans(s)
-	s.Facts = e.cloud.Of(s.History.Service) // as of the last poll; runQueries renews them
-	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
+	e.addHostFacts(snapshot, &s)
 	s.Attempts = UpdateAttempts(s, e.Policy)
-	if capacityGrew {
-		e.capacitySince = e.Now()
+	if e.capacityGrew {
+		e.capacityGrew, e.capacitySince = false, e.Now()
 		for id, a := range s.Attempts {
 			a.NotBefore = time.Time{} // the new host may take it now
 			s.Attempts[id] = a
@@ -82,17 +78,14 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
 	s.CapacitySince = e.capacitySince
 	e.Ledger.attempts = maps.Clone(s.Attempts)
-	e.addObstacles(ctx, &s)
+	e.addObstacles(ctx, &s, volumes)
+	e.addForecast(ctx, &s)
 	return e.runQueries(ctx, snapshot, s)
 }
 
 // runQueries runs the follow-up queries for a situation, and returns it updated with the results. A failed query blocks
 // only its own instance.
 func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (Situation, error) {
-	// The order of submission depends on the facts, and the next queries follow that order.
-	if err := e.addHostFacts(ctx, snapshot, &s); err != nil {
-		return s, err
-	}
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
 	queries := PendingQueries(s, e.Policy)
 	if len(queries.Allocations)+len(queries.Events)+len(queries.AllRecords) == 0 {
@@ -171,49 +164,6 @@ func (e *Engine) source() SourceState {
 	return SourceOff
 }
 
-// compareMarker compares this owner's claim with the Nova marker on the host's service. It returns a SupersededError if
-// the marker is later, and opens the in-flight window if the record has lost an earlier claim.
-func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error {
-	found, _ := record.ParseMarker(service.DisabledReason)
-	superseded, lost := e.compareClaim(found)
-	if superseded {
-		return &SupersededError{e.Host, found}
-	}
-	var err error
-	switch {
-	case lost:
-		err = e.openInFlightWindow(ctx, "the record has lost an earlier owner's claim ("+found.Claim+"), which Nova "+
-			"still shows: that owner may have requested evacuations")
-	case !e.compared && !e.Unconfirmed && !service.CanStore(e.fencing.AddTo(e.Marker).DisabledReason()):
-		err = e.openInFlightWindow(ctx, "the operator's disabled_reason is too long to append a claim to it, so Nova "+
-			"would not show an earlier owner's: waiting as after a failover")
-	}
-	e.compared = e.compared || err == nil
-	return err
-}
-
-// openInFlightWindow makes the engine wait for the requests of an earlier owner of which the record does not know.
-func (e *Engine) openInFlightWindow(ctx context.Context, why string) error {
-	if err := e.MarkUnconfirmed(ctx); err != nil {
-		return err
-	}
-	e.Log.Warn(why)
-	e.Unconfirmed, e.inFlight = true, history.InFlightWindow{Since: e.Now()}
-	return nil
-}
-
-// compareClaim compares this owner's claim with a marker read from Nova. superseded is true if the marker names a later
-// fencing or claim. lost is true if it names an earlier claim that the record has lost.
-func (e *Engine) compareClaim(marker record.NovaMarker) (superseded, lost bool) {
-	another := marker.Claim != "" && marker.Claim != e.Marker.Claim
-	switch {
-	case e.Marker.LaterThan(marker): // the hook of the later fencing has kept a claim that the record lacks
-	case marker.LaterThan(e.Marker), another && e.forcedDownConfirmed: // Nova has named our claim before
-		return true, false
-	}
-	return false, another && !e.compared && marker.Claim != e.PriorClaim
-}
-
 // noteFencing updates e.fencing. A proven time is never replaced, because it is written to Nova only once.
 func (e *Engine) noteFencing(service nova.Service) {
 	switch {
@@ -237,12 +187,19 @@ func (e *Engine) poll(ctx context.Context) (history.Snapshot, error) {
 
 // pollServices is the first part of poll.
 func (e *Engine) pollServices(ctx context.Context) (history.Snapshot, error) {
-	s := history.Snapshot{Began: e.Now()}
+	requested := e.Now()
 	services, err := e.Nova.Services(ctx)
 	if err != nil {
-		return s, err
+		return history.Snapshot{}, err
 	}
-	s.Host, s.Services, s.Tier = e.Host, hostname.Distinct(services), e.Policy.Rules.Tiers.Of
+	return e.snapshotOf(ServiceList{services, requested, e.Now()})
+}
+
+// snapshotOf begins a snapshot with a list of services.
+func (e *Engine) snapshotOf(list ServiceList) (history.Snapshot, error) {
+	s := history.Snapshot{
+		Began: list.Requested, Host: e.Host, Services: hostname.Distinct(list.Services), Tier: e.Policy.Rules.Tiers.Of,
+	}
 	service, listed := history.ServiceOf(s.Services, e.Host)
 	if !listed {
 		return s, &nova.Error{Op: "find the nova-compute of host " + e.Host, Kind: nova.ErrNotFound,
@@ -258,11 +215,20 @@ func (e *Engine) pollInstances(ctx context.Context, s *history.Snapshot) (err er
 	if s.Evacuations, err = e.Nova.Evacuations(ctx, e.Host, s.Fenced.RecordsSince()); err != nil {
 		return err
 	}
-	if s.Servers, err = e.Nova.Servers(ctx, e.Host); err != nil {
-		return err
-	}
-	s.LiveMigrations, err = e.fetchLiveMigrations(ctx, s.Servers, s.Fenced)
+	s.Servers, err = e.Nova.Servers(ctx, e.Host)
 	return err
+}
+
+// fetchDetails completes a poll with its live migrations and, concurrently, renews the facts for addHostFacts. The two
+// use different fields of e.
+func (e *Engine) fetchDetails(ctx context.Context, s *history.Snapshot) error {
+	var group errgroup.Group
+	group.Go(func() (err error) {
+		s.LiveMigrations, err = e.fetchLiveMigrations(ctx, s.Servers, s.Fenced)
+		return err
+	})
+	group.Go(func() error { return e.fetchHostFacts(ctx, s.Services, s.Servers) })
+	return group.Wait()
 }
 
 // fetchedMigrations is the cached result of Nova.LiveMigrations.

@@ -76,15 +76,22 @@ func (c orderedCalls) Evacuate(ctx context.Context, id, dest string) error {
 
 func TestPollBeforeTheClaim(t *testing.T) {
 	for name, c := range map[string]struct {
-		gen  int // of the marker with which the hook has forced the host down; 0 if it has not
-		want string
+		gen       int  // of the marker with which the hook has forced the host down; 0 if it has not
+		evacuated bool // somebody has evacuated an instance, and then cleared forced_down
+		want      string
 	}{
-		"a host that may have returned is listed first": {0, "list claim list evacuate"},
-		"a host that is forced down is listed once":     {1, "claim list evacuate"},
-		"a later fencing is not overwritten":            {2, ""},
+		"a host that the hook has not forced down is listed once": {0, false, "claim list evacuate"},
+		"a host that is forced down is listed once":               {1, false, "claim list evacuate"},
+		"a host that may have returned is listed first":           {0, true, "list"},
+		"a later fencing is not overwritten":                      {2, false, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulate(t, 1, func(w *world) {
+			simulate(t, 2, func(w *world) {
+				if c.evacuated {
+					w.must(w.cloud.SetService(w.engine.Host, nova.Down("")))
+					w.must(w.nova.Evacuate(w.Context(), w.cloud.State().Instances[0].ID, ""))
+					w.must(w.cloud.SetService(w.engine.Host, nova.Up()))
+				}
 				if c.gen > 0 {
 					marker := record.NovaMarker{Gen: c.gen, Since: time.Now().Add(time.Duration(c.gen-1) * time.Minute)}
 					w.must(w.nova.ForceDown(w.Context(), w.deadService(), marker.DisabledReason()))
@@ -98,6 +105,9 @@ func TestPollBeforeTheClaim(t *testing.T) {
 					}
 				}}
 				err := w.engine.Run(w.Context())
+				if c.evacuated { // it is claimed once Nova has it as down
+					calls = calls[:1]
+				}
 				if got := strings.Join(calls, " "); got != c.want || (err != nil) != (c.want == "") {
 					w.Errorf("%q, %v", got, err)
 				}

@@ -81,11 +81,12 @@ func observer(n Nova, host string, fencing record.NovaMarker, p Policy, now func
 func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
 	e.addClusterFacts(&snapshot)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
-	return e.runQueries(ctx, snapshot, Situation{
-		Now:                 snapshot.Now,
-		ForcedDownConfirmed: true,
-		History:             history.Read(snapshot),
-	})
+	if err := e.fetchDetails(ctx, &snapshot); err != nil {
+		return Situation{}, err
+	}
+	s := Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot), Forecast: e.forecast}
+	e.addHostFacts(snapshot, &s)
+	return e.runQueries(ctx, snapshot, s)
 }
 
 // predictions converts a plan: first the instances to be submitted, in order, and then the others.

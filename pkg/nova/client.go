@@ -48,6 +48,7 @@ type Client struct {
 
 	hypervisors sync.Map // cache of Hypervisor by host
 	providers   sync.Map // cache of host name by resource provider ID
+	evacuated   sync.Map // the hosts that are known to have evacuation records
 	pageSizes   sync.Map // reduced page size by list URL, for lists whose pages were too large
 }
 

@@ -711,7 +711,9 @@ func TestEvacuationsAreReadUntilTheyAreTooOld(t *testing.T) {
 				fmt.Fprintf(w, `{"migrations": [%s]%s}`, strings.Join(pages[marker], ","), link)
 			})
 			cloud.max = tt.max
-			got, err := cloud.client().Evacuations(t.Context(), "h", tt.since)
+			client := cloud.client()
+			client.evacuated.Store("h", true)
+			got, err := client.Evacuations(t.Context(), "h", tt.since)
 			if err != nil {
 				t.Fatal(err)
 			}

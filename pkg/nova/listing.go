@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
 // Servers lists the instances on a host, across projects, except soft-deleted ones. The list is complete, but some
@@ -115,12 +117,17 @@ func showEach(ctx context.Context, ids []string, show func(context.Context, stri
 	return servers
 }
 
-// listing fetches both lists of a host's instances.
+// listing fetches both lists of a host's instances concurrently.
 func (c *Client) listing(ctx context.Context, r request, host string) (l Listing, err error) {
+	onHost, stop := loop.Prefetch(ctx, func(ctx context.Context) ([]string, error) { return c.InstanceIDsOn(ctx, host) })
+	defer stop()
 	if l.Servers, err = c.serversAsListed(ctx, r, host); err != nil {
 		return l, err
 	}
-	l.OnHost, err = c.InstanceIDsOn(ctx, host)
+	if l.OnHost, err = onHost(); err == nil && len(l.unlisted()) > 0 {
+		// They have probably left between the two lists. That is quicker to rule out for all than for each.
+		l.OnHost, err = c.InstanceIDsOn(ctx, host)
+	}
 	if !c.failedElsewhere(ctx, err, host) {
 		return l, err
 	}

@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -162,7 +164,9 @@ func TestNoEvacuationRecordIsMissedWhereAQueryOfNovaWasLost(t *testing.T) {
 			&lossy{records: []string{"", "a b"}, direct: 500, partial: "h9"}, 2, 4},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := c.nova.client(t).Evacuations(t.Context(), "h", time.Time{})
+			client := c.nova.client(t)
+			client.evacuated.Store("h", true)
+			got, err := client.Evacuations(t.Context(), "h", time.Time{})
 			if c.want < 0 {
 				checkKind(t, err, ErrAnswered)
 			} else if len(got) != c.want || err != nil {
@@ -172,6 +176,56 @@ func TestNoEvacuationRecordIsMissedWhereAQueryOfNovaWasLost(t *testing.T) {
 				t.Errorf("%d requests, want %d: %v", len(c.nova.requests), c.requests, c.nova.requests)
 			}
 		})
+	}
+}
+
+// together returns a handler that answers neither of the two requests that match before it has got both.
+func together(t *testing.T, matches func(path string) bool, answer http.HandlerFunc) http.HandlerFunc {
+	var count atomic.Int32
+	both := make(chan struct{})
+	return func(w http.ResponseWriter, r *http.Request) {
+		if matches(strings.TrimPrefix(r.URL.Path, "/compute/v2.1/")) {
+			if count.Add(1) == 2 {
+				close(both)
+			}
+			select {
+			case <-both:
+			case <-time.After(hedgeDelay - time.Second): // a copy would pass for the other request
+				t.Errorf("%s was sent alone", r.URL)
+			}
+		}
+		answer(w, r)
+	}
+}
+
+func TestTheFirstListOfEvacuationsIsConfirmedConcurrently(t *testing.T) {
+	nova := &lossy{records: []string{"", "a"}}
+	client := newCloud(t, together(t, func(path string) bool { return path == "os-migrations" }, nova.answer)).client()
+	for _, want := range []int{2, 1} { // the first page has lost its query
+		if got, err := client.Evacuations(t.Context(), "h", time.Time{}); len(got) != want || err != nil {
+			t.Errorf("%d records, want %d: %v", len(got), want, err)
+		}
+	}
+	if _, known := client.evacuated.Load("h"); !known {
+		t.Error("every later list would cost two requests")
+	}
+}
+
+func TestBothListsOfInstancesAreFetchedConcurrently(t *testing.T) {
+	nova := &lossy{lists: []string{"a b"}, came: "c"}
+	isList := func(path string) bool { return path == "servers/detail" || path == "os-hypervisors/n" }
+	cloud := newCloud(t, together(t, isList, func(w http.ResponseWriter, r *http.Request) {
+		nova.answer(w, r)
+		if strings.HasSuffix(r.URL.Path, "os-hypervisors/n") {
+			nova.mu.Lock()
+			defer nova.mu.Unlock()
+			nova.came = "" // it has left before the other list
+		}
+	}))
+	cloud.hypervisors = nil
+	servers, err := cloud.client().Servers(t.Context(), "h")
+	if len(servers) != 2 || err != nil || slices.Contains(nova.requests, "servers/c") {
+		t.Errorf("%+v after %v: %v", servers, nova.requests, err)
 	}
 }
 

@@ -3,10 +3,13 @@ package nova
 import (
 	"cmp"
 	"context"
+	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
 // Status is the status of a migration record, as Nova reports it.
@@ -129,16 +132,33 @@ func (c *Client) evacuations(ctx context.Context, op string, query url.Values, s
 // repeated with a microversion below 2.59, at which Nova returns an error if the database is unavailable
 // (nova/compute/api.py, get_migrations; seen on Nova 26.2). That query fails for any cell that is down. If it is only
 // another one, a second page has to confirm the first.
+//
+// Most hosts have no evacuation records when they fail. So until a host is known to have some, its two queries for them
+// are sent concurrently.
 func (c *Client) completeMigrations(
 	ctx context.Context, op string, query url.Values, since time.Time, enough func(page []migration) bool,
 ) ([]Migration, error) {
-	paged, unpaged := request{op: op, query: query}, request{op: op, query: query, maxVersion: noPages}
-	records, empty, err := c.migrations(ctx, paged, since, enough)
-	if err != nil || !empty {
+	host, id := query.Get("host"), query.Get("instance_uuid")
+	paged, unpaged := request{op: op, query: query}, request{op: op, query: maps.Clone(query), maxVersion: noPages}
+	listUnpaged := func(ctx context.Context) ([]Migration, error) {
+		records, _, err := c.migrations(ctx, unpaged, since, allPages)
 		return records, err
 	}
-	records, _, err = c.migrations(ctx, unpaged, since, allPages)
-	host, id := query.Get("host"), query.Get("instance_uuid")
+	confirm := func() ([]Migration, error) { return listUnpaged(ctx) }
+	ofEvacuations := host != "" && query.Get("migration_type") == "evacuation"
+	if _, hasSome := c.evacuated.Load(host); ofEvacuations && !hasSome {
+		var stop func()
+		confirm, stop = loop.Prefetch(ctx, listUnpaged)
+		defer stop()
+	}
+	records, empty, err := c.migrations(ctx, paged, since, enough)
+	if err != nil || !empty {
+		if err == nil && ofEvacuations {
+			c.evacuated.Store(host, true)
+		}
+		return records, err
+	}
+	records, err = confirm()
 	if host != "" && c.failedElsewhere(ctx, err, host) || id != "" && c.failedElsewhereFor(ctx, err, id) {
 		records, _, err = c.migrations(ctx, paged, since, allPages)
 	}

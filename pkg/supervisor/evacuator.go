@@ -26,7 +26,9 @@ type evacuator struct {
 	purged   bool             // the host's RPC queue is empty, by after_evacuation or purgeAtEnd
 	releases bool             // the end of the evacuation releases the host
 
-	firstProbes <-chan probeRound // see startProbes
+	firstProbes <-chan probeRound    // see startProbes
+	guard       guardResult          // see identify
+	listed      evacuate.ServiceList // the latest before the engine starts
 
 	// A host can have a duplicate record; see snapshot.precedingRecord.
 
@@ -63,13 +65,6 @@ func (e *evacuator) run() {
 	if e.s.Power != nil {
 		background.Go(func() { e.watchSource(working, probed) })
 	}
-	prefetched := make(chan guardResult, 1)
-	if e.fresh { // evaluate the guard while the host is being identified
-		background.Go(func() {
-			g, _ := e.s.guardResults.get(e.ctx) // awaitGuard retries if this failed
-			prefetched <- g
-		})
-	}
 	host, ledger := e.identify()
 	if ledger == nil {
 		cause := context.Cause(e.ctx)
@@ -83,8 +78,11 @@ func (e *evacuator) run() {
 	e.latency.mark("name", e.s.Now())
 	if e.s.Power == nil {
 		background.Go(func() { e.watchAddress(working, host, probed) })
+	} else {
+		// The list of instances needs the hypervisor, which the client caches. It repeats a query that has failed here.
+		background.Go(func() { _, _ = e.s.Nova.Hypervisor(working, host) })
 	}
-	if e.fresh && !e.awaitGuard(host, prefetched) {
+	if e.fresh && !e.awaitGuard(host) {
 		e.s.ledgers.release(host)
 		e.cancel(nil)
 		background.Wait()
@@ -92,10 +90,12 @@ func (e *evacuator) run() {
 	}
 	e.noteIntactIfResumed()
 	e.latency.mark("guard", e.s.Now())
-	<-probed // until then the engine would submit nothing, and poll again only seconds later
-	e.s.awaitHealth(working)
-	background.Go(func() { e.enableReserve(working, host) })
 	engine := e.engine(host, ledger)
+	engine.BeforeFirstPoll = func() {
+		<-probed // until then the engine would submit nothing, and poll again only seconds later
+		e.s.awaitHealth(working)
+		background.Go(func() { e.enableReserve(working, host) })
+	}
 	err := engine.Run(e.ctx)
 	e.s.ledgers.release(host)
 	returned := errors.Is(err, evacuate.ErrReturned) && !errors.Is(err, evacuate.ErrUnanswered)
@@ -135,7 +135,8 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		Policy:         e.s.policyFor(e.claimed),
 		Ledger:         ledger,
 
-		Nova:         groupedNova{e.s.Nova, e.s.listSpacing, e.s.Now},
+		Nova:         &groupedNova{Nova: e.s.Nova, first: e.s.unsharedNova, spacing: e.s.listSpacing, now: e.s.Now},
+		Listed:       e.listed,
 		Now:          e.s.Now,
 		Log:          e.log,
 		PollInterval: e.s.novaPoll,

@@ -33,6 +33,8 @@ const (
 
 // guardResult contains everything that may block or delay new evacuations.
 type guardResult struct {
+	// snapshot is what the guard was evaluated on.
+	snapshot snapshot
 	// disarmed are the operators' maintenance windows.
 	disarmed []record.Disarmed
 	// guard blocks all new evacuations unless it is zero.
@@ -65,16 +67,21 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 		g.shutDown, g.coldStart = s.shutdowns(ctx), s.account().ColdStart
 		return err
 	})
-	group.Go(func() error {
-		now, err := s.snapshot(ctx, guardViewMaxAge)
-		if err != nil {
+	var missing blocker
+	var missingErr error // counts only if nothing else blocks
+	group.Go(func() error { missing, missingErr = s.servicesBlocker(ctx); return nil })
+	group.Go(func() (err error) {
+		if g.snapshot, err = s.snapshotFrom(ctx, s.unsharedNova, guardViewMaxAge); err != nil {
 			return err
 		}
-		group.Go(func() (err error) { g.guard, err = s.guardBlocker(ctx, now); return err })
-		g.others = s.probeOtherHosts(ctx, now)
+		g.guard, g.others = s.clusterBlocker(g.snapshot), s.probeOtherHosts(ctx, g.snapshot)
 		return nil
 	})
-	if err := group.Wait(); err != nil {
+	err := group.Wait()
+	if err == nil && g.guard.IsZero() {
+		g.guard, err = missing, missingErr
+	}
+	if err != nil {
 		return guardResult{}, err
 	}
 	g.at = s.Now()
@@ -84,16 +91,29 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 // guardBlocker returns what blocks all new evacuations, if anything: maintenance mode, a storm or its cooldown, or a
 // missing Nova service.
 func (s *Supervisor) guardBlocker(ctx context.Context, now snapshot) (blocker, error) {
+	if cause := s.clusterBlocker(now); !cause.IsZero() {
+		return cause, nil
+	}
+	return s.servicesBlocker(ctx)
+}
+
+// clusterBlocker is the part of guardBlocker that needs only a snapshot.
+func (s *Supervisor) clusterBlocker(now snapshot) blocker {
 	if now.view.Maintenance {
-		return inMaintenance(), nil
+		return inMaintenance()
 	}
 	if storm := now.down(*s.aliveComputes.Load(), s.Now()).storm(s.Guard); !storm.IsZero() {
 		s.lastStorm.Store(s.Now().UnixNano())
-		return storm, nil
+		return storm
 	}
 	if s.inStormCooldown(now.records) {
-		return stormCooldown(s.Guard.Cooldown), nil
+		return stormCooldown(s.Guard.Cooldown)
 	}
+	return blocker{}
+}
+
+// servicesBlocker is the other part of guardBlocker.
+func (s *Supervisor) servicesBlocker(ctx context.Context) (blocker, error) {
 	missing, err := s.Nova.MissingServices(ctx)
 	if err != nil || len(missing) == 0 {
 		return blocker{}, err
@@ -198,8 +218,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 
 // awaitGuard waits until the evacuation may start or the claim ends, and returns true. If a maintenance window or the
 // guard blocks the evacuation, it holds the record, releases the claim and returns false. host is the name in Nova.
-// prefetched delivers the result that was requested while the host was being identified.
-func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool {
+func (e *evacuator) awaitGuard(host string) bool {
 	fenced := e.s.fencedBy(e.stored().Record)
 	if now := e.s.Now(); fenced.After(now) { // the clock of the hook's controller is ahead
 		fenced = now
@@ -208,7 +227,7 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 		e.setStatus(delayed(e.s.EvacuateDelay))
 	}
 	loop.Sleep(e.ctx, fenced.Add(e.s.EvacuateDelay).Sub(e.s.Now()))
-	g, err := <-prefetched, error(nil)
+	g, err := e.guard, error(nil)
 	if e.s.Now().Sub(g.at) > guardViewMaxAge {
 		g, err = e.s.guardResults.get(e.ctx)
 	}
@@ -235,6 +254,7 @@ func (e *evacuator) awaitGuard(host string, prefetched <-chan guardResult) bool 
 			e.setStatus(otherHostsUnreachable(g.others, begins))
 			delay = min(remaining, delay)
 		default:
+			e.listed = g.snapshot.listed
 			return true
 		}
 		loop.Sleep(e.ctx, delay)

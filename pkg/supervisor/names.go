@@ -24,7 +24,8 @@ func (s *Supervisor) cloud(services []nova.Service) hostname.Directory {
 
 // snapshot is the state of Nova's services, the records and the cluster at one poll.
 type snapshot struct {
-	cloud   hostname.Directory
+	listed  evacuate.ServiceList
+	cloud   hostname.Directory // of listed
 	records []cib.Stored
 	byHost  map[string][]cib.Stored // the records by Nova's names of their hosts (see hostname.Directory.ByHost)
 	view    cluster.View
@@ -36,16 +37,25 @@ type snapshot struct {
 
 // snapshot queries Nova, the store and the cluster concurrently. The cluster view may be up to maxAge old.
 func (s *Supervisor) snapshot(ctx context.Context, maxAge time.Duration) (snapshot, error) {
-	var services []nova.Service
+	return s.snapshotFrom(ctx, s.Nova, maxAge)
+}
+
+// snapshotFrom is snapshot with the services from cloud.
+func (s *Supervisor) snapshotFrom(ctx context.Context, cloud Nova, maxAge time.Duration) (snapshot, error) {
 	var n snapshot
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() (err error) { services, err = s.Nova.Services(groupCtx); return err })
+	group.Go(func() (err error) {
+		n.listed.Requested = s.Now()
+		n.listed.Services, err = cloud.Services(groupCtx)
+		n.listed.Received = s.Now()
+		return err
+	})
 	group.Go(func() (err error) { n.records, err = s.Records.Query(groupCtx); return err })
 	group.Go(func() (err error) { n.view, err = s.view(groupCtx, maxAge); return err })
 	if err := group.Wait(); err != nil {
 		return snapshot{}, err
 	}
-	n.cloud = s.cloud(services)
+	n.cloud = s.cloud(n.listed.Services)
 	n.byHost = n.cloud.ByHost(n.records)
 	return n, nil
 }
@@ -109,7 +119,7 @@ func (s *Supervisor) nameConflict(ctx context.Context, r record.Record, n snapsh
 
 // identify resolves the record to a host in Nova and takes that host's ledger, retrying until Nova responds. The ledger
 // is nil if the claim ends, or if the host cannot be evacuated under this record now, in which case the record is held.
-// Nothing has been submitted at that point.
+// Nothing has been submitted at that point. For a fresh evacuation it leaves a result of the guard in e.guard.
 func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 	for range loop.Every(e.ctx, time.Second, loop.Immediately) {
 		host, err := e.identifyNow()
@@ -131,10 +141,17 @@ func (e *evacuator) identify() (host string, ledger *evacuate.Ledger) {
 func (e *evacuator) identifyNow() (host string, err error) {
 	// The records are read after the claim was written. So if two supervisors claim two records of one host, at least
 	// one of them sees the other's claim.
-	now, err := e.s.snapshot(e.ctx, busyPollInterval)
+	var now snapshot
+	if e.fresh { // the guard is needed next, and takes a snapshot anyway
+		e.guard, err = e.s.guardResults.get(e.ctx)
+		now = e.guard.snapshot
+	} else {
+		now, err = e.s.snapshot(e.ctx, busyPollInterval)
+	}
 	if err != nil {
 		return "", err
 	}
+	e.listed = now.listed
 	// An older supervisor may have merged another record, with its unconfirmed requests, into this one.
 	e.follow(cib.Find(now.records, e.host))
 	if e.ctx.Err() != nil {

@@ -92,12 +92,18 @@ func (n sharedNova) Services(ctx context.Context) ([]nova.Service, error) {
 // series of moments, so that many polls share one request. Every caller still gets a list that was begun after its call.
 type groupedNova struct {
 	Nova
+	// first, if not nil, serves the first list, which reads the claim back.
+	first Nova
 	// spacing returns the time between those moments. With zero, nothing waits.
 	spacing func() time.Duration
 	now     func() time.Time
 }
 
-func (n groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
+func (n *groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
+	if first := n.first; first != nil {
+		n.first = nil
+		return first.Services(ctx)
+	}
 	if spacing := n.spacing(); spacing > 0 {
 		loop.Sleep(ctx, spacing-time.Duration(n.now().UnixNano())%spacing)
 	}

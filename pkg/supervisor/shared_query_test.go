@@ -24,7 +24,7 @@ func TestGroupedPollsShareListsThatFollowTheirCalls(t *testing.T) {
 		requests int
 	}{{0, 40}, {2 * time.Second, 2}} {
 		synctest.Test(t, func(t *testing.T) {
-			cloud := groupedNova{stampingNova{}, func() time.Duration { return c.spacing }, time.Now}
+			cloud := &groupedNova{Nova: stampingNova{}, spacing: func() time.Duration { return c.spacing }, now: time.Now}
 			var polls sync.WaitGroup
 			listed := make([]time.Time, 40)
 			for n := range listed {

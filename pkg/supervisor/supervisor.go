@@ -181,6 +181,9 @@ type Supervisor struct {
 	quorum       *sharedQuery[bool]
 	views        *sharedQuery[cluster.View]
 	guardResults *sharedQuery[guardResult]
+	// unsharedNova lists the services for the first steps of an evacuation. A shared list may take twice as long, since
+	// it follows the one in flight.
+	unsharedNova Nova
 	// queryCtx is the context of the shared queries, and cancelQueries cancels it. queries tracks the shared queries and
 	// the first probes that are in flight.
 	queryCtx      context.Context
@@ -210,6 +213,7 @@ func New(o Options) *Supervisor {
 	s.views = share(s, s.queryView)
 	s.guardResults = share(s, s.evaluateGuard)
 	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
+	s.unsharedNova = o.Nova
 	s.Nova = sharedNova{o.Nova, share(s, s.notifyingLoops(o.Nova.Services))}
 	s.monitor = s.newMonitor()
 	s.keeper = s.newKeeper()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -149,6 +150,72 @@ func supervisors(ctx context.Context) error {
 	}
 	report("supervisors", "from the record to the first request", "1 s", samples)
 	return nil
+}
+
+// slowRequest is the time of each request to a slow API. It dwarfs all other work, and is just below the time after which
+// a read is hedged.
+const slowRequest = 2500 * time.Millisecond
+
+// slowAPI counts the requests that follow one another between a host's record and the first request for an instance.
+// The host is new, so that Nova's empty lists of its migrations have to be confirmed.
+func slowAPI(ctx context.Context) error {
+	for _, c := range []struct {
+		what       string
+		forcedDown bool
+	}{{"requests in a row before the first evacuation", true}, {"the same, if the hook has not reached Nova", false}} {
+		first, err := firstRequestOnSlowAPI(ctx, c.forcedDown)
+		if err != nil {
+			return err
+		}
+		tell("slow", c.what, fmt.Sprint(int(first/slowRequest)-1), "8") // the evacuation is timed by its effect
+	}
+	return nil
+}
+
+func firstRequestOnSlowAPI(ctx context.Context, forcedDown bool) (time.Duration, error) {
+	const host = "compute-1"
+	dir, err := os.MkdirTemp("", "nova-evac-bench")
+	if err != nil {
+		return 0, err
+	}
+	defer os.RemoveAll(dir)
+	url, stop, err := simulate(ctx, dir, "--hosts", host+",compute-2,compute-3", "--instances", host+"=4")
+	if err != nil {
+		return 0, err
+	}
+	defer stop()
+	cloud, records := api.Client{URL: url}, cib.File{Path: filepath.Join(dir, "records")}
+	if _, err := cloud.AddInstances(ctx, novasim.Batch{Host: host, Count: 1, FromImage: true}); err != nil {
+		return 0, err
+	}
+	if _, stop, err = controllers(ctx, dir, url, records.Path, "--storm-share", "100"); err != nil {
+		return 0, err
+	}
+	defer stop()
+	var before api.Requests
+	if err := lab.Wait(ctx, time.Minute, "the supervisors to log in", func(ctx context.Context) (err error) {
+		if before, err = cloud.Requests(ctx); err == nil && before.Counts["version"] < 3 {
+			err = fmt.Errorf("%v", before.Counts)
+		}
+		return err
+	}); err != nil {
+		return 0, err
+	}
+	if _, err := cloud.AddFault(ctx, api.Fault{Latency: slowRequest.String()}); err != nil {
+		return 0, err
+	}
+	recorded, err := die(ctx, cloud, records, host)
+	if err == nil && forcedDown { // before the first list of services is answered
+		err = cloud.SetService(ctx, host, nova.Down(""))
+	}
+	if err != nil {
+		return 0, err
+	}
+	if _, err := cloud.WaitEvacuated(ctx, 1, 2*time.Minute); err != nil {
+		return 0, err
+	}
+	first, err := firstRequest(ctx, cloud, before, recorded)
+	return first.wall, err
 }
 
 // calm is how long after the last change a supervisor is idle again. It renews its attributes within a minute.
