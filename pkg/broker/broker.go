@@ -45,7 +45,20 @@ type Client struct {
 	// turns maps hosts to a semaphore with one place. Its holder alone may count or consume on the host's queues, in
 	// all cells, because two files may describe one broker.
 	turns sync.Map
+	// withoutAlt has an altLookup for each node that has a host's main queue, and not the other.
+	withoutAlt sync.Map
 }
+
+// Scope says which of a host's queues a purge looks for.
+type Scope int
+
+const (
+	// AllQueues looks for both.
+	AllQueues Scope = iota
+	// KnownQueues does not ask a node for compute-alt.HOST if it has lacked that since the last purge of AllQueues began.
+	// RabbitMQ logs each lookup of a missing queue as an error, and only a running nova-compute creates it.
+	KnownQueues
+)
 
 // New returns a client of the brokers that the files describe. It reads and connects only when it is used.
 func New(files []string) *Client { return &Client{files: files} }
@@ -58,13 +71,13 @@ func New(files []string) *Client { return &Client{files: files} }
 // of a load balancer. With several failures, the error may be of several kinds, but ErrNoQueue is always alone.
 //
 // Nothing is sent after ctx has ended. The answers that have arrived by then count.
-func (c *Client) PurgeQueues(ctx context.Context, host string) (Confirmation, error) {
+func (c *Client) PurgeQueues(ctx context.Context, host string, scope Scope) (Confirmation, error) {
 	return judgeCells(inParallel(c.files, func(file string) verdict {
 		t, err := readTransport(file)
 		if err != nil {
 			return verdict{err: err}
 		}
-		answers := inParallel(t.distinctNodes(), func(n node) answer { return c.purgeThrough(ctx, t, n, host) })
+		answers := inParallel(t.distinctNodes(), func(n node) answer { return c.purgeThrough(ctx, t, n, host, scope) })
 		return judgeNodes(answers)
 	}))
 }

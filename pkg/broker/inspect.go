@@ -5,7 +5,10 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"maps"
+	"slices"
 	"strings"
+	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
 )
@@ -26,8 +29,11 @@ type Report struct {
 	SingleAddress bool
 	// NameUnverified is true if the file has a CA, but does not say whether to verify the broker's name.
 	NameUnverified bool
-	// Consumers has the number of consumers of each host whose queue exists there.
+	// Consumers has the number of consumers of each host whose queue exists there: the highest that a node reports.
 	Consumers map[string]int
+	// Unseen has, by a node's address, the hosts whose queue or consumer another node sees, and this one does not. The
+	// broker may be split then.
+	Unseen map[string][]string
 }
 
 // PermissionError is the ErrRefused of a user who can log in, but lacks a permission that a purge needs.
@@ -43,10 +49,10 @@ func (e *PermissionError) Error() string { return e.Err.Error() }
 
 func (e *PermissionError) Unwrap() error { return e.Err }
 
-// Inspect tries the access to each broker, and looks up the queues of hosts. It changes nothing.
+// Inspect tries the access to each broker, and looks up the queues of hosts through every node. It changes nothing.
 func (c *Client) Inspect(ctx context.Context, hosts []string) []Report {
 	return inParallel(c.files, func(file string) Report {
-		r := Report{File: file, Consumers: map[string]int{}}
+		r := Report{File: file, Consumers: map[string]int{}, Unseen: map[string][]string{}}
 		r.Err = c.inspect(ctx, hosts, &r)
 		return r
 	})
@@ -59,42 +65,87 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 	}
 	nodes := t.distinctNodes()
 	r.ID, r.SingleAddress, r.NameUnverified = t.id(), len(nodes) == 1, t.nameUnverified
-	var usable []node
+	var usable []nodeView
 	var failures errorList
-	for i, err := range inParallel(nodes, func(n node) error { return c.tryNode(ctx, t, n) }) {
-		if err != nil {
-			failures = append(failures, err)
-		} else {
-			usable = append(usable, nodes[i])
+	for _, view := range inParallel(nodes, func(n node) nodeView { return c.viewThrough(ctx, t, n, hosts) }) {
+		if view.err != nil {
+			failures = append(failures, view.err)
+			continue
+		}
+		usable = append(usable, view)
+		for host, n := range view.consumers {
+			r.Consumers[host] = max(r.Consumers[host], n)
 		}
 	}
 	if support(len(usable), 0, len(nodes)) == Unconfirmed {
 		return failures
-	} else if failures != nil {
-		r.NodeErr = failures
 	}
-	s, err := c.open(ctx, t, usable[0])
-	if err != nil {
-		return err
-	}
-	defer s.close()
-	for _, host := range hosts {
-		if q, err := s.look(Queue(host)); err == nil {
-			r.Consumers[host] = q.Consumers
-		} else if replyCode(err) != amqp.NotFound {
-			return s.failure("look up "+Queue(host), err)
+	for _, view := range usable {
+		if unseen := view.unseen(r.Consumers); len(unseen) > 0 {
+			// A quorum queue reports no consumer whenever its leader is slow, so the node gets a second chance.
+			again := c.viewThrough(ctx, t, view.node, unseen)
+			if again.err != nil {
+				failures = append(failures, again.err)
+				continue
+			}
+			maps.Copy(view.consumers, again.consumers)
 		}
+		if unseen := view.unseen(r.Consumers); len(unseen) > 0 {
+			r.Unseen[view.node.address] = unseen
+		}
+	}
+	if failures != nil {
+		r.NodeErr = failures
 	}
 	return nil
 }
 
-// tryNode tests the login to a node, and the permissions. Each entry of a URL has its own user.
-func (c *Client) tryNode(ctx context.Context, t transport, n node) error {
+// nodeView is what one node says about the queues of hosts.
+type nodeView struct {
+	node node
+	// consumers is as in Report. It is complete if err is nil.
+	consumers map[string]int
+	err       error
+}
+
+// unseen returns the sorted hosts that have a queue or a consumer in all, and not in the view.
+func (v nodeView) unseen(all map[string]int) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(host string) bool {
+		n, exists := v.consumers[host]
+		return exists && (n > 0 || all[host] == 0)
+	})
+}
+
+// viewThrough tests the login to a node and the permissions, and looks up the queues of hosts. Each entry of a URL has
+// its own user.
+func (c *Client) viewThrough(ctx context.Context, t transport, n node, hosts []string) nodeView {
 	s, err := c.open(ctx, t, n)
 	if err != nil {
-		return err
+		return nodeView{err: err}
 	}
 	defer s.close()
+	if err := s.tryPermissions(t, n); err != nil {
+		return nodeView{err: err}
+	}
+	view := nodeView{node: n, consumers: map[string]int{}}
+	for _, host := range hosts {
+		stop := s.limit(lookupTimeout)
+		q, err := s.look(Queue(host))
+		stop()
+		if err == nil {
+			view.consumers[host] = q.Consumers
+		} else if replyCode(err) != amqp.NotFound {
+			return nodeView{err: s.failure("look up "+Queue(host), err)}
+		}
+	}
+	return view
+}
+
+// lookupTimeout limits each lookup of an inspection. An isolated node may accept a login, and then hang.
+const lookupTimeout = 10 * time.Second
+
+// tryPermissions returns an error unless the session, which is n's, may purge the queues of hosts.
+func (s *session) tryPermissions(t transport, n node) error {
 	defer s.limit(nodeTimeout)()
 	// RabbitMQ checks a permission before it looks for the queue, and no host has this name.
 	host := "nova-evac-check-" + strings.ToLower(rand.Text())

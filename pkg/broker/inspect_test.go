@@ -41,7 +41,8 @@ func TestInspect(t *testing.T) {
 			eventually(t, func() error {
 				got := newClient(c.file).Inspect(t.Context(), []string{"inspect-0", "inspect-1", "inspect-2"})[0]
 				if !errors.Is(got.Err, c.want.Err) || !errors.Is(got.NodeErr, c.want.NodeErr) ||
-					got.SingleAddress != c.want.SingleAddress || !maps.Equal(got.Consumers, c.want.Consumers) {
+					got.SingleAddress != c.want.SingleAddress || !maps.Equal(got.Consumers, c.want.Consumers) ||
+					len(got.Unseen) > 0 {
 					return fmt.Errorf("got %+v, want %+v", got, c.want)
 				}
 				p, lacks := errors.AsType[*PermissionError](got.Err)

@@ -16,8 +16,19 @@ const (
 	requeuePolls, requeueInterval = 25, 20 * time.Millisecond
 )
 
+// altLookup identifies the lookup of a host's altQueue through one node.
+type altLookup struct{ address, vhost, host string }
+
 // purgeThrough purges a host's queues through one node, and asks it whether anything remains.
-func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host string) answer {
+func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host string, scope Scope) answer {
+	lookup := altLookup{n.address, t.vhost, host}
+	if scope == AllQueues {
+		c.withoutAlt.Delete(lookup)
+	}
+	queues := []string{Queue(host), altQueue(host)}
+	if _, lacksAlt := c.withoutAlt.Load(lookup); lacksAlt && scope == KnownQueues {
+		queues = queues[:1]
+	}
 	s, err := c.open(ctx, t, n)
 	if err != nil {
 		return answer{down: errors.Is(err, ErrUnavailable) && ctx.Err() == nil, err: err}
@@ -28,7 +39,6 @@ func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host str
 	var found []string
 	var failures errorList
 	stop := s.limit(nodeTimeout)
-	queues := []string{Queue(host), altQueue(host)}
 	for i, a := range inParallel(queues, s.purgeIfFound) {
 		if a.found {
 			found = append(found, queues[i])
@@ -38,6 +48,9 @@ func (c *Client) purgeThrough(ctx context.Context, t transport, n node, host str
 		}
 	}
 	stop()
+	if len(queues) > 1 && failures == nil && slices.Equal(found, queues[:1]) {
+		c.withoutAlt.Store(lookup, true)
+	}
 
 	if found != nil {
 		if err := c.verifyInTurn(s, host, found); errors.Is(err, ErrInUse) || failures == nil && err != nil {

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ func purge(t *testing.T, c *Client, host string) (Confirmation, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	p, err := c.PurgeQueues(ctx, host)
+	p, err := c.PurgeQueues(ctx, host, AllQueues)
 	if (err == nil) != (p > Unconfirmed) || unwanted.MatchString(fmt.Sprint(err)) {
 		t.Errorf("%s: got %+v and the error %q", host, p, err)
 	}
@@ -119,6 +120,33 @@ func TestPurgeEmptiesOnlyTheHostsQueues(t *testing.T) {
 		nova.expectEmpty(Queue(host), altQueue(host))
 		nova.await(Queue(neighbour), 2, 0)
 	}
+}
+
+func TestMissingAltQueueIsLookedUpOnlyOnRequest(t *testing.T) {
+	const host = "zed"
+	r := realRabbit(t)
+	nova := r.nova(t, 0)
+	nova.declare(quorum, Queue(host))
+	var lookups atomic.Int32
+	c := newClient(fileFor(t, "least", "", r.tap(t, 0, func(frame []byte) bool {
+		if bytes.Contains(frame, []byte(altQueue(host))) {
+			lookups.Add(1)
+		}
+		return true
+	})))
+	confirm(t, c, host, ByRunningNodes)
+	before := lookups.Load()
+	eventually(t, func() error { _, err := c.PurgeQueues(t.Context(), host, KnownQueues); return err })
+	if before == 0 || lookups.Load() != before {
+		t.Errorf("%d lookups, and then %d", before, lookups.Load())
+	}
+
+	// The host has been upgraded, and has failed again.
+	nova.declare(quorum, altQueue(host))
+	confirm(t, c, host, ByRunningNodes)
+	nova.cast(altQueue(host), stale)
+	eventually(t, func() error { _, err := c.PurgeQueues(t.Context(), host, KnownQueues); return err })
+	nova.expectEmpty(altQueue(host))
 }
 
 func TestRequestThatReachesOurConsumerIsPurged(t *testing.T) {
@@ -325,7 +353,7 @@ func TestNothingIsSentOrLeftAfterTheContextEnds(t *testing.T) {
 				}
 				return true
 			})
-			_, err := newClient(fileFor(t, "least", "", address)).PurgeQueues(ctx, host)
+			_, err := newClient(fileFor(t, "least", "", address)).PurgeQueues(ctx, host, AllQueues)
 			if !errors.Is(err, context.Canceled) || !errors.Is(err, ErrUnavailable) {
 				t.Errorf("got %v", err)
 			}

@@ -100,8 +100,9 @@ const (
 	// permission. The check reads a copy of the CIB as those nodes.
 	ACLs Topic = "acls"
 	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or
-	// refuses the login or a purge; a URL with one address; a TLS name that is not verified; a healthy host whose RPC
-	// queue is missing, unused, or on several brokers. The check purges only queue names that no host has.
+	// refuses the login or a purge; a URL with one address; a node that does not see what others see; a TLS name that
+	// is not verified; a healthy host whose RPC queue is missing, unused, or on several brokers. The check purges only
+	// queue names that no host has.
 	Queues Topic = "queues"
 	// Timeout: timeouts that are too short; connection settings with which a failed host is fenced late or never.
 	Timeout Topic = "timeout"

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// brokerTimeout limits the inspection of the brokers, which makes one request for each host.
+// brokerTimeout limits the inspection of the brokers, which asks each node about each host.
 const brokerTimeout = time.Minute
 
 // RPCQueues holds the facts from the brokers of transport_url_file.
@@ -99,6 +100,13 @@ func (ck *checker) checkBrokerAccess(r broker.Report) {
 			"The transport_url of "+r.File+" has one address, which may hide a cluster. So nova-evac cannot "+
 				"notice an isolated node, and a fenced host may wait longer for its return",
 			"if RabbitMQ has several nodes, name each of them in a file for transport_url_file")
+	}
+	for _, node := range slices.Sorted(maps.Keys(r.Unseen)) {
+		ck.add(Warning, Queues, "",
+			"RabbitMQ may be split: its node "+node+" does not see the RPC queue or the consumer of "+
+				abridged(r.Unseen[node])+", which another node sees. No purge is confirmed by all nodes until that ends",
+			"run 'rabbitmqctl cluster_status' on each node, and restart one that has lost its peers. If "+node+
+				" belongs to another broker, remove it from "+r.File)
 	}
 	if r.Err == nil && r.NameUnverified {
 		ck.add(Hint, Queues, "",

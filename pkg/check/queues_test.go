@@ -34,6 +34,8 @@ func TestQueues(t *testing.T) {
 		{"refused", []broker.Report{{Err: broker.ErrRefused}}, []string{"broken queues "}, "refuses"},
 		{"one address", []broker.Report{{ID: "1", Consumers: both.Consumers, SingleAddress: true}},
 			[]string{"hint queues ", "fine queues "}, "one address"},
+		{"a split broker", []broker.Report{{ID: "1", Consumers: both.Consumers, Unseen: map[string][]string{"n3": {"b"}}}},
+			[]string{"warning queues ", "fine queues "}, "may be split: its node n3"},
 		{"an unverified name", []broker.Report{{ID: "1", Consumers: both.Consumers, NameUnverified: true}},
 			[]string{"hint queues ", "fine queues "}, "TLS certificate"},
 		{"a harmed queue", []broker.Report{{ID: "1", Consumers: consumers{"a": 1, "b": 0}}},

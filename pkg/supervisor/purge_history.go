@@ -52,6 +52,20 @@ type purgeState struct {
 // isKnownStale reports whether the queue of r's host is stale, as far as that shows without a query of Nova.
 func (p purgeState) isKnownStale(r record.Record) bool { return p.host != "" || r.Done > 0 }
 
+// isAwaited reports whether the start of r's host has depended on this supervisor's purges since its last evacuation.
+func (p purgeState) isAwaited(r record.Record) bool {
+	return !p.awaitedSince.IsZero() && p.awaitedUnder == r.Claim
+}
+
+// routineScope returns the scope of a purge that does not directly precede a start. The host may have run before this
+// fencing's first purge.
+func (p purgeState) routineScope() broker.Scope {
+	if p.confirmation == broker.Unconfirmed && p.err == nil {
+		return broker.AllQueues
+	}
+	return broker.KnownQueues
+}
+
 // isFutile reports whether the last purge has failed in a way that waiting does not mend, such as a missing permission.
 func (p purgeState) isFutile() bool {
 	return p.err != nil && !errors.Is(p.err, broker.ErrInUse) && !errors.Is(p.err, broker.ErrUnavailable)
@@ -79,7 +93,7 @@ func (h *purgeHistory) markStale(r record.Record, host string) {
 // await notes that the start of r's host depends on a purge now, and returns what is known about its queue.
 func (h *purgeHistory) await(r record.Record, now time.Time) purgeState {
 	h.update(r, func(p *purgeState) {
-		if p.awaitedSince.IsZero() || p.awaitedUnder != r.Claim {
+		if !p.isAwaited(r) {
 			p.awaitedSince, p.awaitedUnder = now, r.Claim
 		}
 	})

@@ -56,7 +56,7 @@ func (w *watch) runQuery(
 	case lifecycle.QueryInboundMigrations:
 		res.Blocker, err = w.s.inboundMigration(ctx, name)
 	case lifecycle.QueryPurge:
-		res.Purge, err = w.s.purgeProgress(ctx, h)
+		res.Purge, err = w.purgeProgress(ctx, h)
 	case lifecycle.QueryQueuedRPCs:
 		res.Blocker, err = w.s.queuedRPC(ctx, h.Record, h.Match.Service, &memory.queueEmptyAt)
 	case lifecycle.QueryEvacuations:

@@ -22,7 +22,7 @@ import (
 // Broker is the message broker of Nova's cells. *broker.Client implements it.
 type Broker interface {
 	// PurgeQueues purges the RPC queues of a host, given its name in Nova. The error is nil if that is confirmed.
-	PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error)
+	PurgeQueues(ctx context.Context, host string, scope broker.Scope) (broker.Confirmation, error)
 }
 
 // purgeTimeout limits a purge. With the age of the probe that found the host off, it is less than timing.MinBoot.
@@ -30,29 +30,41 @@ const purgeTimeout = 10 * time.Second
 
 var errComputeMayRun = errors.New("its nova-compute may be running")
 
-// keepQueuesEmpty purges the queues that may hold a stale request, until ctx ends. Every supervisor does so for itself,
-// and relies only on its own results: nothing is lost in a failover, and nothing is written to the CIB.
+// keepQueuesEmpty purges the queues that may hold a stale request, until ctx ends. A supervisor relies only on its own
+// results: nothing is lost in a failover, and nothing is written to the CIB. But two that verify a purge together take
+// each other for the dead host's consumer. So only the first purges, unless another has taken over (see takesOverPurges).
 func (s *Supervisor) keepQueuesEmpty(ctx context.Context) {
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
 	for range loop.Every(ctx, claimTick, loop.AfterInterval) {
 		records := s.cache.all()
 		s.purges.keepOnly(records)
+		first := s.purgeRank() == 0
 		for _, stored := range records {
 			r := stored.Record
 			if c := s.claims.of(r.Host); c != nil { // the stored counts lag behind
 				r = c.current()
 			}
-			if stored.Err == nil && s.handles(r) && mayBeStopped(r) && s.purges.begin(r, s.fencedBy(r), s.Now()) {
+			p := s.purges.of(r)
+			ours := stored.Err == nil && s.handles(r) && (first || p.isAwaited(r))
+			if ours && mayBeStopped(r) && s.purges.begin(r, s.fencedBy(r), s.Now()) {
 				attempts.Go(func() {
 					defer func() { s.purges.end(r, s.Now()) }()
 					if host, known := s.queueName(ctx, r); known {
-						_ = s.purgeUnclaimed(ctx, r, host) // callBroker logs it
+						_ = s.purgeUnclaimed(ctx, r, host, p.routineScope()) // callBroker logs it
 					}
 				})
 			}
 		}
 	}
+}
+
+// purgeRank returns how many supervisors come before this one in purging. One in a shell waits for none.
+func (s *Supervisor) purgeRank() int {
+	if s.inShell() {
+		return 0
+	}
+	return supervisorsBefore(s.Owner, s.cluster.last())
 }
 
 // queueName returns the name in Nova of a host whose queue is stale.
@@ -66,7 +78,7 @@ func (s *Supervisor) queueName(ctx context.Context, r record.Record) (host strin
 
 // purgeUnclaimed purges the queues of r's host if its nova-compute cannot start before the purge has ended, even if
 // another supervisor lets it. A host that is off needs longer to boot. For one behind its gate, see outwaitPurges.
-func (s *Supervisor) purgeUnclaimed(ctx context.Context, r record.Record, host string) error {
+func (s *Supervisor) purgeUnclaimed(ctx context.Context, r record.Record, host string, scope broker.Scope) error {
 	if !s.isComputeStopped(ctx, r) {
 		return errComputeMayRun
 	}
@@ -75,7 +87,7 @@ func (s *Supervisor) purgeUnclaimed(ctx context.Context, r record.Record, host s
 	if r.Power != record.PowerOff && !s.gateStaysClosed(ctx, r) {
 		return errComputeMayRun
 	}
-	_, err := s.callBroker(ctx, r, host)
+	_, err := s.callBroker(ctx, r, host, scope)
 	return err
 }
 
@@ -105,7 +117,9 @@ func (c *claim) outwaitPurges() {
 
 // callBroker purges the queues of r's host, whose name in Nova is host, and remembers the result. The caller has checked
 // that its nova-compute does not run.
-func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host string) (broker.Confirmation, error) {
+func (s *Supervisor) callBroker(
+	ctx context.Context, r record.Record, host string, scope broker.Scope,
+) (broker.Confirmation, error) {
 	s.purges.markStale(r, host)
 	limited, cancel := context.WithTimeout(ctx, purgeTimeout)
 	defer cancel()
@@ -113,7 +127,7 @@ func (s *Supervisor) callBroker(ctx context.Context, r record.Record, host strin
 		return broker.Unconfirmed, err
 	}
 	began := s.Now()
-	confirmation, err := s.Broker.PurgeQueues(limited, host)
+	confirmation, err := s.Broker.PurgeQueues(limited, host, scope)
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return broker.Unconfirmed, ctx.Err()
 	}
@@ -200,7 +214,7 @@ func (q destinationQueues) Purge(ctx context.Context, host string) error {
 	if len(before) == 0 || before[0].Err != nil || slices.ContainsFunc(before[1:], mayRun) {
 		return errComputeMayRun
 	}
-	if err := s.purgeUnclaimed(ctx, before[0].Record, host); err != nil {
+	if err := s.purgeUnclaimed(ctx, before[0].Record, host, broker.AllQueues); err != nil {
 		return err
 	}
 	records, err := s.Records.Query(ctx)

@@ -25,13 +25,14 @@ type loggingBroker struct {
 
 	mu     sync.Mutex
 	purged []time.Time
+	scopes []broker.Scope
 }
 
-func (b *loggingBroker) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
+func (b *loggingBroker) PurgeQueues(ctx context.Context, host string, scope broker.Scope) (broker.Confirmation, error) {
 	b.mu.Lock()
-	b.purged = append(b.purged, time.Now())
+	b.purged, b.scopes = append(b.purged, time.Now()), append(b.scopes, scope)
 	b.mu.Unlock()
-	return b.w.cloud.PurgeQueues(ctx, host)
+	return b.w.cloud.PurgeQueues(ctx, host, scope)
 }
 
 // purges returns when each purge began.
@@ -218,6 +219,67 @@ func TestHowLongAStartWaitsForThePurge(t *testing.T) {
 	}
 }
 
+// unreachableBroker is the broker of a controller that a firewall keeps from it.
+type unreachableBroker struct{}
+
+func (unreachableBroker) PurgeQueues(context.Context, string, broker.Scope) (broker.Confirmation, error) {
+	return broker.Unconfirmed, broker.ErrUnavailable
+}
+
+// Supervisors that verify a purge together take each other for the dead host's consumer.
+func TestOneSupervisorPurges(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		dies, isCutOff bool
+		purging        int
+		powerOn        time.Duration
+	}{
+		{"the first", false, false, 0, 220 * time.Second},
+		{"the second, if the first dies", true, false, 1, 220 * time.Second},
+		{"the second, if the first does not reach the broker", false, true, 1, 250 * time.Second},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			simulateWithPower(t, 3, func(w *world, h *fakePower) {
+				var brokers []*loggingBroker
+				for n, node := range []string{"ctl1", "ctl2", "ctl3"} {
+					if brokers = append(brokers, w.withBroker()); n == 0 && c.isCutOff {
+						w.options = func(o *supervisor.Options) { o.Broker = unreachableBroker{} }
+					}
+					w.start(node)
+				}
+				w.dieWithQueuedRequests()
+				fenced := time.Now()
+				h.set(func() { h.computeAtPowerOn = "held" })
+				w.awaitRecord("evacuated", isFinished)
+				time.Sleep(time.Minute)
+				for _, b := range brokers { // the owner has purged at the end of its evacuation
+					b.mu.Lock()
+					b.purged, b.scopes = nil, nil
+					b.mu.Unlock()
+				}
+				if c.dies {
+					w.killController("ctl1")
+				}
+				w.timeToPowerOn()
+				if took := time.Since(fenced); took > c.powerOn {
+					w.Errorf("the host is powered on after %v", took)
+				}
+				for n, b := range brokers {
+					if purges := len(b.purges()); (purges > 0) != (n == c.purging) && !(c.isCutOff && n == 2) {
+						w.Errorf("ctl%d has purged %d times", n+1, purges)
+					}
+				}
+				b := brokers[c.purging]
+				b.mu.Lock()
+				defer b.mu.Unlock()
+				if n := len(b.scopes); !c.isCutOff && (b.scopes[n-2] != broker.KnownQueues || b.scopes[n-1] != broker.AllQueues) {
+					w.Errorf("the scopes of the purges: %v", b.scopes)
+				}
+			}, deadConnection)
+		})
+	}
+}
+
 // The purge proves nothing about the users' requests, so the host stays off until that changes.
 func TestUnprovenPurgeKeepsTheHostOff(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -325,10 +387,10 @@ func TestQueueIsPurgedForAsLongAsTheHostIsOff(t *testing.T) {
 // slowBroker carries out each purge just before the caller gives up.
 type slowBroker struct{ *novasim.Cloud }
 
-func (b slowBroker) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
+func (b slowBroker) PurgeQueues(ctx context.Context, host string, scope broker.Scope) (broker.Confirmation, error) {
 	deadline, _ := ctx.Deadline()
 	loop.Sleep(ctx, time.Until(deadline)-time.Millisecond)
-	return b.Cloud.PurgeQueues(ctx, host)
+	return b.Cloud.PurgeQueues(ctx, host, scope)
 }
 
 // Whenever the gate opens, the purge of another supervisor may be on its way.

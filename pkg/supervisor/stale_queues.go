@@ -8,8 +8,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/broker"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file decides whether a host's RPC queue is stale, and whether it is empty enough for nova-compute to start. A
@@ -23,16 +25,35 @@ const (
 	// settlingTimeout is how long it waits while a node of the broker is down. Every stale request was made before the
 	// wait began, so none is in transit by then.
 	settlingTimeout = history.MaxTransitTime + lateConfirmationTimeout
+	// purgeTurnsBegin is how long after a fencing the other supervisors begin to wait for their turns. The second's comes
+	// when the first has had an attempt since the dead host's connection has ended, and before the first calls an operator.
+	purgeTurnsBegin = timing.BrokerDisconnect + urgentPurgeInterval + watchInterval - loop.TurnDelay
 )
 
-// purgeProgress runs QueryPurge.
-func (s *Supervisor) purgeProgress(ctx context.Context, h *lifecycle.State) (lifecycle.Purge, error) {
-	r := h.Record
+// errAnotherPurges ends the watch's decision on a host whose start depends on another supervisor's purges.
+var errAnotherPurges = errors.New("another supervisor purges the host's queues")
+
+// takesOverPurges reports whether this supervisor's own purges decide when r's host starts. For all but the first, that
+// begins in their turns: the first may be cut off from the broker or from Nova.
+func (w *watch) takesOverPurges(r record.Record) bool {
+	s := w.s
+	if w.purgeTurns.Rank = s.purgeRank(); w.purgeTurns.Rank == 0 || s.purges.of(r).isAwaited(r) {
+		return true
+	}
+	return s.Now().Sub(s.fencedBy(r)) >= purgeTurnsBegin && w.purgeTurns.IsOurTurn(r.Host, fencingOf(r), s.Now())
+}
+
+// purgeProgress runs QueryPurge. Its error may be errAnotherPurges.
+func (w *watch) purgeProgress(ctx context.Context, h *lifecycle.State) (lifecycle.Purge, error) {
+	s, r := w.s, h.Record
 	if s.Broker == nil || !s.isSwitchable(r.NodeName()) {
 		return lifecycle.NoPurge, nil
 	}
 	if stale, err := s.isQueueStale(ctx, r, h.Match.Service); !stale {
 		return lifecycle.NoPurge, err
+	}
+	if !w.takesOverPurges(r) {
+		return lifecycle.NoPurge, errAnotherPurges
 	}
 	p := s.purges.await(r, s.Now())
 	waited := s.Now().Sub(p.awaitedSince)
@@ -61,7 +82,7 @@ func (c *claim) purgeBeforeStart(host string) (mayStart, purged bool) {
 		return true, false
 	}
 	if s.isComputeStopped(c.ctx, r) {
-		if confirmation, _ := s.callBroker(c.ctx, r, host); confirmation == broker.ByAllNodes {
+		if confirmation, _ := s.callBroker(c.ctx, r, host, broker.AllQueues); confirmation == broker.ByAllNodes {
 			return true, true
 		}
 	}
@@ -98,7 +119,7 @@ func (e *evacuator) purgeAtEnd(host string) bool {
 	if !e.isComputeStopped() {
 		return false
 	}
-	confirmation, _ := s.callBroker(e.ctx, r, host)
+	confirmation, _ := s.callBroker(e.ctx, r, host, broker.AllQueues)
 	return confirmation == broker.ByAllNodes && (s.inShell() || !s.isSwitchable(r.NodeName()))
 }
 

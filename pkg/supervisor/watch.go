@@ -25,6 +25,7 @@ type watch struct {
 	s             *Supervisor
 	heartbeats    history.Heartbeats
 	turns         loop.Turns
+	purgeTurns    loop.Turns             // see takesOverPurges
 	services      []nova.Service         // as Nova listed them last
 	memories      map[string]*hostMemory // by the names under which the hosts are recorded
 	configuration configuration
@@ -133,6 +134,7 @@ func (w *watch) concerns(r cib.Stored) bool {
 func (w *watch) reset() {
 	clear(w.heartbeats)
 	w.turns.Reset()
+	w.purgeTurns.Reset()
 	for _, m := range w.memories {
 		clear(m.since)
 	}
@@ -183,6 +185,8 @@ func (w *watch) decide(ctx context.Context, r cib.Stored, now snapshot) error {
 		h.Results[s.Query], h.Now = res, w.s.Now()
 		var unanswered *nova.Error
 		switch {
+		case errors.Is(err, errAnotherPurges):
+			return nil
 		case errors.As(err, &unanswered):
 			s = lifecycle.AfterFailedQuery(h, queryFailed(unanswered))
 			return w.apply(ctx, r, h.Match.Service.Host, s)

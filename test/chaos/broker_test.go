@@ -12,14 +12,14 @@ import (
 // ---- the supervisors' access to the broker
 
 // PurgeQueues purges a host's RPC queues. A purge that is on its way takes effect even if the process dies.
-func (p *process) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
+func (p *process) PurgeQueues(ctx context.Context, host string, scope broker.Scope) (broker.Confirmation, error) {
 	w := p.w
 	id := w.nthMoment(p.id + " broker " + host)
 	if err := p.awaitRunnable(); err != nil {
 		return broker.Unconfirmed, err
 	}
 	w.pause(id, 5*time.Millisecond, 100*time.Millisecond)
-	confirmation, err := w.cloud.PurgeQueues(ctx, host)
+	confirmation, err := w.cloud.PurgeQueues(ctx, host, scope)
 	if w.guards.noConfirmation && errors.Is(err, broker.ErrInUse) {
 		confirmation, err = broker.ByAllNodes, nil
 	}

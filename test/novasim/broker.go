@@ -88,7 +88,7 @@ func (c *Cloud) connect(h *host) {
 }
 
 // PurgeQueues is broker.Client.PurgeQueues.
-func (c *Cloud) PurgeQueues(ctx context.Context, host string) (broker.Confirmation, error) {
+func (c *Cloud) PurgeQueues(ctx context.Context, host string, _ broker.Scope) (broker.Confirmation, error) {
 	if err := ctx.Err(); err != nil {
 		return broker.Unconfirmed, fmt.Errorf("%w: %w", broker.ErrUnavailable, err)
 	}

@@ -71,7 +71,7 @@ func TestWhatAPurgeConfirms(t *testing.T) {
 			s.host("compute-1", HostChange{Power: "off"})
 			c.fault(s.cloud)
 			s.pass(c.after)
-			if got, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); got != c.want || !errors.Is(err, c.err) {
+			if got, err := s.cloud.PurgeQueues(t.Context(), "compute-1", broker.AllQueues); got != c.want || !errors.Is(err, c.err) {
 				t.Errorf("PurgeQueues = %v, %v; want %v, %v", got, err, c.want, c.err)
 			}
 			s.is("harm", s.breaches(), "")
@@ -81,7 +81,7 @@ func TestWhatAPurgeConfirms(t *testing.T) {
 
 func TestPurgingALiveQueueIsHarm(t *testing.T) {
 	s := newSim(t, nil)
-	if _, err := s.cloud.PurgeQueues(t.Context(), "compute-1"); !errors.Is(err, broker.ErrInUse) {
+	if _, err := s.cloud.PurgeQueues(t.Context(), "compute-1", broker.AllQueues); !errors.Is(err, broker.ErrInUse) {
 		t.Errorf("PurgeQueues: %v", err)
 	}
 	s.is("harm", s.breaches(), LiveQueuePurged)
@@ -93,7 +93,7 @@ func TestAHangingBrokerAnswersNothing(t *testing.T) {
 		s.cloud.SetBrokerAccess(BrokerHanging)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		if _, err := s.cloud.PurgeQueues(ctx, "compute-1"); !errors.Is(err, context.DeadlineExceeded) {
+		if _, err := s.cloud.PurgeQueues(ctx, "compute-1", broker.AllQueues); !errors.Is(err, context.DeadlineExceeded) {
 			t.Fatalf("PurgeQueues: %v; want the context's error", err)
 		}
 		s.is("harm", s.breaches(), "")
