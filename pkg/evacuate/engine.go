@@ -133,6 +133,8 @@ type Engine struct {
 	AdmitRequested bool
 	// OnProgress receives every progress report.
 	OnProgress func(Progress)
+	// StoreProgress, if not nil, returns once the latest report is where operators see it, or that has failed.
+	StoreProgress func(ctx context.Context)
 	// MarkUnconfirmed is called if the Nova marker names a claim that the record has lost, whose owner may have
 	// submitted requests. It must set Unconfirmed in the record. Nothing is submitted until it returns nil.
 	MarkUnconfirmed func(ctx context.Context) error
@@ -350,6 +352,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}
+	e.withdrawAdvice(ctx, plan, s)
 	e.Ledger.observePlan(plan, s)
 	if err := e.act(ctx, plan); err != nil {
 		return 0, false, err

@@ -103,19 +103,3 @@ func explainLock(m record.Message, host string) record.Message {
 		fmt.Sprintf("On the NFS server, clear only the locks of %s.", host),
 		"Or, only if it has the gate, power it on at its BMC."))
 }
-
-// removeLeftoverGuests returns the steps for an instance whose destination has found a guest of it. That one comes last:
-// until it is gone, it keeps a retry from starting a guest beside those on other hosts.
-func removeLeftoverGuests(inst history.Instance) string {
-	var steps []string
-	for _, host := range append(inst.OtherGuestHosts(inst.Last.Dest), inst.Last.Dest) {
-		on := "On"
-		if len(steps) > 0 {
-			on = "Only then, on"
-		}
-		// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-		steps = append(steps, fmt.Sprintf("%s %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[3]s",
-			on, host, inst.Server.ID))
-	}
-	return record.Steps(steps...)
-}

@@ -28,8 +28,10 @@ func Messages(plan Plan, s Situation) []record.Message {
 		messages = append(messages, writeStallMessage(s.Writes))
 	}
 	messages = append(messages, overdueMessage(plan, s), lostHostsMessage(plan, s))
+	leftovers, covered := leftoverSummary(plan, s)
+	messages = append(messages, leftovers)
 	for _, state := range []State{Failed, Unconfirmed, Skipped} {
-		messages = append(messages, stateSummary(plan, s, state))
+		messages = append(messages, stateSummary(plan, s, state, covered))
 	}
 	return append(messages, stillDownMessage(plan, s), progressMessage(plan), tierMessage(plan))
 }

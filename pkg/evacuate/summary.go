@@ -11,18 +11,16 @@ import (
 )
 
 // stateSummary reports how many instances are in a state. It explains the most urgent one, and names the other causes.
-func stateSummary(plan Plan, s Situation, state State) record.Message {
-	n := plan.Count(state)
-	if n == 0 {
-		return record.Message{}
-	}
+// It ignores the instances that another message has covered.
+func stateSummary(plan Plan, s Situation, state State, covered map[string]bool) record.Message {
 	var examples []record.Message // one for each cause
 	position := map[string]int{}  // of a cause in examples
-	lead := 0
+	n, lead := 0, 0
 	for at, i := range plan.Instances {
-		if i.State != state {
+		if i.State != state || covered[i.ID] {
 			continue
 		}
+		n++
 		inst := s.History.Instances[at]
 		m, cause := instanceMessage(i, inst, s), causeOf(i, inst, s)
 		if _, seen := position[cause]; !seen {
@@ -33,6 +31,9 @@ func stateSummary(plan Plan, s Situation, state State) record.Message {
 			lead = position[cause]
 			examples[lead] = m
 		}
+	}
+	if n == 0 {
+		return record.Message{}
 	}
 	all := map[State]string{
 		Failed:      "could not be evacuated yet",

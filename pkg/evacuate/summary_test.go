@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +40,7 @@ func TestSummaryNamesEachCause(t *testing.T) {
 				plan.Instances = append(plan.Instances,
 					Verdict{ID: i.Server.ID, Name: i.Server.Name, State: Failed, Reason: RebuildFailed})
 			}
-			m := stateSummary(plan, s, Failed)
+			m := stateSummary(plan, s, Failed, nil)
 			if m.NeedsOperator() != (failingFor == time.Hour) {
 				t.Errorf("%s, after %v: the urgency is %v", name, failingFor, m.Urgency)
 			}
@@ -48,6 +49,31 @@ func TestSummaryNamesEachCause(t *testing.T) {
 				!strings.HasSuffix(text, "nova-evac status src --instances") {
 				t.Errorf("%s, after %v: %s", name, failingFor, text)
 			}
+		}
+	}
+}
+
+func TestLeftoverGuestsAreNamedTogether(t *testing.T) {
+	for _, c := range []struct{ guests, listed int }{{1, 1}, {5, 5}, {16, 8}} {
+		s := newScene(func(s *scene) {
+			for n := range c.guests {
+				i := inError(fmt.Sprintf("5b1c0a52-8f5a-4d0e-9a53-%012d", n))
+				i.Fault = "Instance instance-1 already exists."
+				s.Snapshot.Servers = append(s.Snapshot.Servers, i)
+				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations,
+					evacuation(n+1, i.ID, "failed", fmt.Sprint("d", n%2+1)))
+			}
+		}).situation()
+		plan := Plan{Service: s.History.Service}
+		for _, i := range s.History.Instances {
+			plan.Instances = append(plan.Instances, Verdict{ID: i.Server.ID, Name: "vm", State: Failed, Reason: RebuildFailed})
+		}
+		status := record.Join(Messages(plan, s)...)
+		text := status.String()
+		listed := slices.Compact(uuid.FindAllString(text, -1))
+		if len(listed) != c.listed || !status.Pages() || !strings.Contains(text, "remove the leftover guest") ||
+			strings.HasSuffix(text, "src --instances") != (c.listed < c.guests) {
+			t.Errorf("%d guests: %s", c.guests, text)
 		}
 	}
 }

@@ -1,6 +1,8 @@
 package supervisor_test
 
 import (
+	"context"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -8,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -70,4 +73,52 @@ func TestDeadDestinationHidesNoEarlierGuest(t *testing.T) {
 			w.Error(w.record().Encode())
 		}
 	}, func(c *novasim.Config) { c.Hosts = append(c.Hosts, "compute-4") })
+}
+
+// checkedNova calls check just before each request for an evacuation.
+type checkedNova struct {
+	supervisor.Nova
+	check func(id string)
+}
+
+func (n checkedNova) Evacuate(ctx context.Context, id, dest string) error {
+	n.check(id)
+	return n.Nova.Evacuate(ctx, id, dest)
+}
+
+// A colleague who has not seen the first operator remove a guest would destroy the new one.
+func TestLeftoverGuestsAreNamedUntilTheyAreRebuilt(t *testing.T) {
+	simulate(t, 3, func(w *world) {
+		restore := w.cloud.Backup()
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.SetService("compute-1", nova.Down("")))
+		instances := w.cloud.State().Instances
+		for _, i := range instances {
+			w.must(w.cloud.Evacuate(i.ID, "compute-2", false, "req-"+i.ID))
+		}
+		time.Sleep(time.Minute)
+		restore()
+		w.options = func(o *supervisor.Options) {
+			o.Nova = checkedNova{o.Nova, func(id string) {
+				if text := w.record().Status.String(); strings.Contains(text, "virsh destroy") && strings.Contains(text, id) {
+					w.Errorf("%s is sent while the record says: %s", id, text)
+				}
+			}}
+		}
+		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
+		w.must(w.cloud.SetService("compute-3", nova.Down("in repair")))
+		w.guard.Share = 100
+		w.start("ctl1")
+		w.fence()
+		w.awaitRecord("naming all guests", func(r record.Record) bool {
+			return !slices.ContainsFunc(instances, func(i novasim.InstanceState) bool {
+				return !strings.Contains(r.Status.String(), i.ID)
+			})
+		})
+		for _, i := range instances {
+			w.cloud.Undefine(i.ID, "compute-2")
+		}
+		w.awaitRecord("evacuated", isFinished)
+		w.requireNoViolations()
+	})
 }

@@ -148,6 +148,7 @@ func (e *evacuator) engine(host string, ledger *evacuate.Ledger) *evacuate.Engin
 		LostHosts:       e.s.lostHosts,
 		Forecast:        e.s.Forecast,
 		OnProgress:      e.report,
+		StoreProgress:   e.storeProgress,
 		MarkUnconfirmed: e.markUnconfirmed,
 		AbandonedUpTo:   func() int { return e.stored().AbandonedUpTo },
 		CanReturn:       func() bool { return e.s.canReturn(e.stored().Record) },

@@ -29,10 +29,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 	var writeErrors loop.FailureLog
 	var written, changed time.Time // changed is when a change that is not written yet was noticed
 	for delay := progressInterval; loop.Sleep(ctx, delay); {
-		e.mu.Lock()
-		old := e.record
-		next := e.withProgress(old.Record)
-		e.mu.Unlock()
+		old, next := e.pendingProgress()
 		delay = progressInterval
 		if next == old.Record || e.s.CheckQuorum() != nil {
 			changed = time.Time{}
@@ -46,16 +43,40 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 			continue
 		}
 		written, changed = e.s.Now(), time.Time{}
-		next.Updated = written
 		// After a conflict, the next round of the main loop determines whether the record is still ours.
-		s, err := e.s.Records.Replace(ctx, old, next)
-		if err == nil {
-			e.setRecord(s)
-		}
-		if !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
+		if err := e.replace(ctx, old, next); !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
 			writeErrors.Observe(err, e.log, "the progress could not be written")
 		}
 	}
+}
+
+// storeProgress writes the latest progress at once, unless the stored status asks nothing of an operator.
+func (e *evacuator) storeProgress(ctx context.Context) {
+	for range 2 { // writeProgress may be writing older progress
+		old, next := e.pendingProgress()
+		if next == old.Record || !old.Status.Pages() || e.s.CheckQuorum() != nil {
+			return
+		}
+		if err := e.replace(ctx, old, next); !errors.Is(err, cib.ErrConflict) {
+			return // writeProgress retries, and logs the error
+		}
+	}
+}
+
+// pendingProgress returns the stored record, and the same with the latest progress.
+func (e *evacuator) pendingProgress() (old cib.Stored, next record.Record) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.record, e.withProgress(e.record.Record)
+}
+
+func (e *evacuator) replace(ctx context.Context, old cib.Stored, next record.Record) error {
+	next.Updated = e.s.Now()
+	stored, err := e.s.Records.Replace(ctx, old, next)
+	if err == nil {
+		e.setRecord(stored)
+	}
+	return err
 }
 
 // isUrgent reports whether progress has a change on which other supervisors decide, or that pages an operator.

@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -24,6 +25,7 @@ type advice struct {
 }
 
 var (
+	leftoverList  = regexp.MustCompile(`Guests on (\S+): ([0-9a-f -]{36,})`)
 	leftoverGuest = regexp.MustCompile(`[Oo]n (\S+?)(?:, remove the leftover guest: virsh destroy|: virsh shutdown) ([0-9a-f-]{36})`)
 	purgeWanted   = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 )
@@ -48,13 +50,13 @@ var adviceTable = []advice{
 	{"remove a guest", leftoverGuest, 0,
 		func(w *world, r cib.Stored, _ string, first []string) {
 			for _, step := range leftoverGuest.FindAllStringSubmatch(r.Status.String(), -1) {
-				// The advice stands until the next retry, which creates a guest on the same host.
-				if removed := "removed " + step[0]; step[2] == first[2] && time.Since(w.actedAt[removed]) > 10*time.Minute {
-					w.actedAt[removed] = time.Now()
+				if step[2] == first[2] {
 					w.cloud.Undefine(step[2], step[1])
 				}
 			}
 		}},
+	{"remove several guests", leftoverList, 0,
+		func(w *world, r cib.Stored, _ string, _ []string) { w.removeListedGuests(r.Status.String()) }},
 	{"fence a host again", regexp.MustCompile(`To power it off and evacuate them, `), 0,
 		func(w *world, _ cib.Stored, host string, _ []string) {
 			w.repairDevice(host)
@@ -199,4 +201,13 @@ func (w *world) retryOverdue(host string) {
 		w.env.ledger.update(func(l *ledger) { l.retried[i.ID] = append(l.retried[i.ID], now) })
 	}
 	w.log("an operator retries %d instances of %s: %v", len(ids), host, o.Retry(context.Background(), host, ids))
+}
+
+// removeListedGuests removes the leftover guests that a text lists.
+func (w *world) removeListedGuests(text string) {
+	for _, step := range leftoverList.FindAllStringSubmatch(text, -1) {
+		for _, id := range strings.Fields(step[2]) {
+			w.cloud.Undefine(id, step[1])
+		}
+	}
 }
