@@ -84,7 +84,8 @@ func deviceRequest(ctx context.Context, device cibconfig.Primitive, node string)
 	return input, usable && err == nil
 }
 
-// hostArgument returns the parameter in which Pacemaker passes the target to an agent by default, or "".
+// hostArgument returns the parameter in which Pacemaker passes the target to an agent by default, or "". Since
+// 3.0.1 Pacemaker prefers plug, but the agents that have both take them for the same option (fence-agents, fencing.py).
 func hostArgument(metadata []byte) string {
 	agent, _ := cibconfig.ParseElement(metadata)
 	for _, name := range []string{"port", "plug"} {

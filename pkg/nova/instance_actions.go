@@ -264,10 +264,12 @@ func (a action) id() string {
 	return a.Request + " " + a.Name
 }
 
-// actionLog fetches the actions of an instance. Each call of ActionLog.Events costs one more request.
+// actionLog fetches the newest actions of an instance: one page, which by default has 1,000. Each call of
+// ActionLog.Events costs one more request.
 func (c *Client) actionLog(ctx context.Context, id string) (ActionLog, error) {
 	path := serverPath(id, "/os-instance-actions")
-	all, err := list[action](ctx, c, request{op: "list actions of instance " + id, path: path}, "instanceActions")
+	r := request{op: "list actions of instance " + id, path: path}
+	all, err := listUntil(ctx, c, r, "instanceActions", func([]action) bool { return true })
 	if err != nil {
 		return ActionLog{}, err
 	}

@@ -23,6 +23,7 @@ RETURN = """
 nodes: {description: All nodes., type: list, returned: success}
 online: {description: The nodes that are online and connected. None are without quorum., type: list, returned: success}
 fencing: {description: Whether fencing is enabled., type: bool, returned: success}
+fencing_option: {description: The cluster option that decides that., type: str, returned: success}
 covered: {description: The nodes that a fence device or a fencing level names., type: list, returned: success}
 versions: {description: The versions of the supervisors., type: list, returned: success}
 clones: {description: The supervisors' resources., type: list, returned: success}
@@ -52,6 +53,13 @@ def online_nodes(state: ElementTree.Element) -> list[str]:
                  if r.get("pending") is None}
     return [n.attrib["name"] for n in state.iterfind("nodes/node[@online='true'][@unclean='false'][@pending='false']")
             if n.get("type") != "remote" or n.get("name") in connected]
+
+
+def fencing_option(state: ElementTree.Element, config: ElementTree.Element) -> str:
+    """Since Pacemaker 3.0.2, fencing-enabled overrides stonith-enabled. Older versions ignore it."""
+    known = state.find("summary/cluster_options[@fencing-enabled]") is not None
+    is_set = config.find("crm_config/*/nvpair[@name='fencing-enabled']") is not None
+    return "fencing-enabled" if known and is_set else "stonith-enabled"
 
 
 def covered_nodes(config: ElementTree.Element) -> list[str]:
@@ -153,6 +161,7 @@ def main() -> None:
         nodes=[n.attrib["name"] for n in state.iterfind("nodes/node")],
         online=online_nodes(state),
         fencing=state.find("summary/cluster_options[@stonith-enabled='false']") is None,
+        fencing_option=fencing_option(state, config),
         covered=covered_nodes(config),
         versions=sorted(set(re.findall(r'value="([^"]+)"', versions)) - {"(null)"}),
         clones=resources_of(config, ("nova-evacuate",)),

@@ -25,7 +25,8 @@
 
     - name: Disable fencing
       ansible.builtin.command:
-        argv: "{{ nova_evac_prefix + ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'] }}"
+        argv: >-
+          {{ nova_evac_prefix + ['crm_attribute', '--name', nova_evac_cluster.fencing_option, '--update', 'false'] }}
       when: nova_evac_cluster.fencing
       changed_when: true
       delegate_to: "{{ nova_evac_leader }}"
@@ -36,7 +37,7 @@
       ansible.builtin.command:
         argv: >-
           {{ [nova_evac_engine, 'exec', '--env=CIB_file=/var/lib/pacemaker/cib/cib.xml', 'hacluster_pacemaker',
-              'crm_attribute', '--name', 'stonith-enabled', '--query', '--quiet'] }}
+              'crm_attribute', '--name', nova_evac_cluster.fencing_option, '--query', '--quiet'] }}
       register: nova_evac_stored
       until: nova_evac_stored.stdout == 'false'
       retries: 12

@@ -6,7 +6,8 @@
   block:
     - name: Disable fencing
       ansible.builtin.command:
-        argv: "{{ nova_evac_prefix + ['crm_attribute', '--name', 'stonith-enabled', '--update', 'false'] }}"
+        argv: >-
+          {{ nova_evac_prefix + ['crm_attribute', '--name', nova_evac_cluster.fencing_option, '--update', 'false'] }}
       when: nova_evac_cluster.fencing
       changed_when: true
 
