@@ -70,15 +70,17 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 	for _, view := range inParallel(nodes, func(n node) nodeView { return c.viewThrough(ctx, t, n, hosts) }) {
 		if view.err != nil {
 			failures = append(failures, view.err)
-			continue
-		}
-		usable = append(usable, view)
-		for host, n := range view.consumers {
-			r.Consumers[host] = max(r.Consumers[host], n)
+		} else {
+			usable = append(usable, view)
 		}
 	}
 	if support(len(usable), 0, len(nodes)) == Unconfirmed {
 		return failures
+	}
+	for _, view := range usable {
+		for host, n := range view.consumers {
+			r.Consumers[host] = max(r.Consumers[host], n)
+		}
 	}
 	for _, view := range usable {
 		if unseen := view.unseen(r.Consumers); len(unseen) > 0 {
