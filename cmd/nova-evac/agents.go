@@ -44,6 +44,7 @@ func runFence(ctx context.Context, as agents.Agent, args []string) int {
 		},
 		Connection: cluster.NewPower(time.Now),
 		Supervised: anySupervisorRuns,
+		WhyFenced:  witness(cluster.Pacemaker{}.PendingRequest, false).WhyFenced,
 		// If this notice is lost, the supervisors see the change in the CIB a moment later.
 		Recorded: func() { _ = control.Notify(ctx, config.Default("state_dir"), control.Recorded) },
 		Now:      time.Now, Machine: machine(),

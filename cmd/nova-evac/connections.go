@@ -52,9 +52,13 @@ func (conn connections) operator() operator.Commands {
 
 // manualEvacuation returns the recorder of hosts that are to be evacuated without a fencing by the cluster.
 func (conn connections) manualEvacuation() operator.ManualEvacuation {
-	return operator.ManualEvacuation{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
+	manual := operator.ManualEvacuation{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
 		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
+	if conn.coverage != nil {
+		manual.WhyFenced = witness(cluster.ByRequest, false).WhyFenced
+	}
+	return manual
 }
 
 // probe checks whether a host's machine is on, at the address that Nova has for its hypervisor.
@@ -78,6 +82,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 		Now: time.Now, Machine: machine(), Log: log,
 	}
 	if conn.coverage != nil {
+		options.WhyFenced = witness(cluster.LastRequest(conn.fencings), true).WhyFenced
 		options.Roster = func(ctx context.Context) (parking.Roster, error) {
 			return parking.ReadRoster(ctx, conn.records, conn.coverage)
 		}
@@ -142,6 +147,12 @@ func nodeOf(ctx context.Context, names ...string) (string, error) {
 func coverage(ctx context.Context) (cluster.Coverage, error) {
 	c, err := cluster.ReadConfig(ctx)
 	return cluster.CoverageOf(c), err
+}
+
+// witness returns a witness of the cluster's fencings, with the fields of these names.
+func witness(requested func(context.Context, string) (cluster.Answer, error), final bool) cluster.Witness {
+	return cluster.Witness{Coverage: coverage, View: cluster.Pacemaker{}.View, Published: cluster.Recovery{}.Published,
+		Requested: requested, Final: final}
 }
 
 // connect creates the Nova client of a command. role identifies the command in nova-api's log.

@@ -113,6 +113,13 @@ func Plugged(all []Stored, plug, node string) []Stored {
 // Plugged for plug and node. Repeated calls for the same fencing change nothing. A malformed record is replaced,
 // keeping the fields that can be parsed.
 func NoteFenced(ctx context.Context, store Records, plug, node string, now record.Stamp) (Stored, bool, error) {
+	return NoteFencedFor(ctx, store, plug, node, now, record.CauseUnknown)
+}
+
+// NoteFencedFor is NoteFenced with the cause of the fencing.
+func NoteFencedFor(
+	ctx context.Context, store Records, plug, node string, now record.Stamp, cause record.Cause,
+) (Stored, bool, error) {
 	return modifyPlugged(ctx, store, plug, node, func(host string, s Stored, found bool) (record.Record, bool) {
 		node := cmp.Or(node, plug)
 		if node == host {
@@ -120,11 +127,15 @@ func NoteFenced(ctx context.Context, store Records, plug, node string, now recor
 		}
 		switch {
 		case !found:
-			return record.NewlyFenced(host, node, now), true
+			return record.NewlyFenced(host, node, now).WithCause(cause), true
 		case s.Err != nil:
 			return s.FencedUnreadable(node, now), true
 		}
-		return s.FencedAgain(node, now)
+		next, changed := s.FencedAgain(node, now)
+		if next.Gen > s.Gen && !s.Unfinished() { // otherwise the first fencing counts, which the owner may have yet to judge
+			next = next.WithCause(cause)
+		}
+		return next, changed
 	})
 }
 

@@ -45,6 +45,11 @@ type Connection struct {
 // Pacemaker derives that from target-role, and not from a constraint (unpack.c, determine_remote_online_status).
 func (c Connection) BanResetsNode() bool { return c.FeedsWatchdog && c.State >= Connecting }
 
+// WasEstablished reports whether the CIB's status shows that the cluster has been connected to the node.
+func (c Connection) WasEstablished() bool {
+	return c.State == Connected || !c.Began.IsZero() || !c.DroppedAt.IsZero()
+}
+
 // IsParked reports whether the node is parked.
 func (c Connection) IsParked() bool { return c.Parked != NotParked }
 
@@ -116,8 +121,6 @@ type actionTimes struct {
 	oldest map[string]time.Time
 	// monitored is when each resource's recurring monitor last began to succeed.
 	monitored map[string]time.Time
-	// first is the oldest of all.
-	first time.Time
 }
 
 func actionTimesOf(status *cibconfig.Element) actionTimes {
@@ -141,9 +144,6 @@ func (t *actionTimes) add(node, resource string, action *cibconfig.Element) {
 	at := time.Unix(seconds, 0).UTC()
 	if t.oldest[node].IsZero() || at.Before(t.oldest[node]) {
 		t.oldest[node] = at
-	}
-	if t.first.IsZero() || at.Before(t.first) {
-		t.first = at
 	}
 	recurring := action.Attr("operation") == "monitor" && action.Attr("interval") != "0"
 	if recurring && action.Attr("rc-code") == "0" && at.After(t.monitored[resource]) {

@@ -53,8 +53,7 @@ func TestConnectionBegan(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, joined := CoverageOf(config), time.Unix(1000, 0)
-		if !got.Nodes["compute-1"].Connection.Began.Equal(c.want) || !got.OtherMembers["ctl1"].Connection.Began.Equal(joined) ||
-			!got.Started.Equal(joined) {
+		if !got.Nodes["compute-1"].Connection.Began.Equal(c.want) || !got.OtherMembers["ctl1"].Connection.Began.Equal(joined) {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -38,9 +37,6 @@ type Coverage struct {
 	Nodes map[string]Cover
 	// OtherMembers holds the full members that no hook covers. Only Nova knows whether one is a compute host.
 	OtherMembers map[string]Cover
-	// Started is the time of the oldest resource action in the CIB's status, or zero. The cluster has been running at
-	// least since then.
-	Started time.Time
 	// HealthAttributes has the names of all #health attributes, each with its permanent values by node.
 	HealthAttributes map[string]map[string]string
 	// Probed has, by attribute, the nodes on which a probe renews it. An attribute that no resource sets has no entry.
@@ -87,7 +83,7 @@ func CoverageOf(c cibconfig.Config) Coverage {
 		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
 	times, results := actionTimesOf(c.Status), Results(c.Status)
-	all.Started, all.Away = times.first, nodesWithID(c, awayPrefix)
+	all.Away = nodesWithID(c, awayPrefix)
 	all.HealthAttributes, all.Probed = healthAttributesOf(c), ProbedNodes(c, results)
 	all.LastHealthFencing = record.ParseHealthFencing(c.Notes[healthFencingName])
 	failures := deviceFailures(c, results)

@@ -19,6 +19,8 @@ type Fencing struct {
 	// Confirmed is true if no device was used: an operator confirmed with 'stonith_admin --confirm' that the node is
 	// off.
 	Confirmed bool
+	// Requested is true if a client other than the cluster itself has asked for it.
+	Requested bool
 	// MayRun is true if the node may still be powered on after a success, because its devices include
 	// fence_nova_patience, which succeeds when the host is reachable. Pacemaker's history, its alerts and
 	// node_fenced do not distinguish that success from a power-off. Only the hook does: Pacemaker calls it only once
@@ -88,7 +90,7 @@ func parseFencings(out []byte) ([]Fencing, error) {
 			return nil, fmt.Errorf("%w: the fencing history: %w", ErrUnavailable, err)
 		}
 		fencings = append(fencings, Fencing{Target: e.Attr("target"), Completed: at, Failed: status == "failed",
-			Confirmed: e.Attr("delegate") == manualDelegate})
+			Confirmed: e.Attr("delegate") == manualDelegate, Requested: !strings.HasPrefix(e.Attr("client"), controllerClient)})
 	}
 	return fencings, nil
 }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"strings"
 	"time"
 )
 
@@ -18,6 +19,11 @@ const (
 // GateVersionAttribute holds the version of a compute host's gate, from release 0.3.1 on. The cluster forgets it when
 // the node leaves, so the package nova-evac-compute has a timer that sets it again.
 const GateVersionAttribute Attribute = "nova-evac-gate-version"
+
+// AnnouncesDepartures reports whether the package with a gate of this version, which may be empty, parks its host.
+func AnnouncesDepartures(gateVersion string) bool {
+	return gateVersion != "" && !strings.HasPrefix(gateVersion, "0.3.")
+}
 
 // AnnounceGate sets GateVersionAttribute on this node. An empty version deletes it.
 func AnnounceGate(ctx context.Context, version string) error {

@@ -78,7 +78,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
 		options.GateVersions = cluster.GateVersionAttribute.Values
 		options.RestartWatches = cluster.RestartWatchAttribute.Values
-		options.Parking = cluster.Parking{}
+		options.Parking, options.Lists = cluster.Parking{}, cluster.Recovery{Node: node}
 	}
 	s = supervisor.New(options)
 	events.snapshots.supervisorState = s

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -515,6 +516,37 @@ func TestOnFindsTheRecordUnderAnotherName(t *testing.T) {
 			got := hook(t, dir, up(), "action=on\nplug=compute-1\nnodename=node-1\n"+cloudParams)
 			if s, found := stored(t, dir, r.Host); got.code != 0 || !found || s.Power != record.PowerOn {
 				t.Errorf("%+v %s", got, s.Encode())
+			}
+		})
+	}
+}
+
+func TestOffRecordsWhyTheHostWasFenced(t *testing.T) {
+	for _, cause := range []record.Cause{record.HasFailed, record.HadLeft, record.WasLate, record.CauseUnknown} {
+		synctest.Test(t, func(t *testing.T) {
+			var output bytes.Buffer
+			records := &cib.Memory{}
+			hook := Hook{
+				Protocol: Protocol{As: agents.Hook, Stdout: &output, Stderr: &output},
+				Records:  func(string) (cib.Records, error) { return records, nil },
+				Nova:     func(config.Config) (Nova, error) { return up(), nil },
+				WhyFenced: func(ctx context.Context, node string) (record.Cause, error) {
+					if cause == record.CauseUnknown || node != "node-1" {
+						<-ctx.Done()
+					}
+					return cause, ctx.Err()
+				},
+				Now: time.Now, CloudsDirs: []string{},
+			}
+			began := time.Now()
+			code := hook.Run(t.Context(), nil, strings.NewReader("action=off\nplug=compute-1\nnodename=node-1\n"+cloudParams))
+			all, _ := records.Query(t.Context())
+			if code != 0 || len(all) != 1 || time.Since(began) > causeTimeout {
+				t.Fatalf("cause %d: exit code %d after %v: %s", cause, code, time.Since(began), &output)
+			}
+			if r := all[0]; r.HasCause() != (cause != record.CauseUnknown) || r.ShutDown != (cause == record.HadLeft) ||
+				r.Late != (cause == record.WasLate) {
+				t.Errorf("cause %d: %s", cause, r.Encode())
 			}
 		})
 	}

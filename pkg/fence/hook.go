@@ -51,6 +51,8 @@ type Hook struct {
 	Connection Connection
 	// Supervised reports whether a supervisor is running that would later lift a node's ban. It may be nil.
 	Supervised func(context.Context) bool
+	// WhyFenced is as in cluster.Witness. It may be nil.
+	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
 	// Recorded is called after a record was written. It may be nil.
 	Recorded func()
 	// Now returns the current time.
@@ -66,6 +68,8 @@ const (
 	recordTimeout = 20 * time.Second
 	// supervisedTimeout bounds Hook.Supervised, which delays the record. The call normally takes 10 ms.
 	supervisedTimeout = time.Second
+	// causeTimeout bounds Hook.WhyFenced, which delays the record too. It takes 0.2 s, and up to 2 s under load.
+	causeTimeout = 3 * time.Second
 	// onWaitInterval is how often the on action polls the record during on_wait.
 	onWaitInterval = 500 * time.Millisecond
 )
@@ -192,7 +196,10 @@ func (c *call) off(ctx context.Context) int {
 		mayBan: sync.OnceValue(func() bool { return c.mayBan(recordCtx) })}
 	go store.mayBan() // overlaps with the query of the records
 	stamp := record.Stamp{At: c.Now(), By: c.Machine}
-	stored, written, err := cib.NoteFenced(recordCtx, store, c.host, c.node, stamp)
+	cause := make(chan record.Cause, 1)
+	go func() { cause <- c.cause(recordCtx, store.node) }()
+	_, _ = store.Query(recordCtx) // it is cached, and repeated if it fails
+	stored, written, err := cib.NoteFencedFor(recordCtx, store, c.host, c.node, stamp, <-cause)
 	if err != nil {
 		return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w", c.host, err))
 	}
@@ -214,6 +221,20 @@ func (c *call) off(ctx context.Context) int {
 			c.host, err)
 	}
 	return exitOK
+}
+
+// cause returns why the node is fenced. If the hook cannot tell, a supervisor decides before it moves any instance.
+func (c *call) cause(ctx context.Context, node string) record.Cause {
+	if c.WhyFenced == nil || c.given["records"] != "" {
+		return record.CauseUnknown
+	}
+	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
+	defer cancel()
+	cause, err := c.WhyFenced(ctx, node)
+	if err != nil {
+		c.warn("%v; a supervisor will decide", err)
+	}
+	return cause
 }
 
 // mayBan reports whether off should keep the cluster from connecting to the node.

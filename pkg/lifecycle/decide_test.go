@@ -96,7 +96,7 @@ func TestDecide(t *testing.T) {
 		return facts
 	}
 	storm := found(record.ReasonStorm)
-	coldStart := func(h *State) { h.FencedAtColdStart, h.Guard = true, storm }
+	coldStart := func(h *State) { h.Late, h.Guard = true, storm }
 	again := "phase=evacuating waiting_for=" + free
 	tested := map[Query]bool{QueryCluster: true} // by question: whether a case has an answer of its own
 	for _, c := range []struct {
@@ -121,17 +121,17 @@ func TestDecide(t *testing.T) {
 
 		// The cluster has fenced the host at a cold start.
 		{"it keeps its instances", "phase=fenced hold=guard", coldStart, map[Query]Result{QueryColdStart: {OK: true, Count: 2}},
-			"phase=returning total=2 skipped=2 cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
-				" waiting_for=" + stored(record.Join(FencedAtColdStart("compute-1"))), Write, blocker{}},
+			"phase=returning total=2 skipped=2 late=yes cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
+				" waiting_for=" + stored(record.Join(record.FencedAtColdStart("compute-1"))), Write, blocker{}},
 		{"it was powered on at an earlier cold start", "phase=fenced hold=guard gen=2 cold=1", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"it had shut down before a cold start", "phase=fenced hold=guard shutdown=yes", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"no host is powered on at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); h.Settings.KeepOff = true },
 			yes(QueryColdStart), "", Write, storm},
 		{"it is in standby at a cold start", "phase=fenced hold=guard", func(h *State) { coldStart(h); standby(h) },
 			yes(QueryColdStart), "", Write, storm},
-		{"it alone is late at a cold start", "phase=fenced hold=guard", func(h *State) { h.FencedAtColdStart = true }, yes(QueryColdStart),
-			"phase=returning cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
-				" waiting_for=" + stored(record.Join(FencedAtColdStart("compute-1"))), Write, blocker{}},
+		{"it alone is late at a cold start", "phase=fenced hold=guard", func(h *State) { h.Late = true }, yes(QueryColdStart),
+			"phase=returning late=yes cold=1 gate_closed=" + t0.Format(time.RFC3339) + " updated=" + t0.Format(time.RFC3339) +
+				" waiting_for=" + stored(record.Join(record.FencedAtColdStart("compute-1"))), Write, blocker{}},
 		{"it is put in standby before its power-on", "phase=returning cold=1", func(h *State) { h.ComputeAlive = false; standby(h) },
 			nil, "", Write, notPoweredOn(empty, permit.Standby)},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(QueryColdStart), "", Write, storm},

@@ -15,7 +15,7 @@ func (h *State) planHeld() Step {
 	if !h.mayColdStart() {
 		return h.holdOrRelease(record.HeldByGuard, cmp.Or(Maintenance(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
 	}
-	next := h.ColdStarted(h.keptCount(), record.Join(FencedAtColdStart(h.NodeName())), h.Now)
+	next := h.ColdStarted(h.keptCount(), record.Join(record.FencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,
 		Log: "the cluster has fenced the host at its own start: it keeps its instances, and is powered on"}
 }

@@ -56,13 +56,6 @@ func wasShutDown(r record.Record) blocker {
 		"To treat it as failed, although instances may lose local disks: nova-evac resume "+r.Host))
 }
 
-// FencedAtColdStart reports that the cluster has fenced a host that was late at its start.
-func FencedAtColdStart(node string) blocker {
-	return record.NoActionNeeded(record.ReasonBooting,
-		"The cluster has fenced "+node+" at its own start, probably while it was booting.",
-		"It keeps its instances, and is powered on again.")
-}
-
 // notPoweredOn reports that a veto keeps a host off.
 func notPoweredOn(r record.Record, veto permit.Vetoes) blocker {
 	b := vetoed(r, veto)

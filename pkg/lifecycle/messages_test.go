@@ -35,7 +35,7 @@ func TestMessages(t *testing.T) {
 	c.Add("healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute))
 	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
 	c.Add("wasShutDown", wasShutDown(burnt))
-	c.Add("FencedAtColdStart", FencedAtColdStart("compute-1"))
+	c.Add("FencedAtColdStart", record.FencedAtColdStart("compute-1"))
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Standby))
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Disarmed))
 	c.Add("notPoweredOn", notPoweredOn(record.Record{Host: "compute-1"}, permit.ClusterMaintenance))

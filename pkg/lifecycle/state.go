@@ -51,8 +51,6 @@ type State struct {
 	UnreachableSince time.Time // zero if its machine is reachable, or is not being probed
 	FencedAt         time.Time // the earliest moment at which it can have been fenced
 	BootedAt         time.Time // the latest moment at which it can have booted, if its record is that of a reboot
-	// FencedAtColdStart is true if the record is Late, or losthosts.ColdStart finds that it should be.
-	FencedAtColdStart bool
 	// AwaitedAttribute is a health attribute that must be good before the host returns to service, or empty.
 	AwaitedAttribute string
 	// OtherVetoes are the vetoes that the fields above do not show.

@@ -26,9 +26,6 @@ type Recovery interface {
 	AgentError(ctx context.Context, device, node string) string
 	// NoteHealthFencing stores the decision to fence a host for its health.
 	NoteHealthFencing(ctx context.Context, f record.HealthFencing) error
-	// Publish replaces this controller's list of nodes. Published returns the last one of each controller.
-	Publish(ctx context.Context, list cluster.NodeList, nodes []string) error
-	Published(ctx context.Context, list cluster.NodeList) (map[string][]string, error)
 }
 
 // retryInterval is the interval between attempts of an action, and fenceRetryInterval that after a request to fence.

@@ -36,6 +36,8 @@ type Facts struct {
 	View     cluster.View
 	Records  []cib.Stored
 	Disarmed []record.Disarmed
+	// Unparked are the remote nodes that have left cleanly, and could not be parked.
+	Unparked []string
 	// Cloud has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
 	Cloud        hostname.Directory
 	NovaErr      error
@@ -69,10 +71,6 @@ type Account struct {
 	Census status.Census
 	// NovaFailedAt is since when Nova has not listed its services; zero if it does.
 	NovaFailedAt time.Time
-	// ShutDown are the nodes that have shut down cleanly and have been off since, are parked, or are marked as away.
-	ShutDown []string
-	// ColdStart knows the hosts that the cluster has not reached since its start.
-	ColdStart ColdStart
 	// Vetoes are the objections that the cluster and Nova show, by node.
 	Vetoes map[string]permit.Vetoes
 	// AwaitedAttributes has, by node, a health attribute that must be good before the host returns to service.
@@ -104,7 +102,6 @@ func Classify(f Facts) Account {
 		a.NovaFailedAt = f.NovaFailedAt
 	}
 	hosts := f.hosts()
-	a.ColdStart = coldStartOf(f, hosts)
 	a.Census.Unhealthy = unhealthyHosts(hosts)
 	named := map[condition][]host{}
 	found := map[condition]bool{}
@@ -122,9 +119,6 @@ func Classify(f Facts) Account {
 		if c == pending && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
-		}
-		if h.shutDown || h.isParked() || h.away {
-			a.ShutDown = append(a.ShutDown, h.name)
 		}
 		a.Vetoes[h.name] = h.vetoes
 		a.AwaitedAttributes[h.name] = h.awaitedAttribute()
@@ -262,7 +256,7 @@ func (h host) judgeSilent() condition {
 		return computeDownAfterBoot
 	case h.count.provesNoneDown() && len(h.guests.off) == 0:
 		return emptyAndDown
-	case h.shutDown:
+	case h.isShutDown():
 		return shutDown
 	case h.probe == cluster.Unreachable && !h.unreachable() && !h.condition.isNamed():
 		return pending // a single probe may be lost

@@ -41,6 +41,8 @@ type host struct {
 	absenceTimeout            time.Duration // as in Facts
 	// away is true if the host has been out of the cluster for a while: see cluster.Coverage.
 	away bool
+	// unparked is true if the host is in Facts.Unparked.
+	unparked bool
 	// departed are all compute hosts that have left the cluster without a fencing, and that are not parked.
 	departed []string
 }
@@ -75,6 +77,7 @@ func (f Facts) nodes() []host {
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
 			controllerLost: controllerLost, acts: f.Acts, manualReturn: f.ManualReturn, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
+			unparked: slices.Contains(f.Unparked, node),
 		}
 		if records := slices.Concat(cib.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
@@ -164,10 +167,21 @@ func (h host) isAwayRebooting() bool { return h.cover.Connection.Parked == clust
 // isDownWhileDisarmed reports whether the host's guests have gone off while an operator lets them wait.
 func (h host) isDownWhileDisarmed() bool { return h.disarmed && h.wentOff && h.record == nil }
 
-// hasLeftCleanly reports whether the host may be out of the cluster by intent. Pacemaker fences a full member that
-// leaves in any other way.
-func (h host) hasLeftCleanly() bool {
-	return h.isParked() || h.leftCleanly || h.shutDown || h.away || !h.node.Remote
+// mayHaveLeft reports whether the host may be out of the cluster by intent. Package parking decides that for a remote
+// node, and Pacemaker fences a full member that leaves in any other way.
+func (h host) mayHaveLeft() bool {
+	return h.isParked() || h.unparked || h.away || h.cover.Connection.Stopped || !h.node.Remote
+}
+
+// isOff reports whether the machine does not answer, or is an offline member that cannot be probed.
+func (h host) isOff() bool {
+	return h.unreachable() || !h.node.Remote && !h.node.Online && h.probe == cluster.NotProbed
+}
+
+// isShutDown reports whether the host has left cleanly, and is off.
+func (h host) isShutDown() bool {
+	wasFenced := h.node.Unclean || len(h.fencings) > 0 || h.nova.Service.ForcedDown
+	return h.mayHaveLeft() && h.isOff() && !wasFenced && !h.fencingOff
 }
 
 // isHealthy reports whether both Nova and the cluster hear from the host.

@@ -55,11 +55,6 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
-	// droppedAt is the connection's DroppedAt when it last worked.
-	droppedAt time.Time
-	// wasConnected is true if there is proof that the cluster was connected to the host before it had a record, or has
-	// spared it at its start.
-	wasConnected bool
 	absence
 	healthMemory
 	deviceMemory
@@ -75,12 +70,6 @@ type absence struct {
 	// left is true if the cluster's connection to the host has broken, and leftAt is when its absence began.
 	left   bool
 	leftAt time.Time
-	// treatedAsFailure is true if the cluster has wanted to fence the host since it was last healthy.
-	treatedAsFailure bool
-	// offlineSince is since when the cluster has shown the host as cleanly offline. leftCleanly is true once no fencing
-	// can explain that, and shutDown once the machine has gone off, too.
-	offlineSince          time.Time
-	leftCleanly, shutDown bool
 	// reboots is true if the host has announced a reboot.
 	reboots bool
 	// wentOff is true if the machine has been off since Nova last had the host up, even if it has booted since.
@@ -135,7 +124,7 @@ func (h host) needsProbe() bool {
 	case h.isRecovering() && !h.isInService(), h.wasForgotten(), h.node.Live() && !h.node.Remote:
 		return false
 	}
-	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable || h.leftCleanly
+	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable || h.isParked()
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
@@ -202,13 +191,11 @@ func (h host) noteLeft(at time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
-	h.wasConnected = h.wasConnected || h.provesConnection() || h.provesSpared()
 	switch {
 	case h.isRecovering():
 		// A host that is in service may reboot again, and its inspection needs to know when it left.
 		left := h.left && !h.isOutOfService() && (!h.isHealthy() || !h.guests.complete || len(h.guests.off) > 0)
-		h.absence = absence{shutDown: h.shutDown && h.record.Power == record.PowerOff, left: left, leftAt: h.leftAt,
-			treatedAsFailure: !h.isHealthy() && !h.isInService()} // the record may be forgotten
+		h.absence = absence{left: left, leftAt: h.leftAt}
 		if !left {
 			h.leftAt = time.Time{}
 		}
@@ -216,13 +203,11 @@ func (h host) noteAbsence() {
 			h.noteLeft(h.now)
 		}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
-			h.noteHealthy()
+			h.healthyAt = h.now
 		}
 		return
 	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
-		h.noteHealthy()
-		h.offlineSince, h.leftCleanly, h.shutDown, h.treatedAsFailure = time.Time{}, false, false, false
-		h.reboots, h.wentOff = false, false
+		h.healthyAt, h.reboots, h.wentOff = h.now, false, false
 		if h.guests.complete && len(h.guests.off) == 0 {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}
@@ -241,41 +226,6 @@ func (h host) noteAbsence() {
 	if !h.isConnected() {
 		h.noteLeft(h.doubtedSince)
 	}
-	h.noteShutdown()
-}
-
-// noteHealthy notes that the host is healthy. The cluster's view may be older than a failure of the connection, so only
-// the connection's own state proves that a failure is over.
-func (h host) noteHealthy() {
-	h.healthyAt = h.now
-	if h.cover.Connection.State == cluster.Connected {
-		h.droppedAt = h.cover.Connection.DroppedAt
-	}
-}
-
-// noteShutdown notes whether the host has shut down cleanly. Pacemaker shows a fenced node in the same way, and its
-// history and the hook's record may be read a moment later. So it does a remote node whose controller has failed, and
-// one that is being fenced, as soon as its failed connection has been stopped (seen on 2.1.5).
-func (h host) noteShutdown() {
-	dropped := !h.isParked() && h.cover.Connection.DroppedAt.After(h.droppedAt)
-	h.treatedAsFailure = h.treatedAsFailure || dropped || h.node.Unclean || len(h.fencings) > 0 || h.fencingOff ||
-		h.nova.Service.ForcedDown
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
-	clean := (!h.healthyAt.IsZero() || h.isParked()) && !h.treatedAsFailure && !h.cover.Connection.Banned
-	switch {
-	case !clean:
-		h.offlineSince, h.leftCleanly = time.Time{}, false
-	case h.isParked():
-		h.leftCleanly = true
-	case h.node.Online && h.probe == cluster.Connectable: // it is back, even if its nova-compute is not
-		h.offlineSince, h.leftCleanly = time.Time{}, false
-	case h.node.Online, h.controllerLost:
-		h.offlineSince = time.Time{}
-	default:
-		h.offlineSince = cmp.Or(h.offlineSince, h.now)
-		h.leftCleanly = h.leftCleanly || h.machineIsOn() || h.now.Sub(h.offlineSince) >= urgentInterval
-	}
-	off := h.unreachable() || !h.node.Remote && h.probe == cluster.NotProbed && !h.node.Online
-	h.shutDown = (h.shutDown || h.leftCleanly && off) && !h.machineIsOn()
-	h.wentOff = (h.wentOff || off) && !h.isUp()
+	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
 }

@@ -196,7 +196,7 @@ func (s subject) outlook() string {
 		}
 	}
 	condition := "unless too many are down"
-	if s[0].hasLeftCleanly() {
+	if s[0].mayHaveLeft() {
 		condition = "if its power is off"
 	}
 	return fmt.Sprintf("After %d minutes it is fenced and evacuated, %s.", int(goneTimeout.Minutes()), condition)

@@ -37,6 +37,8 @@ type State interface {
 	FencingTime(r record.Record, service nova.Service) history.FencingTime
 	// Probe probes machines concurrently. nodes maps each node to its name in Nova, or to "".
 	Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error)
+	// Unparked returns the value of Facts.Unparked.
+	Unparked() []string
 	// EnsureQuorum returns an error unless this node has quorum.
 	EnsureQuorum(ctx context.Context) error
 	// VersionsAgree reports whether all supervisors are known to run this version.
@@ -149,8 +151,6 @@ type Monitor struct {
 	facts                      Facts
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
-	// nodeLists are the lists as they were last published.
-	nodeLists map[cluster.NodeList]publishedList
 	// fencings tracks the requests to fence a host.
 	fencings sync.WaitGroup
 	// reported has the entries of the last poll by host; nil before the first poll.
@@ -169,7 +169,6 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		nodeLists: map[cluster.NodeList]publishedList{},
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
@@ -229,25 +228,6 @@ func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
-	}
-}
-
-// AwaitNextPoll starts a poll that reads the cluster anew, and returns its result or the error of ctx.
-func (m *Monitor) AwaitNextPoll(ctx context.Context) (Account, error) {
-	for asked := m.Now(); ; {
-		m.mu.Lock()
-		account, isNew, polled := m.account, m.polledAt.After(asked), m.polled
-		m.mu.Unlock()
-		if isNew {
-			return account, nil
-		}
-		m.coverageStale.Store(true)
-		signal(m.urgent)
-		select {
-		case <-polled:
-		case <-ctx.Done():
-			return Account{}, ctx.Err()
-		}
 	}
 }
 
@@ -352,7 +332,7 @@ func (h host) pollInterval() time.Duration {
 		h.judgeFencing() == awaited,
 		h.isUp() && !h.guests.complete && h.left && c != uninspected:
 		return urgentInterval
-	case (h.leftCleanly || !h.offlineSince.IsZero()) && !h.shutDown && h.probe == cluster.Unreachable,
+	case h.mayHaveLeft() && h.probe == cluster.Unreachable && !h.wentOff,
 		h.awaitsTransition() && h.probe.On(), c == parked && !h.isUp():
 		return urgentInterval
 	case h.isRecovering() && len(h.fencings) == 0 && !h.isInService(),
@@ -381,8 +361,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 		return err
 	}
 	m.failingSince = time.Time{}
-	err = errors.Join(m.shareShutdowns(ctx), m.shareReached(ctx))
-	err = errors.Join(err, m.recordHostsThatAreOff(ctx))
+	err = m.recordHostsThatAreOff(ctx)
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.forecastEvacuation(ctx))
 	err = errors.Join(err, m.act(ctx))

@@ -166,7 +166,7 @@ func (m *Monitor) readState(ctx context.Context, age freshness) error {
 		records = m.State.CachedRecords()
 	}
 	f := &m.facts
-	f.Now, f.View, f.Records = m.Now(), view, records
+	f.Now, f.View, f.Records, f.Unparked = m.Now(), view, records, m.State.Unparked()
 	f.Cloud, f.NovaErr, f.NovaFailedAt = m.State.Directory(last.services), last.err, last.failedAt
 	return nil
 }

@@ -84,7 +84,7 @@ func (h host) isOverdue() bool {
 // needsPowerOff reports whether the host may be fenced only if its power is off already. A machine that has left cleanly
 // and is on is in its firmware, in a long fsck, or being recabled.
 func (h host) needsPowerOff() bool {
-	return h.hasLeftCleanly() && (h.absenceTimeout == 0 || h.now.Before(h.absenceDeadline()))
+	return h.mayHaveLeft() && (h.absenceTimeout == 0 || h.now.Before(h.absenceDeadline()))
 }
 
 // absenceDeadline returns when absence_timeout expires for a host that is gone.

@@ -29,6 +29,8 @@ type ManualEvacuation struct {
 	Probe func(ctx context.Context, host string) (address string, answer cluster.ProbeResult)
 	// Fencings returns the cluster's fencing history. It is nil if there is no cluster.
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
+	// WhyFenced is as in cluster.Witness. It is nil if there is no cluster.
+	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
 	// PoweredOff is true if the operator confirms that the host is powered off.
 	PoweredOff bool
 	// Unconfirmed is true if another tool may have submitted evacuation requests that Nova does not show yet.
@@ -75,6 +77,10 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, 
 	if node == name {
 		node = ""
 	}
+	cause := record.CauseUnknown
+	if b.WhyFenced != nil && !b.Unconfirmed { // another tool's fencing is not the operator's
+		cause, _ = b.WhyFenced(ctx, cmp.Or(node, name)) // if that fails, the record's owner decides
+	}
 	s, _, err := cib.Modify(ctx, b.Records, name, func(r cib.Stored, found bool) (record.Record, bool) {
 		now := record.Stamp{At: b.Now(), By: b.Machine}
 		next := r.NextGeneration(cmp.Or(r.Node, node), now)
@@ -91,7 +97,7 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (cib.Stored, 
 				next = next.Succeeding(lookup.unresolved.Record)
 			}
 		}
-		return b.begin(next, lookup.unresolved), true
+		return b.begin(next, lookup.unresolved).WithCause(cause), true
 	})
 	if err == nil && lookup.unresolved != nil {
 		err = b.Records.Delete(ctx, *lookup.unresolved)

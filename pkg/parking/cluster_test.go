@@ -34,6 +34,8 @@ type fake struct {
 	away       []string
 	probe      cluster.ProbeResult
 	older      bool // a supervisor cannot unpark
+	packaged   bool // the host has the compute package
+	lists      map[cluster.NodeList][]string
 	novaHangs  bool
 	writes     []string
 	reads      int
@@ -43,7 +45,7 @@ type fake struct {
 // simulate runs a test on a healthy cluster, in a bubble with a fake clock.
 func simulate(t *testing.T, test func(f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(&fake{T: t, cib: &cib.Memory{}, probe: cluster.Connectable,
+		test(&fake{T: t, cib: &cib.Memory{}, probe: cluster.Connectable, lists: map[cluster.NodeList][]string{},
 			cloud:      novasim.New(novasim.Config{Hosts: []string{host, member}, RebuildTime: time.Minute}),
 			connection: cluster.Connection{State: cluster.Connected},
 			view: cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl1": true},
@@ -56,7 +58,8 @@ func (f *fake) keep() {
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
 	f.keeper = NewKeeper(Options{State: keeperState{f}, Cluster: f, Disarmings: f.cib, Coverage: f.Coverage,
-		Fencings: f.Fencings, Now: time.Now, Log: logrus.NewEntry(logger)})
+		Fencings: f.Fencings, AnnouncesDepartures: func(string) bool { return f.packaged }, Lists: f,
+		Now: time.Now, Log: logrus.NewEntry(logger)})
 	go f.keeper.Run(f.Context())
 	time.Sleep(time.Minute)
 }
@@ -119,6 +122,16 @@ func (f *fake) Fencings(context.Context) (all []cluster.Fencing, _ error) {
 func (f *fake) Probe(context.Context, string) (result cluster.ProbeResult, _ error) {
 	f.locked(func() { result = f.probe; f.probes++ })
 	return result, nil
+}
+
+func (f *fake) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
+	f.locked(func() { f.lists[list] = nodes })
+	return nil
+}
+
+func (f *fake) Published(_ context.Context, list cluster.NodeList) (all map[string][]string, _ error) {
+	f.locked(func() { all = map[string][]string{"ctl1": f.lists[list], "ctl2": {"compute-9"}} })
+	return all, nil
 }
 
 func (f *fake) CanUnpark(context.Context, cluster.View) (able bool, _ error) {

@@ -45,8 +45,12 @@ type Options struct {
 	Disarmings cib.Disarmings
 	Coverage   func(ctx context.Context) (cluster.Coverage, error)
 	Fencings   func(ctx context.Context) ([]cluster.Fencing, error)
-	Now        func() time.Time
-	Log        *logrus.Entry
+	// Lists is optional.
+	Lists Lists
+	// AnnouncesDepartures reports whether a node is known to have the compute package. It must not block.
+	AnnouncesDepartures func(node string) bool
+	Now                 func() time.Time
+	Log                 *logrus.Entry
 }
 
 const (
@@ -68,6 +72,8 @@ type Keeper struct {
 	changedAt atomic.Int64
 	// roster is that of the last read.
 	roster atomic.Pointer[Roster]
+	// unparked is the result of Unparked.
+	unparked atomic.Pointer[[]string]
 
 	// Only the goroutine of Run uses the following fields.
 
@@ -77,11 +83,13 @@ type Keeper struct {
 	// strayMarks are the nodes that are marked as away, and have been removed from the cluster.
 	strayMarks []string
 	view       cluster.View
+	published  map[cluster.NodeList]publishedList
 }
 
 // NewKeeper returns a Keeper that is ready to run.
 func NewKeeper(o Options) *Keeper {
-	k := &Keeper{Options: o, wake: make(loop.Wakeup, 1)}
+	k := &Keeper{Options: o, wake: make(loop.Wakeup, 1), published: map[cluster.NodeList]publishedList{}}
+	k.unparked.Store(new([]string))
 	k.roster.Store(&Roster{})
 	return k
 }
@@ -136,8 +144,17 @@ func (k *Keeper) poll(ctx context.Context) error {
 	default:
 	}
 	fresh := k.isStale()
-	if err := k.observe(ctx, fresh); err != nil || !k.hasWork() {
+	if err := k.observe(ctx, fresh); err != nil {
 		return err
+	}
+	listErr := k.publishLists(ctx) // it must not keep a host from being parked
+	return errors.Join(listErr, k.work(ctx, fresh))
+}
+
+// work takes the steps that the last observation has found. fresh is true if that has read the cluster.
+func (k *Keeper) work(ctx context.Context, fresh bool) error {
+	if !k.hasWork() {
+		return nil
 	}
 	if !fresh {
 		if err := k.observe(ctx, true); err != nil || !k.hasWork() {
@@ -232,8 +249,8 @@ func (k *Keeper) read(ctx context.Context) error {
 		n := node{
 			memory: memories[name], name: name, state: view.Nodes[name], connection: coverage.Nodes[name].Connection,
 			inMaintenance: slices.ContainsFunc(windows, func(d record.Disarmed) bool { return d.Parks && d.Host == name }),
-			markedAway:    slices.Contains(coverage.Away, name),
-			fencingOff:    coverage.FencingOff, controllerLost: !view.Quorum || view.HasLostMember(), now: now,
+			markedAway:    slices.Contains(coverage.Away, name), announces: k.AnnouncesDepartures(name),
+			fencingOff: coverage.FencingOff, controllerLost: !view.Quorum || view.HasLostMember(), now: now,
 		}
 		if n.memory == nil {
 			n.memory = &memory{}

@@ -1,6 +1,7 @@
 package parking
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -202,5 +203,61 @@ func TestIdleKeeperIsCheap(t *testing.T) {
 				t.Errorf("%d reads of the CIB and %d probes in an hour", f.reads, f.probes)
 			}
 		})
+	})
+}
+
+// A host that dies in the middle of a message hangs pacemaker-controld, which then records no failure.
+func TestHostWithThePackageIsParkedOnlyOnEvidence(t *testing.T) {
+	for name, c := range map[string]struct {
+		states []cluster.ConnectionState
+		parked bool
+	}{
+		"it has crashed":                          {[]cluster.ConnectionState{cluster.Connecting}, false},
+		"its connection was stopped":              {[]cluster.ConnectionState{cluster.Closed}, true},
+		"the same, and Pacemaker is reconnecting": {[]cluster.ConnectionState{cluster.Closed, cluster.Connecting}, true},
+		"it has been back since, and has crashed": {
+			[]cluster.ConnectionState{cluster.Closed, cluster.Connected, cluster.Connecting}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.packaged = true
+				f.keep()
+				for _, state := range c.states {
+					f.set(func() { f.setState(state) })
+					time.Sleep(soon)
+				}
+				if f.set(func() { f.probe = cluster.Unreachable }); c.parked {
+					f.expectWrites(soon, "park")
+				}
+				f.expectWrites(5 * time.Minute)
+			})
+		})
+	}
+}
+
+func TestListsForTheHook(t *testing.T) {
+	simulate(t, func(f *fake) {
+		expect := func(unparked ...string) {
+			t.Helper()
+			time.Sleep(soon)
+			f.locked(func() {
+				reached := []string{host, "compute-9", "ctl1", member}
+				if !slices.Equal(f.lists[cluster.ReachedNodes], reached) || !slices.Equal(f.lists[cluster.ShutDownNodes], unparked) {
+					t.Errorf("%v, want %v and %v", f.lists, reached, unparked)
+				}
+			})
+		}
+		f.older = true
+		f.keep()
+		expect()
+		f.set(func() { f.probe = cluster.Unreachable; f.setState(cluster.Closed) })
+		expect(host)
+		f.set(func() { f.view.Nodes[host] = cluster.Node{Remote: true, Unclean: true} }) // the starts have failed
+		expect(host)
+		f.set(func() { clear(f.lists) }) // corosync restarts
+		time.Sleep(idleInterval)
+		expect(host)
+		f.set(func() { f.setState(cluster.Connected) })
+		expect()
 	})
 }

@@ -10,6 +10,7 @@
 package parking
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -42,8 +43,10 @@ type node struct {
 	state      cluster.Node
 	connection cluster.Connection
 	vetoes     permit.Vetoes
-	// inMaintenance is true between 'nova-evac maintenance begin' and its end. markedAway is as in cluster.Coverage.
+	// inMaintenance is true from 'nova-evac maintenance' until its end. markedAway is as in cluster.Coverage.
 	inMaintenance, markedAway bool
+	// announces is true if the host is known to park itself when it leaves.
+	announces bool
 	// fencingOff is true if Pacemaker fences nobody. controllerLost is true while it has to fence a full member.
 	fencingOff, controllerLost bool
 	// controllerFencedAt is when it last fenced one.
@@ -58,6 +61,12 @@ type memory struct {
 	intactAt, droppedAt time.Time
 	// stoppedAt is its StoppedAt at the last poll at which the node was connected.
 	stoppedAt time.Time
+	// wasSeenOut is true if the node was seen parked, or its connection stopped, and has neither failed nor been connected
+	// since. began is the connection's last Began.
+	wasSeenOut bool
+	began      time.Time
+	// leftUnparked is true if the node has left cleanly, and has been neither parked nor connected since.
+	leftUnparked bool
 	// outSince is since when the node has been parked, or a full member has been offline.
 	outSince time.Time
 
@@ -83,6 +92,7 @@ func (n node) hasFailed() bool {
 
 // noteState updates the memory after the cluster's state was read.
 func (n node) noteState() {
+	n.noteDeparture()
 	switch {
 	case n.controllerLost: // the results of its connections are stale
 	case n.isIn():
@@ -104,18 +114,43 @@ func (n node) noteState() {
 	}
 }
 
-// hasLeftCleanly reports whether Pacemaker will try to reconnect the node, and nothing suggests that it has failed.
+// noteDeparture updates the evidence of a clean departure. That ends with the next connection, and not when the host is
+// unparked a second or two earlier: a host that reboots in between cannot announce it, and would lose its local disks.
+func (n node) noteDeparture() {
+	c := n.connection
+	hasReconnected := n.isIn() || !c.Began.IsZero() && !c.Began.Equal(n.began)
+	n.leftUnparked = n.leftUnparked && !c.IsParked() && !hasReconnected
+	switch {
+	case n.controllerLost:
+	case c.IsParked(), n.showsNewStop() && !n.intactAt.IsZero() && !n.hasFailed():
+		n.wasSeenOut = true
+	case hasReconnected, n.hasFailed():
+		n.wasSeenOut = false
+	}
+	n.began = cmp.Or(c.Began, n.began)
+}
+
+func (n node) showsNewStop() bool {
+	return n.connection.State == cluster.Closed && n.connection.StoppedAt.After(n.stoppedAt)
+}
+
+// hasLeftCleanly reports whether the node is a remote one that is out of the cluster by intent, and is not parked.
 //
-// A new start replaces the result of a clean stop, often within the same second. The node then looks like one that has
-// died with the controller that held its connection, and that must be fenced. So it counts only if no controller has
-// failed since it was last connected. The same goes for a stop from before then: when the failed controller rejoins,
-// Pacemaker rewrites the others' results without the pending start, and their old stops show again (seen on 2.1.5).
+// A host that announces its departures needs evidence. No failure shows either if it has hung pacemaker-controld by dying
+// in the middle of a message.
+//
+// For any other host it has to suffice that nothing suggests a failure. A new start replaces the result of a clean
+// stop, often within the same second. The node then looks like one that has died with the controller that held its
+// connection, and that must be fenced. So it counts only if no controller has failed since it was last connected. The
+// same goes for a stop from before then: when the failed controller rejoins, Pacemaker rewrites the others' results
+// without the pending start, and their old stops show again (seen on 2.1.5).
 func (n node) hasLeftCleanly() bool {
 	switch c := n.connection; {
-	case !n.state.Remote, c.IsParked(), c.State == cluster.Connected, n.hasFailed(), n.fencingOff,
-		!n.vetoes.Allow(permit.Park):
+	case !n.state.Remote, c.IsParked(), c.State == cluster.Connected, n.hasFailed(), n.fencingOff:
 		return false
-	case c.State == cluster.Closed && c.StoppedAt.After(n.stoppedAt):
+	case n.announces:
+		return n.wasSeenOut
+	case n.showsNewStop():
 		return true
 	}
 	sinceIntact := n.intactAt.Sub(n.controllerFencedAt)
@@ -124,11 +159,21 @@ func (n node) hasLeftCleanly() bool {
 
 // needsProbe reports whether the next step depends on the node's pacemaker_remote.
 func (n node) needsProbe() bool {
-	return !n.inMaintenance && (n.connection.IsParked() || n.hasLeftCleanly())
+	return !n.inMaintenance && (n.connection.IsParked() || n.awaitsParking())
+}
+
+func (n node) awaitsParking() bool { return n.hasLeftCleanly() && n.vetoes.Allow(permit.Park) }
+
+// isPortClosed reports whether the last probe has found no pacemaker_remote.
+func (n node) isPortClosed() bool {
+	return n.probe == cluster.Unreachable || n.probe == cluster.Reachable
 }
 
 func (n node) noteProbe(result cluster.ProbeResult) {
 	n.probe = result
+	// Under a veto the host is not probed: that would fill the backlog of a pacemaker_remote in maintenance mode.
+	isDown := n.isPortClosed() || !n.vetoes.Allow(permit.Park) && n.showsNewStop()
+	n.leftUnparked = result != cluster.Connectable && (n.leftUnparked || n.hasLeftCleanly() && isDown)
 	if !n.connection.IsParked() {
 		return
 	}
@@ -167,7 +212,7 @@ func (n node) nextStep() step {
 	switch {
 	case n.inMaintenance && n.state.Remote && !c.IsParked() && !c.BanResetsNode():
 		return park
-	case n.needsProbe() && !c.IsParked() && (n.probe == cluster.Unreachable || n.probe == cluster.Reachable):
+	case n.needsProbe() && n.awaitsParking() && n.isPortClosed():
 		return park
 	case n.needsProbe() && c.IsParked() && n.isBack():
 		return unpark

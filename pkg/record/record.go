@@ -138,8 +138,8 @@ type Record struct {
 	// Late is true if the cluster has fenced the host at its own start, without ever having reached it. It has not
 	// failed, so its disks are intact.
 	Late bool
-	// Served is true if the host was in service between the record's first generation and this fencing.
-	Served bool
+	// CauseIn is the last generation for which ShutDown and Late were decided; see HasCause.
+	CauseIn int
 	// Outage is set if the host was not fenced, but has rebooted; see IsReboot.
 	Outage Outage
 	// ColdStart is the generation in which nova-evac decided to power the host on instead of evacuating it, because the
@@ -224,8 +224,8 @@ func (r Record) Encode() string {
 	if r.Late {
 		put("late", "yes")
 	}
-	if r.Served {
-		put("served", "yes")
+	if r.CauseIn > 0 {
+		put("judged", strconv.Itoa(r.CauseIn))
 	}
 	put("rebooted", r.Outage.encode())
 	if r.ColdStart > 0 {
@@ -380,8 +380,9 @@ func (r *Record) set(key, val string) (err error) {
 		r.NoBoot, err = number(val)
 	case "shutdown":
 		r.ShutDown = val == "yes"
-	case "served":
-		r.Served = val == "yes"
+	case "judged":
+		r.CauseIn, err = number(val)
+	case "served": // with it, format 12 dated a cold start
 	case "late":
 		r.Late = val == "yes"
 	case "rebooted":

@@ -82,6 +82,7 @@ func (r Record) FencedUnreadable(node string, now Stamp) Record {
 func (r Record) NextGeneration(node string, now Stamp) Record {
 	hold, status := r.Hold, r.Status
 	switch {
+	case hold == HeldByGuard && r.Late && !r.ShutDown: // Pacemaker fences a late host from each controller
 	case hold != HeldByOperator:
 		hold, status = "", Status{} // the hold applied to the previous fencing
 	case !r.OnHold() || status.IsZero(): // the status described an operator request
@@ -93,11 +94,14 @@ func (r Record) NextGeneration(node string, now Stamp) Record {
 	}
 	stayedOff := r.Unfinished() || r.Power == PowerOff
 	neverCameBack := r.IsColdStart() && !r.AwaitsGuests() && r.Power != ComputeRunning
+	causeIn := 0
+	if failsToBoot := r.NoBoot == r.Gen && !r.KeepsLocalDisks(); r.HasCause() && (stayedOff || failsToBoot) {
+		causeIn = r.Gen + 1 // the host has not been back, so the cause is the same
+	}
 	return Record{Host: r.Host, Node: node, Phase: Fenced, Gen: r.Gen + 1, ID: r.ID, StampedBy: now.By, Since: since,
 		Updated: now.At, Hold: hold, Status: status,
 		ShutDown: r.ShutDown && stayedOff || neverCameBack, Late: r.Late && stayedOff || neverCameBack,
-		Served:    r.Served && stayedOff || r.AwaitsGuests() && r.Power != PowerOff,
-		DeletedOn: r.DeletedOn, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
+		CauseIn: causeIn, DeletedOn: r.DeletedOn, Refenced: r.Refenced, NoBoot: r.NoBoot, ColdStart: r.ColdStart,
 		Extra: r.Extra, NameConfirmed: r.NameConfirmed, AbandonedUpTo: r.AbandonedUpTo,
 		// An active owner keeps the host, and its requests remain unconfirmed.
 		// Otherwise a second owner could start concurrently.

@@ -68,9 +68,10 @@ func (s *site) uptime(ctx context.Context, host string) (time.Duration, error) {
 func newSite(t *testing.T, test func(s *site), configure ...func(*novasim.Config)) {
 	t.Helper()
 	simulateWithPower(t, 6, func(w *world, _ *fakePower) {
-		s := &site{world: w, config: cluster.Coverage{Nodes: map[string]cluster.Cover{}, Started: time.Now().Add(-24 * time.Hour)}}
+		s := &site{world: w, config: cluster.Coverage{Nodes: map[string]cluster.Cover{}}}
 		for _, host := range computes {
-			s.config.Nodes[host] = cluster.Cover{Plug: host, Hooked: true, Connection: cluster.Connection{Began: s.config.Started}}
+			s.config.Nodes[host] = cluster.Cover{Plug: host, Hooked: true,
+				Connection: cluster.Connection{State: cluster.Connected, Began: time.Now().Add(-24 * time.Hour)}}
 		}
 		w.coverage = func(context.Context) (cluster.Coverage, error) {
 			s.mu.Lock()
@@ -106,6 +107,24 @@ func (s *site) configure(host string, change func(*cluster.Cover)) {
 
 // setNode sets how Pacemaker shows a host. Only ctl2, which holds the connection, gets an alert.
 func (s *site) setNode(host string, node cluster.Node) {
+	state := cluster.Closed
+	if node.Online || node.Unclean {
+		state = cluster.Connecting
+	}
+	s.setConnection(host, node, func(c *cluster.Connection) {
+		if c.State = state; state == cluster.Closed {
+			c.StoppedAt = time.Now()
+		}
+	})
+}
+
+func (s *site) setConnection(host string, node cluster.Node, change func(*cluster.Connection)) {
+	s.mu.Lock()
+	if cover, covered := s.config.Nodes[host]; covered {
+		change(&cover.Connection)
+		s.config.Nodes[host] = cover
+	}
+	s.mu.Unlock()
 	s.members.set(func(v *cluster.View) { v.Nodes[host] = node })
 	if p := s.running["ctl2"]; p != nil {
 		p.OnClusterEvent(true)
@@ -133,12 +152,9 @@ func (s *site) reboot(host string, takes time.Duration) {
 
 // connect has Pacemaker connect to a remote node.
 func (s *site) connect(host string) {
-	s.mu.Lock()
-	cover := s.config.Nodes[host]
-	cover.Connection.Began = time.Now()
-	s.config.Nodes[host] = cover
-	s.mu.Unlock()
-	s.setNode(host, cluster.Node{Remote: true, Online: true})
+	s.setConnection(host, cluster.Node{Remote: true, Online: true}, func(c *cluster.Connection) {
+		c.State, c.Began = cluster.Connected, time.Now()
+	})
 }
 
 func (s *site) disable(host string) {
@@ -188,7 +204,7 @@ func TestAccount(t *testing.T) {
 	}{
 		"nothing happens": {event: func(*site) {}, headline: allProtected},
 		"a remote node shuts down": {
-			event: func(s *site) { s.shutDown("compute-1") }, want: []string{"compute-1 unfenced shut_down"},
+			event: func(s *site) { s.park("compute-1", cluster.Left); s.shutDown("compute-1") }, want: []string{"compute-1 unfenced shut_down"},
 			headline: "YOU HAVE TO ACT for compute-1. Down: 6 instances of compute-1.",
 		},
 		"a member shuts down": {
@@ -222,7 +238,7 @@ func TestAccount(t *testing.T) {
 			headline: "Nothing to do. 2 of 3 hosts are protected. Out of use: compute-2.",
 		},
 		"a disabled host with instances shuts down": {
-			event: func(s *site) { s.disable("compute-1"); s.shutDown("compute-1") },
+			event: func(s *site) { s.disable("compute-1"); s.park("compute-1", cluster.Left); s.shutDown("compute-1") },
 			want:  []string{"compute-1 unfenced shut_down"},
 		},
 		"a disarmed host shuts down": {

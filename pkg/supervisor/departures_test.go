@@ -1,14 +1,17 @@
 package supervisor_test
 
 import (
+	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -162,7 +165,7 @@ func TestParkedHostKeepsItsDisks(t *testing.T) {
 		"it is fenced before any poll": func(s *recoveringSite) { s.must(s.fakePower.fenceHost("compute-1")); s.supervise() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.park("compute-1", cluster.Left)
 				s.shutDown("compute-1")
 				fence(s)
@@ -203,7 +206,7 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.startWithout()
 				start(s)
 				time.Sleep(5 * time.Minute)
@@ -218,7 +221,7 @@ func TestOneLateHostAtAColdStart(t *testing.T) {
 
 // No poll falls between the cluster's first connection to the host and its crash.
 func TestHostThatCrashesJustAfterAColdStartIsEvacuated(t *testing.T) {
-	newRecoveringSite(t, func(s *recoveringSite) {
+	withEitherHook(t, func(s *recoveringSite) {
 		s.startWithout()
 		s.supervise()
 		cover := s.config.Nodes["compute-1"]
@@ -234,22 +237,63 @@ func TestHostThatCrashesJustAfterAColdStartIsEvacuated(t *testing.T) {
 	})
 }
 
-func TestLateHostKeepsItsDisksThoughTheClocksDiffer(t *testing.T) {
+// The power fails again before any supervisor has reached Nova. The record then predates the cluster's start.
+func TestLateHostKeepsItsDisksThroughASecondBlackout(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.startWithout()
-		s.config.Started = s.config.Started.Add(-record.MaxClockSkew)
-		s.supervise()
 		s.must(s.fakePower.fenceHost("compute-1"))
+		s.startWithout()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.supervise()
 		time.Sleep(5 * time.Minute)
-		s.expectAllRun()
-		if s.accepted() > 0 {
+		if s.expectAllRun(); s.accepted() > 0 {
 			s.Errorf("%d evacuations", s.accepted())
 		}
 	}, onVolumes)
 }
 
-func TestRestartedSupervisorsEvacuateAHostThatFailsAfterAColdStart(t *testing.T) {
+func TestMemberKeepsItsDisksOnlyIfItHasLeft(t *testing.T) {
+	for _, hasLeft := range []bool{true, false} {
+		withEitherHook(t, func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Member = true })
+			s.setNode("compute-1", cluster.Node{Online: true})
+			s.supervise()
+			s.setNode("compute-1", cluster.Node{Unclean: !hasLeft})
+			s.must(s.fakePower.fenceFor("compute-1", hasLeft))
+			s.setNode("compute-1", cluster.Node{})
+			if r := s.awaitRecord("evacuated", isFinished); r.ShutDown != hasLeft || (r.Skipped > 0) != hasLeft {
+				s.Errorf("%+v", r)
+			}
+		}, onVolumes)
+	}
+}
+
+func TestNothingMovesUntilTheCauseIsKnown(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
+		var answers atomic.Bool
+		options := s.options
+		s.oldHook, s.options = true, func(o *supervisor.Options) {
+			options(o)
+			o.WhyFenced = func(context.Context, string) (record.Cause, error) {
+				if !answers.Load() {
+					return record.CauseUnknown, cluster.ErrUnavailable
+				}
+				return record.HasFailed, nil
+			}
+		}
+		s.supervise()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		time.Sleep(10 * time.Minute)
+		if s.accepted() > 0 || s.pageOf() == "" {
+			s.Errorf("%d evacuations: %+v", s.accepted(), s.record())
+		}
+		answers.Store(true)
+		s.awaitEvacuated(6)
+	})
+}
+
+func TestRestartedSupervisorsEvacuateAHostThatFailsAfterAColdStart(t *testing.T) {
+	withEitherHook(t, func(s *recoveringSite) {
 		s.startWithout()
 		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "start"})
 		s.connect("compute-1")
@@ -257,7 +301,7 @@ func TestRestartedSupervisorsEvacuateAHostThatFailsAfterAColdStart(t *testing.T)
 		time.Sleep(5 * time.Minute)
 		s.endSupervisors()
 		s.must(s.fakePower.fenceHost("compute-1"))
-		s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
+		s.configure("compute-1", func(c *cluster.Cover) { c.Connection = cluster.Connection{} })
 		s.supervise()
 		time.Sleep(5 * time.Minute)
 		if left := s.cloud.OnHost("compute-1"); len(left) > 0 {
@@ -276,7 +320,7 @@ func TestHostThatStaysOffAtAColdStartKeepsItsDisks(t *testing.T) {
 		"the cluster has spared it, and an operator has it fenced": func(s *recoveringSite) {
 			s.park("compute-1", cluster.Left)
 			s.supervise()
-			s.must(s.fakePower.fenceHost("compute-1"))
+			s.must(s.fakePower.fenceFor("compute-1", true))
 		},
 		"an operator holds it at once, and resumes it": func(s *recoveringSite) {
 			s.keepOff = true
@@ -293,7 +337,7 @@ func TestHostThatStaysOffAtAColdStartKeepsItsDisks(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.startWithout()
 				start(s)
 				time.Sleep(20 * time.Minute)

@@ -82,13 +82,12 @@ func (e *evacuator) run() {
 		// The list of instances needs the hypervisor, which the client caches. It repeats a query that has failed here.
 		background.Go(func() { _, _ = e.s.Nova.Hypervisor(working, host) })
 	}
-	if e.fresh && !e.awaitGuard(host) {
+	if !e.awaitCause() || e.fresh && !e.awaitGuard(host) {
 		e.s.ledgers.release(host)
 		e.cancel(nil)
 		background.Wait()
 		return
 	}
-	e.noteIntactIfResumed()
 	e.latency.mark("guard", e.s.Now())
 	engine := e.engine(host, ledger)
 	engine.BeforeFirstPoll = func() {

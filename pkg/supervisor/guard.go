@@ -17,7 +17,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -41,10 +40,6 @@ type guardResult struct {
 	guard blocker
 	// others describes hosts that may have died too.
 	others undetectedFailures
-	// shutDown are the nodes that some supervisor has seen shut down cleanly.
-	shutDown []string
-	// coldStart knows the hosts that the cluster has not reached since its start.
-	coldStart losthosts.ColdStart
 	// at is when the evaluation finished.
 	at time.Time
 }
@@ -62,11 +57,6 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 	if s.Disarmings != nil {
 		group.Go(func() (err error) { g.disarmed, err = s.Disarmings.Disarmed(ctx); return err })
 	}
-	group.Go(func() error {
-		err := s.awaitAccount(ctx)
-		g.shutDown, g.coldStart = s.shutdowns(ctx), s.account().ColdStart
-		return err
-	})
 	var missing blocker
 	var missingErr error // counts only if nothing else blocks
 	group.Go(func() error { missing, missingErr = s.servicesBlocker(ctx); return nil })
@@ -235,13 +225,6 @@ func (e *evacuator) awaitGuard(host string) bool {
 		delay := time.Second
 		begins := fenced.Add(g.others.minDelay)
 		blocked := g.blockerFor(e.stored().Record, host)
-		late := false
-		if err == nil {
-			late, err = e.noteIntact(g)
-		}
-		if late {
-			blocked = cmp.Or(blocked, lifecycle.FencedAtColdStart(e.node()))
-		}
 		if err == nil && !blocked.IsZero() {
 			if err = e.hold(record.HeldByGuard, blocked); err == nil {
 				return false

@@ -139,6 +139,7 @@ func TestAHostThatDoesNotWorkIsNamed(t *testing.T) {
 		"it shuts down": {
 			event: func(s *healthSite) {
 				s.report("storage", "0", "compute-1")
+				s.park("compute-1", cluster.Left)
 				s.shutDown("compute-1")
 				time.Sleep(20 * time.Second)
 			},

@@ -6,18 +6,24 @@ import (
 	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
-// This file remembers which hosts have a gate, because the cluster forgets that when a host fails. The knowledge only
-// decides when an operator is paged: no request and no fencing rests on it.
+// This file remembers which hosts have a gate, because the cluster forgets that when a host fails. The knowledge decides
+// when an operator is paged, and whether a host's departure needs evidence.
 
-// installedGates has the nodes whose gate had announced itself when they were last in service.
+// installedGates has, by node, the version of each gate that had announced itself when its host was last in service.
 type installedGates struct{ nodes sync.Map }
 
 func (g *installedGates) has(node string) bool {
 	_, found := g.nodes.Load(node)
 	return found
+}
+
+func (g *installedGates) announcesDepartures(node string) bool {
+	version, found := g.nodes.Load(node)
+	return found && cluster.AnnouncesDepartures(version.(string))
 }
 
 // watchInstalledGates keeps s.installedGates current until ctx ends.
@@ -27,8 +33,8 @@ func (s *Supervisor) watchInstalledGates(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		for node := range versions {
-			s.installedGates.nodes.Store(node, true)
+		for node, version := range versions {
+			s.installedGates.nodes.Store(node, version)
 		}
 		for node := range s.installedGates.nodes.Range {
 			if node := node.(string); versions[node] == "" && s.isInService(ctx, node) {

@@ -32,7 +32,7 @@ func (s *Supervisor) newKeeper() *parking.Keeper {
 	}
 	return parking.NewKeeper(parking.Options{
 		State: sharedState{s}, Cluster: s.Parking, Disarmings: s.Disarmings, Coverage: s.Coverage, Fencings: s.Fencings,
-		Now: s.Now, Log: s.Log,
+		Lists: s.Lists, AnnouncesDepartures: s.installedGates.announcesDepartures, Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -81,14 +81,6 @@ func (s *Supervisor) account() losthosts.Account {
 		return losthosts.Account{}
 	}
 	return s.monitor.Account()
-}
-
-// awaitAccount waits for the monitor's first result. Only that tells a host that has failed from one that has not.
-func (s *Supervisor) awaitAccount(ctx context.Context) error {
-	if s.monitor == nil {
-		return nil
-	}
-	return s.monitor.AwaitFirstPoll(ctx)
 }
 
 // currentCensus has the monitor renew its result if that is old. It returns nil if there is no monitor.

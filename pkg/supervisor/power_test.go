@@ -24,7 +24,9 @@ import (
 // fakePower switches the power of the simulated hosts. The hook stands in their fencing levels. No call
 // holds the mutex while it sleeps.
 type fakePower struct {
-	w *world
+	// whyFenced is the hook's judgement. Optional.
+	whyFenced func(node string, requested bool) record.Cause
+	w         *world
 
 	mu                   sync.Mutex
 	switchTime           time.Duration     // how long On and Off take
@@ -100,7 +102,7 @@ func (h *fakePower) off(node string, p *process) error {
 	late := h.offReturnDelay
 	h.mu.Unlock()
 	defer time.Sleep(late)
-	return h.fenceHost(node)
+	return h.fenceFor(node, true)
 }
 
 // pressButton powers a host on as its button does: nobody notes it.
@@ -111,10 +113,17 @@ func (h *fakePower) pressButton(node string) {
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "on", Compute: compute}))
 }
 
-// fenceHost fences a host: the host loses its power, and the hook records it and bans it.
-func (h *fakePower) fenceHost(node string) error {
+// fenceHost has the cluster fence a host: the host loses its power, and the hook records it and bans it.
+func (h *fakePower) fenceHost(node string) error { return h.fenceFor(node, false) }
+
+// fenceFor is fenceHost for a fencing that an operator or a supervisor may have requested.
+func (h *fakePower) fenceFor(node string, requested bool) error {
+	cause := record.CauseUnknown
+	if h.whyFenced != nil {
+		cause = h.whyFenced(node, requested)
+	}
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "off"}))
-	if _, _, err := cib.NoteFenced(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}); err != nil {
+	if _, _, err := cib.NoteFencedFor(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}, cause); err != nil {
 		return err
 	}
 	return h.BanRemote(context.Background(), node)

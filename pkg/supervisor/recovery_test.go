@@ -2,6 +2,7 @@ package supervisor_test
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/settings"
@@ -27,6 +29,9 @@ type recoveringSite struct {
 	transitions int
 	nodeLists   map[cluster.NodeList]map[string][]string
 	older       bool // ctl3 runs an older version
+	// oldHook is true if the hook does not say why a host was fenced. history has the fencings, newest first.
+	oldHook bool
+	history []cluster.Fencing
 	// noPowerStatus is true if the fence devices cannot tell whether a machine is on.
 	noPowerStatus  bool
 	absenceTimeout time.Duration
@@ -88,6 +93,44 @@ func (r recovery) Published(_ context.Context, list cluster.NodeList) (all map[s
 	return all, nil
 }
 
+// noParking is a cluster in which a supervisor is too old to unpark hosts. The tests park them by hand.
+type noParking struct{ parking.Cluster }
+
+func (noParking) CanUnpark(context.Context, cluster.View) (bool, error)    { return false, nil }
+func (noParking) Unpark(context.Context, string, cluster.Connection) error { return nil }
+func (noParking) SetAway(context.Context, string, bool) error              { return nil }
+
+func (s *recoveringSite) witness() cluster.Witness {
+	history := func(context.Context) (all []cluster.Fencing, _ error) {
+		s.set(func() { all = s.history })
+		return all, nil
+	}
+	return cluster.Witness{Coverage: s.coverage, View: s.members.View, Published: recovery{s: s}.Published,
+		Requested: cluster.LastRequest(history), Final: true}
+}
+
+func (s *recoveringSite) hook(node string, requested bool) record.Cause {
+	s.set(func() {
+		s.history = slices.Insert(slices.Clone(s.history), 0, cluster.Fencing{Target: node, Requested: requested})
+	})
+	if s.oldHook {
+		return record.CauseUnknown
+	}
+	w := s.witness()
+	w.Final = false
+	cause, _ := w.WhyFenced(s.Context(), node)
+	return cause
+}
+
+// withEitherHook runs a test with a hook that says why a host was fenced, and with an older one.
+func withEitherHook(t *testing.T, test func(s *recoveringSite), configure ...func(*novasim.Config)) {
+	for _, isOld := range []bool{false, true} {
+		t.Run(fmt.Sprint("old hook: ", isOld), func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) { s.oldHook = isOld; test(s) }, configure...)
+		})
+	}
+}
+
 func (s *recoveringSite) clearNodeLists() {
 	s.set(func() {
 		s.nodeLists = map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}}
@@ -118,7 +161,9 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 		s.options = func(o *supervisor.Options) {
 			options(o)
 			o.Recovery, o.Versions, o.AbsenceTimeout = recovery{s, o.Owner}, s.versions, s.absenceTimeout
+			o.Parking, o.Lists, o.WhyFenced = noParking{}, recovery{s, o.Owner}, s.witness().WhyFenced
 		}
+		s.fakePower.whyFenced = s.hook
 		test(s)
 	}, configure...)
 }
@@ -217,7 +262,11 @@ func TestGoneHostIsFencedAfterTenMinutes(t *testing.T) {
 		clean bool
 	}{
 		"a remote node shuts down": {func(s *recoveringSite) { s.shutDown("compute-1") }, true},
-		"a member shuts down":      {func(s *recoveringSite) { s.shutDown("compute-1"); s.setNode("compute-1", cluster.Node{}) }, true},
+		"a member shuts down": {func(s *recoveringSite) {
+			s.configure("compute-1", func(c *cluster.Cover) { c.Member = true })
+			s.shutDown("compute-1")
+			s.setNode("compute-1", cluster.Node{})
+		}, true},
 		"Pacemaker keeps connecting to a dead host": {
 			func(s *recoveringSite) { s.changeHost("compute-1", novasim.HostChange{Power: "off"}) }, false},
 	} {
@@ -282,7 +331,7 @@ func TestShutDownHostThatPacemakerFences(t *testing.T) {
 		"resume": func(s *recoveringSite) error { return s.operator().Resume(s.Context(), "compute-1") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.supervise()
 				s.shutDown("compute-1") // only ctl2 sees that
 				time.Sleep(15 * time.Second)
@@ -309,7 +358,7 @@ func TestNodeListsOutliveARestartOfCorosync(t *testing.T) {
 		s.shutDown("compute-1")
 		time.Sleep(2 * time.Minute)
 		s.clearNodeLists()
-		time.Sleep(2 * time.Minute)
+		time.Sleep(6 * time.Minute)
 		lists, _ := recovery{s: s}.Published(s.Context(), cluster.ShutDownNodes)
 		if !slices.Equal(lists["ctl1"], []string{"compute-1"}) {
 			s.Errorf("shut down: %v", lists)
@@ -318,7 +367,6 @@ func TestNodeListsOutliveARestartOfCorosync(t *testing.T) {
 }
 
 func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
-	offline := cluster.Node{Remote: true}
 	for name, fail := range map[string]func(*recoveringSite){
 		"it is unclean": func(s *recoveringSite) {
 			s.setNode("compute-1", cluster.Node{Remote: true, Unclean: true})
@@ -329,7 +377,7 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 			s.shutDown("compute-1")
 		},
 		"its monitor has failed, and the view is older": func(s *recoveringSite) {
-			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt = time.Now() })
+			s.configure("compute-1", func(c *cluster.Cover) { c.Connection.DroppedAt, c.Connection.State = time.Now(), cluster.Connecting })
 			time.Sleep(time.Second)
 			s.shutDown("compute-1")
 		},
@@ -360,15 +408,12 @@ func TestFailedHostDoesNotCountAsShutDown(t *testing.T) {
 		},
 		"it dies with its controller": func(s *recoveringSite) {
 			s.members.set(func(v *cluster.View) { v.Nodes["ctl4"] = cluster.Node{Unclean: true} })
-			s.shutDown("compute-1")
-		},
-		"only its pacemaker_remote has stopped": func(s *recoveringSite) {
-			s.setProbeResult("compute-1", cluster.Reachable)
-			s.setNode("compute-1", offline)
+			s.setConnection("compute-1", cluster.Node{Remote: true}, func(c *cluster.Connection) { c.State = cluster.Disconnected })
+			s.changeHost("compute-1", novasim.HostChange{Power: "off"})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.supervise()
 				fail(s)
 				time.Sleep(2 * time.Minute)
@@ -661,17 +706,18 @@ func TestHostWithAKeptRecordShutsDown(t *testing.T) {
 func (s *recoveringSite) blackout() {
 	for _, host := range computes {
 		s.changeHost(host, novasim.HostChange{Power: "off"})
-		s.configure(host, func(c *cluster.Cover) { c.Connection.Began = time.Time{} })
+		s.configure(host, func(c *cluster.Cover) { c.Connection.Began, c.Connection.State = time.Time{}, cluster.Disconnected })
 	}
 	time.Sleep(10 * time.Minute)
 	s.clearNodeLists()
-	s.site.mu.Lock()
-	s.config.Started = time.Now()
-	s.site.mu.Unlock()
+	s.set(func() { s.history = nil })
 }
 
 // fenceAll has the cluster fence all compute hosts.
 func (s *recoveringSite) fenceAll() {
+	for _, host := range computes {
+		s.changeHost(host, novasim.HostChange{Power: "off"})
+	}
 	for _, host := range computes {
 		s.must(s.fakePower.fenceHost(host))
 	}
@@ -681,8 +727,9 @@ func slowBoot(c *novasim.Config) { c.BootTime = 4 * time.Minute }
 
 func TestColdStart(t *testing.T) {
 	for name, start := range map[string]func(*recoveringSite){
-		"the supervisors start first": func(s *recoveringSite) { s.supervise(); s.fenceAll() },
-		"the fencings come first":     func(s *recoveringSite) { s.fenceAll(); s.supervise() },
+		"the supervisors start first":      func(s *recoveringSite) { s.supervise(); s.fenceAll() },
+		"the fencings come first":          func(s *recoveringSite) { s.fenceAll(); s.supervise() },
+		"the supervisors start much later": func(s *recoveringSite) { s.fenceAll(); time.Sleep(time.Hour); s.supervise() },
 		"Nova starts half an hour late": func(s *recoveringSite) {
 			s.supervise()
 			s.setNovaDown(true)
@@ -692,7 +739,7 @@ func TestColdStart(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
+			withEitherHook(t, func(s *recoveringSite) {
 				s.blackout()
 				start(s)
 				for range 60 {
@@ -724,7 +771,6 @@ func TestColdStartVetoes(t *testing.T) {
 		"an older supervisor": {only(withOlderSupervisor), nil},
 		"maintenance mode":    {only(inMaintenanceMode), nil},
 		"the hosts were connected": {func(s *recoveringSite) {
-			s.config.Started = time.Now()
 			s.supervise()
 			s.fenceAll()
 		}, nil},
@@ -732,21 +778,13 @@ func TestColdStartVetoes(t *testing.T) {
 			s.blackout()
 			for _, host := range computes {
 				s.changeHost(host, novasim.HostChange{Power: "on", Compute: "start", ResumeGuests: new(true)})
+				s.connect(host)
 			}
 			s.supervise()
+			for _, host := range computes {
+				s.configure(host, func(c *cluster.Cover) { c.Connection = cluster.Connection{} })
+			}
 			s.fenceAll()
-		}, nil},
-		"the cluster has been running for long": {func(s *recoveringSite) {
-			s.blackout()
-			s.supervise()
-			time.Sleep(50 * time.Minute)
-			s.fenceAll()
-		}, nil},
-		"the supervisors start much later": {func(s *recoveringSite) {
-			s.blackout()
-			s.fenceAll()
-			time.Sleep(50 * time.Minute)
-			s.supervise()
 		}, nil},
 		"the hosts were fenced before the blackout": {func(s *recoveringSite) { s.fenceAll(); s.blackout(); s.supervise() }, nil},
 		"it is disarmed":         {only(disarm), others},

@@ -40,6 +40,13 @@ func (st sharedState) Ban(ctx context.Context, node string) error {
 	return st.s.Power.BanRemote(ctx, node)
 }
 
+func (st sharedState) Unparked() []string {
+	if st.s.keeper == nil {
+		return nil
+	}
+	return st.s.keeper.Unparked()
+}
+
 func (st sharedState) GuardHolds(ctx context.Context) (bool, error) { return st.s.guardHolds(ctx) }
 
 func (st sharedState) GuardWouldHold(ctx context.Context, host string) (bool, error) {

@@ -102,6 +102,9 @@ type Options struct {
 	// Coverage returns how the cluster's configuration gets fenced hosts recorded. Optional: without it, the supervisor
 	// does not monitor hosts that have no record.
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
+	// WhyFenced is that of a cluster.Witness that is Final. Optional: without it, a host has failed unless its record says
+	// otherwise.
+	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
 	// Uptime returns for how long a host's machine has been running. Optional.
 	Uptime func(ctx context.Context, host string) (time.Duration, error)
 	// Attribute returns the values of a transient node attribute, by node. Optional.
@@ -114,6 +117,8 @@ type Options struct {
 	Recovery losthosts.Recovery
 	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.
 	Parking parking.Cluster
+	// Lists publishes what the parking sees, for the hook. Optional.
+	Lists parking.Lists
 	// Roster reads which hosts are in maintenance. Optional.
 	Roster func(ctx context.Context) (parking.Roster, error)
 	// Observer is optional.

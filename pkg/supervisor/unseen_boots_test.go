@@ -93,7 +93,7 @@ func TestNewSupervisorPagesForAHostThatIsOffWithGuestsDown(t *testing.T) {
 				s.shutDown("compute-1")
 				time.Sleep(5 * time.Minute)
 				s.supervise()
-				s.expectListed("compute-1 unfenced lost")
+				s.expectListed("compute-1 unfenced shut_down")
 			}, configure...)
 		})
 	}

@@ -229,7 +229,6 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 	}
 	account := w.s.account()
 	h.AwaitedAttribute = w.s.awaitedAttribute(r.NodeName())
-	h.FencedAtColdStart = r.Late || account.ColdStart.HasFenced(r.Record)
 	h.OtherVetoes = account.Vetoes[r.NodeName()] & (permit.ConnectionStopped | permit.Disabled) // the rest is newer here
 	// An operator may have held another record of the host.
 	for _, same := range now.byHost[h.Match.Service.Host] {

@@ -32,22 +32,6 @@ func (p *process) PowerStatus(context.Context, string) (cluster.PowerStatus, err
 	return cluster.PowerUnknown, p.awaitRunnable()
 }
 
-func (p *process) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
-	err := p.awaitRunnable()
-	if err == nil && list == cluster.ShutDownNodes { // this cluster has no cold start
-		p.w.shutdowns.Store(p.node.name, nodes)
-	}
-	return err
-}
-
-func (p *process) Published(context.Context, cluster.NodeList) (map[string][]string, error) {
-	all := map[string][]string{}
-	for controller, nodes := range p.w.shutdowns.Range {
-		all[controller.(string)] = nodes.([]string)
-	}
-	return all, p.awaitRunnable()
-}
-
 func (*process) AgentError(context.Context, string, string) string { return "" }
 
 // NoteHealthFencing is never called: these hosts have no health attributes.

@@ -72,6 +72,7 @@ type site struct {
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
 	noRevisions, noDisabling, noCatchUp         bool
+	noCause, noLists, noEvidence                bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
@@ -167,8 +168,7 @@ func (s *site) runCluster() {
 		for _, name := range due {
 			s.log("the cluster fences %s", name)
 			s.checkFencingByCluster(name)
-			s.checkCrash(name)
-			s.fenceHost(name)
+			s.fenceFor(name, false)
 		}
 	}
 }
@@ -273,10 +273,14 @@ func (s *site) stoppedFor(i novasim.InstanceState) time.Duration {
 	return s.clock(novaClock)().Sub(history.LastStopByNova(actions).Timestamp())
 }
 
-// fenceHost cuts a host's power, and runs the hook, which reaches Nova only sometimes.
-func (s *site) fenceHost(name string) {
+// fenceHost fences a host at the request of an operator or a supervisor.
+func (s *site) fenceHost(name string) { s.fenceFor(name, true) }
+
+// fenceFor cuts a host's power, and runs the hook, which reaches Nova only sometimes.
+func (s *site) fenceFor(name string, requested bool) {
 	ctx, about := context.Background(), s.nth("fencing "+name)
 	at := siteControllers[int(s.chance(about)*controllers)]
+	cause := s.whyFenced(about, name, requested)
 	novaRuns := false
 	s.locked(func() {
 		h := s.compute(name)
@@ -284,9 +288,9 @@ func (s *site) fenceHost(name string) {
 		s.setPower(h, false, 0)
 		h.setLink(offline)
 		h.banned, novaRuns = !h.member, s.novaRuns()
-		h.fenced, h.closed, h.leftAt = true, false, time.Time{}
+		h.fenced, h.closed, h.leftAt, h.diedInMidMessage = true, false, time.Time{}, false
 	})
-	stored, _, err := cib.NoteFenced(ctx, s.records, name, "", record.Stamp{At: s.clock(at)(), By: at})
+	stored, _, err := cib.NoteFencedFor(ctx, s.records, name, "", record.Stamp{At: s.clock(at)(), By: at}, cause)
 	if err != nil {
 		s.t.Error(err)
 	}
@@ -299,10 +303,47 @@ func (s *site) fenceHost(name string) {
 		}
 	}
 	s.locked(func() {
-		s.fencings = slices.Insert(s.fencings, 0, cluster.Fencing{Target: name, Completed: time.Now()})
+		s.fencings = slices.Insert(s.fencings, 0, cluster.Fencing{Target: name, Completed: time.Now(), Requested: requested})
 		s.transition()
 		s.sendAlert(func(string) bool { return true }, true)
 	})
+}
+
+// whyFenced is the hook's judgement. Now and then the hook is an older one, or one of its queries fails.
+func (s *site) whyFenced(about, name string, requested bool) record.Cause {
+	var coverage cluster.Coverage
+	var view cluster.View
+	lists, crashed := emptyNodeLists(), false
+	s.locked(func() {
+		h := s.compute(name)
+		coverage, view, crashed = s.coverage(), s.view(), !h.member && !requested && h.droppedAt.Equal(h.linkSince)
+		for list := range lists {
+			lists[list] = maps.Clone(s.nodeLists[list])
+		}
+	})
+	fails := func(query string) error {
+		if s.chance("hook's "+query+" "+about) < 0.05 {
+			return cluster.ErrUnavailable
+		}
+		return nil
+	}
+	cause, _ := cluster.Witness{
+		Coverage: func(context.Context) (cluster.Coverage, error) { return coverage, fails("coverage") },
+		View:     func(context.Context) (cluster.View, error) { return view, fails("view") },
+		Published: func(_ context.Context, list cluster.NodeList) (map[string][]string, error) {
+			return lists[list], fails(string(list))
+		},
+		Requested: func(context.Context, string) (cluster.Answer, error) {
+			return cluster.AnswerOf(requested), fails("history")
+		},
+	}.WhyFenced(context.Background(), name)
+	if s.noCause {
+		return record.HasFailed
+	}
+	if crashed && (cause == record.HadLeft || cause == record.WasLate) {
+		s.violate("%s has crashed, and counts as shut down", name)
+	}
+	return cause
 }
 
 func (s *site) novaRuns() bool { return !s.clusterDown && time.Now().After(s.novaDownUntil) }

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -32,6 +31,8 @@ type departure struct {
 	// itself, or the alert has reached a supervisor.
 	leftAt  time.Time
 	noticed bool
+	// diedInMidMessage is true from such a crash until the host's fencing.
+	diedInMidMessage bool
 	// wasOffBeforeSite is true if the host had been shut down for long when the site lost its power.
 	wasOffBeforeSite bool
 }
@@ -63,21 +64,6 @@ func (h *siteHost) showsOldStop() bool {
 // cleanly offline once its connection has been stopped, however long the fencing takes.
 func (h *siteHost) seemsUnclean() bool {
 	return h.link == unclean && (h.member || !h.droppedAt.Equal(h.linkSince) || time.Since(h.linkSince) < time.Second/4)
-}
-
-// checkCrash notes a violation if a host whose monitor has failed is about to be kept off like one that has shut down.
-func (s *site) checkCrash(name string) {
-	mistaken := false
-	s.locked(func() {
-		h := s.compute(name)
-		crashed := !h.member && h.droppedAt.Equal(h.linkSince)
-		for controller := range s.running {
-			mistaken = mistaken || crashed && slices.Contains(s.nodeLists[cluster.ShutDownNodes][controller], name)
-		}
-	})
-	if mistaken {
-		s.violate("%s has crashed, and counts as shut down", name)
-	}
 }
 
 // depart has a connected host leave cleanly. With the compute package it parks itself first. The caller has locked the
@@ -206,12 +192,12 @@ func (p *siteProcess) Park(_ context.Context, node string) error {
 	crashed := false
 	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
-			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop()
+			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop() || h.diedInMidMessage
 			s.configurationChanged()
 		}
 	})
 	if crashed {
-		p.s.violate("%s parks %s, which has died with its controller", p.node, node)
+		p.s.violate("%s parks %s, which has crashed", p.node, node)
 	}
 	return err
 }

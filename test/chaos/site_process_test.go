@@ -44,7 +44,9 @@ func (s *site) start(node string) {
 	o := supervisor.Options{
 		Settings: settings.Settings{Policy: evacuate.DefaultPolicy, Guard: settings.Guard{Share: 50}, Refence: !s.gated},
 		Owner:    node, Records: siteRecords{s.records, p}, Members: p, Nova: p, Power: p, Disarmings: s.records,
-		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p,
+		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p, Lists: p, GateVersions: p.gateVersions,
+		WhyFenced: cluster.Witness{Coverage: p.Coverage, View: p.View, Published: p.Published,
+			Requested: cluster.LastRequest(p.Fencings), Final: true}.WhyFenced,
 		Now: s.clock(node), Machine: node, Log: logrus.NewEntry(logger),
 	}
 	if !s.noParking {
@@ -187,19 +189,36 @@ func (p *siteProcess) Reboot(ctx context.Context, id string) error {
 
 func (p *siteProcess) Quorum(context.Context) (bool, error) { return true, p.call("quorum") }
 
-func (p *siteProcess) View(context.Context) (cluster.View, error) {
+func (p *siteProcess) View(context.Context) (v cluster.View, err error) {
+	err = p.inCluster("view", func(s *site) { v = s.view() })
+	return v, err
+}
+
+// view returns what crm_mon shows. The caller has locked the site.
+func (s *site) view() cluster.View {
 	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}
-	return v, p.inCluster("view", func(s *site) {
-		v.Maintenance = s.shows(maintenanceMode, "")
-		for _, controller := range siteControllers {
-			v.Nodes[controller] = cluster.Node{Online: true}
-			if s.running[controller] != nil {
-				v.Supervisors[controller] = true
-			}
+	v.Maintenance = s.shows(maintenanceMode, "")
+	for _, controller := range siteControllers {
+		v.Nodes[controller] = cluster.Node{Online: true}
+		if s.running[controller] != nil {
+			v.Supervisors[controller] = true
 		}
+	}
+	for _, h := range s.computes {
+		v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.seemsUnclean(),
+			Standby: s.shows(standby, h.name)}
+	}
+	return v
+}
+
+// gateVersions has the hosts with the compute package, while the cluster is connected to them.
+func (p *siteProcess) gateVersions(context.Context) (map[string]string, error) {
+	versions := map[string]string{}
+	return versions, p.inCluster("gate versions", func(s *site) {
 		for _, h := range s.computes {
-			v.Nodes[h.name] = cluster.Node{Remote: !h.member, Online: h.link == connected || h.link == connecting, Unclean: h.seemsUnclean(),
-				Standby: s.shows(standby, h.name)}
+			if s.packaged && !s.noEvidence && h.link == connected {
+				versions[h.name] = "0.4.0"
+			}
 		}
 	})
 }
@@ -223,28 +242,32 @@ func (p *siteProcess) Fencings(context.Context) (all []cluster.Fencing, err erro
 	return all, err
 }
 
-// Coverage has the times of the CIB's status, which each controller writes by its own clock.
-func (p *siteProcess) Coverage(context.Context) (cluster.Coverage, error) {
-	c := cluster.Coverage{Nodes: map[string]cluster.Cover{}}
-	by := p.s.stamp
-	err := p.inCluster("coverage", func(s *site) {
-		c.Started = slices.MinFunc([]time.Time{by("ctl1", s.startedAt), by("ctl2", s.startedAt), by("ctl3", s.startedAt)}, time.Time.Compare)
-		for _, h := range s.computes {
-			connection := h.connection()
-			if s.noDrops {
-				connection.DroppedAt = time.Time{}
-			}
-			if !s.noRevisions && !h.member {
-				connection.Revision = h.revision
-			}
-			connection.Stopped, connection.Began = s.shows(stoppedConnection, h.name), by("ctl2", h.connectedAt)
-			c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true, Connection: connection}
-			if h.away {
-				c.Away = append(c.Away, h.name)
-			}
-		}
-	})
+func (p *siteProcess) Coverage(context.Context) (c cluster.Coverage, err error) {
+	err = p.inCluster("coverage", func(s *site) { c = s.coverage() })
 	return c, err
+}
+
+// coverage has the times of the CIB's status, which each controller writes by its own clock. The caller has locked the site.
+func (s *site) coverage() cluster.Coverage {
+	c := cluster.Coverage{Nodes: map[string]cluster.Cover{}}
+	for _, h := range s.computes {
+		connection := h.connection()
+		if s.noDrops {
+			connection.DroppedAt = time.Time{}
+		}
+		if !s.noRevisions && !h.member {
+			connection.Revision = h.revision
+		}
+		connection.Stopped = s.shows(stoppedConnection, h.name)
+		if isErased := !h.member && h.link == unclean && !h.droppedAt.Equal(h.linkSince); !isErased { // by failed starts
+			connection.Began = s.stamp("ctl2", h.connectedAt)
+		}
+		c.Nodes[h.name] = cluster.Cover{Plug: h.name, Hooked: true, Member: h.member, StaysOff: true, Connection: connection}
+		if h.away {
+			c.Away = append(c.Away, h.name)
+		}
+	}
+	return c
 }
 
 func (p *siteProcess) Probe(_ context.Context, node string) (cluster.ProbeResult, error) {
@@ -343,7 +366,11 @@ func (p *siteProcess) Reconnect(context.Context) error {
 }
 
 func (p *siteProcess) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
-	return p.inCluster("publish "+string(list), func(s *site) { s.nodeLists[list][p.node] = nodes })
+	return p.inCluster("publish "+string(list), func(s *site) {
+		if s.nodeLists[list][p.node] = nodes; s.noLists {
+			s.nodeLists[list][p.node] = []string{p.node}
+		}
+	})
 }
 
 func (p *siteProcess) Published(_ context.Context, list cluster.NodeList) (all map[string][]string, err error) {

@@ -48,7 +48,7 @@ var siteFaults = []struct {
 	{"a host updates its firmware", (*site).updateFirmware},
 	{"a shutdown stalls", (*site).stallShutdown},
 	{"pacemaker_remote restarts", (*site).restartDaemon},
-	{"a host crashes", (*site).crash},
+	{"a host crashes", (*site).crashAtAnyMoment},
 	{"a host crashes, and Pacemaker keeps connecting", (*site).crashUnnoticed},
 	{"a blackout", (*site).blackout},
 	{"RabbitMQ stops", (*site).stopBroker},
@@ -246,6 +246,21 @@ func (s *site) crash(_ string, h *siteHost) {
 	})
 }
 
+// crashAtAnyMoment is crash. A host with the compute package may die in the middle of a message to its controller, whose
+// pacemaker-controld hangs and is restarted. No failure of the connection is recorded then.
+func (s *site) crashAtAnyMoment(about string, h *siteHost) {
+	s.crash(about, h)
+	s.locked(func() {
+		isInService := !h.member && h.link == connected && h.parked == cluster.NotParked && !s.clusterDown
+		if s.packaged && isInService && time.Since(h.linkSince) > 10*time.Minute && s.chance("mid-message "+about) < 0.3 {
+			s.faults["a host dies in the middle of a message"]++
+			h.setLink(connecting)
+			h.giveUpAt, h.diedInMidMessage = time.Now().Add(connectTime), true
+			s.sendAlert(func(string) bool { return true }, false)
+		}
+	})
+}
+
 // crashUnnoticed is the death of a remote node together with the controller that held its connection. Its failed
 // connections expire before Pacemaker has tried all others.
 func (s *site) crashUnnoticed(about string, h *siteHost) {
@@ -282,7 +297,7 @@ func (s *site) blackout(about string, _ *siteHost) {
 			if s.packaged && s.chance("UPS "+about) < 0.5 && h.link == connected && h.power && !h.member {
 				h.parked = cluster.Left
 			}
-			h.closed, h.fenced, h.leftAt = false, false, time.Time{}
+			h.closed, h.fenced, h.leftAt, h.diedInMidMessage = false, false, time.Time{}, false
 			s.abandonStopped(h, 0)
 			s.stopLibvirtFirst(h) // a UPS has the hosts shut down
 			s.setPower(h, false, 0)
@@ -580,7 +595,10 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		{"the probes of a silent host", func(s *site) { s.noProbes = true }, "which is healthy", 46},
 		{"the vetoes that the cluster shows", func(s *site) { s.noVetoes = true }, "despite a veto", 7},
 		{"parking by the supervisors", func(s *site) { s.noParking, s.packaged = true, false }, "which has left cleanly", 9},
-		{"the failure of a connection's monitor", func(s *site) { s.noDrops, s.noParking = true, true }, "counts as shut down", 134},
+		{"the failure of a connection's monitor", func(s *site) { s.noDrops, s.packaged = true, false }, "which has crashed", 1},
+		{"the cause of a fencing", func(s *site) { s.noCause = true }, "has lost its disk", 1},
+		{"the list of reached nodes", func(s *site) { s.noLists = true }, "for late", 1},
+		{"the evidence of a departure", func(s *site) { s.noEvidence, s.packaged = true, true }, "which has crashed", 1},
 		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 6},
 		{"the revision of a connection", func(s *site) { s.noRevisions, s.packaged = true, true }, "about to stop", 8},
 		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 12},

@@ -91,13 +91,11 @@ type world struct {
 	splitRecord         map[string]bool // hosts whose fencings are spread over several records
 	databaseDown        *atomic.Bool    // whether the cell's database is down
 	stall               stall
-	// shutdowns has the nodes that each controller has published as shut down.
-	shutdowns  sync.Map
-	trace      []event
-	violations []string // violations that the cloud does not know of
-	crashes    int
-	verbose    bool
-	day        *day // nil: the run has dense faults, or a scenario
+	trace               []event
+	violations          []string // violations that the cloud does not know of
+	crashes             int
+	verbose             bool
+	day                 *day // nil: the run has dense faults, or a scenario
 }
 
 // chance is a number in [0,1) that depends on the seed and on what it is for, and not

@@ -1,0 +1,43 @@
+package record
+
+import "github.com/nova-evac/nova-evac/pkg/timing"
+
+// Cause is why a host was fenced. Only a host that has failed may lose a local disk.
+type Cause int
+
+const (
+	// CauseUnknown leaves the decision to the record's next owner.
+	CauseUnknown Cause = iota
+	// HasFailed is the usual cause.
+	HasFailed
+	// HadLeft is recorded as Record.ShutDown.
+	HadLeft
+	// WasLate is recorded as Record.Late.
+	WasLate
+)
+
+// HasCause reports whether it is decided why the host was fenced. Older versions do not write Record.CauseIn, and decide
+// before they list the instances.
+func (r Record) HasCause() bool {
+	isPastListing := r.Total > 0 || r.Phase == Evacuated || r.Phase == Returning
+	return r.CauseIn > 0 && r.CauseIn == r.Gen || r.KeepsLocalDisks() || isPastListing
+}
+
+// WithCause returns the record with the cause of its fencing, unless it has one. A late host without an owner is held, so
+// that it can be powered on with all its instances.
+func (r Record) WithCause(cause Cause) Record {
+	if cause == CauseUnknown || r.HasCause() {
+		return r
+	}
+	r.CauseIn, r.ShutDown, r.Late = r.Gen, cause == HadLeft, cause == WasLate
+	if r.Late && r.Hold == "" && r.Owner == "" {
+		r.Hold, r.Status = HeldByGuard, Join(FencedAtColdStart(r.NodeName()))
+	}
+	return r
+}
+
+// FencedAtColdStart reports that the cluster has fenced a host that was late at its start.
+func FencedAtColdStart(node string) Message {
+	return NoActionNeeded(ReasonBooting, "The cluster has fenced "+node+" at its own start, probably while it was booting.",
+		"It keeps its instances, and is powered on again.").Unless(timing.MaxBoot, "nova-evac check")
+}
