@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/prefetch"
 )
 
 // Obstacle is something that shows that an instance's next evacuation would fail. Such an attempt is not harmless: it
@@ -86,7 +86,7 @@ func (e *Engine) queryVolumes(ctx context.Context, volumes []string) (map[string
 }
 
 // prefetchVolumes begins the query of the first check, which covers all instances. result is nil if there is none to
-// make. stop is as in loop.Prefetch.
+// make. stop is as in prefetch.Start.
 func (e *Engine) prefetchVolumes(ctx context.Context, servers []nova.Server) (result volumeQuery, stop func()) {
 	var volumes []string
 	if e.obstacles == nil {
@@ -97,7 +97,7 @@ func (e *Engine) prefetchVolumes(ctx context.Context, servers []nova.Server) (re
 	if len(volumes) == 0 {
 		return nil, func() {}
 	}
-	return loop.Prefetch(ctx, func(ctx context.Context) (map[string]nova.VolumeStatus, error) {
+	return prefetch.Start(ctx, func(ctx context.Context) (map[string]nova.VolumeStatus, error) {
 		return e.queryVolumes(ctx, volumes)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/prefetch"
 )
 
 // Servers lists the instances on a host, across projects, except soft-deleted ones. The list is complete, but some
@@ -119,7 +119,7 @@ func showEach(ctx context.Context, ids []string, show func(context.Context, stri
 
 // listing fetches both lists of a host's instances concurrently.
 func (c *Client) listing(ctx context.Context, r request, host string) (l Listing, err error) {
-	onHost, stop := loop.Prefetch(ctx, func(ctx context.Context) ([]string, error) { return c.InstanceIDsOn(ctx, host) })
+	onHost, stop := prefetch.Start(ctx, func(ctx context.Context) ([]string, error) { return c.InstanceIDsOn(ctx, host) })
 	defer stop()
 	if l.Servers, err = c.serversAsListed(ctx, r, host); err != nil {
 		return l, err

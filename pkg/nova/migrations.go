@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/prefetch"
 )
 
 // Status is the status of a migration record, as Nova reports it.
@@ -148,7 +148,7 @@ func (c *Client) completeMigrations(
 	ofEvacuations := host != "" && query.Get("migration_type") == "evacuation"
 	if _, hasSome := c.evacuated.Load(host); ofEvacuations && !hasSome {
 		var stop func()
-		confirm, stop = loop.Prefetch(ctx, listUnpaged)
+		confirm, stop = prefetch.Start(ctx, listUnpaged)
 		defer stop()
 	}
 	records, empty, err := c.migrations(ctx, paged, since, enough)

@@ -1,10 +1,11 @@
-package loop
+// Package prefetch runs a query in the background, beside those that it does not depend on.
+package prefetch
 
 import "context"
 
-// Prefetch begins a query in the background. result waits for it. stop cancels it if it is still running, and waits for
+// Start begins a query in the background. result waits for it. stop cancels it if it is still running, and waits for
 // its end.
-func Prefetch[T any](
+func Start[T any](
 	ctx context.Context, query func(context.Context) (T, error),
 ) (result func() (T, error), stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
