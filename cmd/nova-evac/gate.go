@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // gatePollInterval is the time between two polls of the gate.
@@ -31,7 +32,9 @@ func gateCommand() *cli.Command {
 			"and it must not\n" +
 			"start; 5 timeout, and the host's state is unknown. Once the gate has opened in this boot, " +
 			"it also opens if\n" +
-			"the state is unknown and nothing suggests a fencing.",
+			"the state is unknown and nothing suggests a fencing. Its first opening in a boot also waits, " +
+			"for ten minutes\n" +
+			"at most, until a supervisor has recorded that boot.",
 		Flags: append(parameterFlags(config.Login, "records", "host"), newFlag(stateDir),
 			durationFlag("timeout", "maximum `TIME` to wait, such as 10m; 0 waits indefinitely"),
 			durationFlag("open-if-unknown", "open the gate after this `TIME` if neither the cluster nor Nova can be "+
@@ -73,7 +76,11 @@ func gateCommand() *cli.Command {
 			}
 			g.Notify = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
 			ctx := c.Context
-			if limit := durationOf(c, "timeout"); limit > 0 {
+			limit := durationOf(c, "timeout")
+			if g.Attest != nil && (limit == 0 || limit > timing.BootRecordWait) { // the wait must not fail a start
+				g.Boot = &agent.BootWait{Report: cluster.ReportBoot, Withdraw: cluster.WithdrawBoot}
+			}
+			if limit > 0 {
 				var cancel context.CancelFunc
 				ctx, cancel = context.WithTimeout(ctx, limit)
 				defer cancel()

@@ -67,6 +67,8 @@ type Gate struct {
 	// Attest reports to the cluster whether the gate is holding nova-compute back. Without this attestation, no
 	// instance is evacuated from a host that is on. Attest is nil if there is no cluster.
 	Attest func(ctx context.Context, holds bool) error
+	// Boot has the first opening in a boot wait for the boot's record. It may be nil, and needs Stamp.
+	Boot *BootWait
 	// Notify is called with the reason for waiting whenever it changes, and with warnings.
 	Notify func(string)
 
@@ -105,6 +107,16 @@ func (g Gate) Wait(ctx context.Context) error {
 	var heldAt time.Time
 	stampRevoked := false // the stamp should be gone, but could not be removed
 	guestsMayRun := g.Stamp.guestsMayRun()
+	notify := func(message string) {
+		if message != lastMessage && message != "" && ctx.Err() == nil {
+			lastMessage = message
+			g.Notify(message)
+		}
+	}
+	boot, awaitsBootRecord := g.Stamp.bootName(), g.Boot != nil && !guestsMayRun
+	if awaitsBootRecord {
+		defer g.Boot.end(ctx)
+	}
 	for {
 		state, err := g.poll(ctx)
 		reason := state.reason
@@ -123,6 +135,18 @@ func (g Gate) Wait(ctx context.Context) error {
 		switch {
 		case err != nil && ctx.Err() != nil && lastErr != nil:
 			return lastErr // this poll was interrupted, so its error means nothing
+		case err == nil && reason == "" && awaitsBootRecord && boot != "" && heldBy == nil && state.bootIsUnrecorded:
+			var notice string
+			awaitsBootRecord, notice = g.Boot.Poll(ctx, boot, state.view)
+			notify(notice)
+			if !awaitsBootRecord {
+				continue // a supervisor may have restored a record that holds the gate
+			}
+			lastErr, unknownSince = fmt.Errorf("%w: its boot has no record yet", ErrHeld), time.Now()
+			if !sleep(ctx, ticker) {
+				return lastErr
+			}
+			continue
 		case err == nil && reason == "":
 			g.open(ctx, true)
 			return nil
@@ -150,16 +174,20 @@ func (g Gate) Wait(ctx context.Context) error {
 		default:
 			err = fmt.Errorf("%w: %w", ErrUnknown, err)
 		}
-		if text := err.Error(); text != lastMessage && ctx.Err() == nil {
-			lastMessage = text
-			g.Notify(strings.TrimSuffix(text, ".") + ". " + g.advice(err, heldBy, state))
-		}
-		lastErr = err
-		select {
-		case <-ctx.Done():
+		notify(strings.TrimSuffix(err.Error(), ".") + ". " + g.advice(err, heldBy, state))
+		if lastErr = err; !sleep(ctx, ticker) {
 			return err
-		case <-ticker.C:
 		}
+	}
+}
+
+// sleep waits for the next tick, and returns false if ctx ends first.
+func sleep(ctx context.Context, ticker *time.Ticker) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-ticker.C:
+		return true
 	}
 }
 
@@ -256,6 +284,9 @@ type gateState struct {
 	record *cib.Stored // nil if the reason comes from Nova
 	// awaitsRelease is Nova's name of the host, if checkStart keeps its gate closed.
 	awaitsRelease string
+	// bootIsUnrecorded is true if the records could be read, and none returns the host to service. view is valid then.
+	bootIsUnrecorded bool
+	view             cluster.View
 }
 
 // poll determines the gate's state from the records, and falls back to Nova.
@@ -289,10 +320,13 @@ func (g Gate) pollRecords(ctx context.Context) (gateState, error) {
 		return gateState{}, err
 	}
 	state, err := g.match(ctx, view, all)
-	if err != nil || state.reason != "" || g.Nova == nil {
-		return state, err
+	if err == nil && state.reason == "" && g.Nova != nil {
+		lost, err := g.checkLostRecord(ctx, all)
+		if err != nil || lost.reason != "" {
+			return lost, err
+		}
 	}
-	return g.checkLostRecord(ctx, all)
+	return state, err
 }
 
 // staleRecordsSuggestFencing reports whether records that cannot be trusted would keep the gate closed. They prove
@@ -317,30 +351,34 @@ func (g Gate) match(ctx context.Context, view cluster.View, all []cib.Stored) (g
 		}
 	}
 	node, allOnOtherNodes := hostname.NodeOf(nodes, names...), true
+	open := gateState{bootIsUnrecorded: true, view: view}
 	var unfinished []cib.Stored
 	for _, r := range all {
-		if r.Err == nil && !r.HoldsGate() {
-			continue
-		}
 		recordNode := hostname.NodeOf(nodes, r.NodeName())
-		if slices.ContainsFunc(names, hostname.Of(r.Record).Matches) || node != "" && recordNode == node {
+		isOwn := slices.ContainsFunc(names, hostname.Of(r.Record).Matches) || node != "" && recordNode == node
+		switch {
+		case r.Err == nil && !r.HoldsGate():
+			open.bootIsUnrecorded = open.bootIsUnrecorded && (!isOwn || r.AwaitsGuests() || r.Owner != "")
+		case isOwn:
 			return closedBy(r), nil
-		}
-		if r.Err != nil || r.Unfinished() {
+		case r.Err != nil || r.Unfinished():
 			unfinished, allOnOtherNodes = append(unfinished, r), allOnOtherNodes && recordNode != ""
 		}
 	}
 	if len(unfinished) == 0 {
-		return gateState{}, nil // no record could be this host's
+		return open, nil // no record could be this host's
 	}
 	// No unfinished record bears one of this host's names. That suffices only if this host can be identified.
 	if g.Nova != nil {
-		if state, known, err := g.matchInNova(ctx, names, unfinished); known || err != nil {
-			return state, err
+		switch state, known := g.matchInNova(ctx, names, unfinished); {
+		case state.reason != "":
+			return state, nil
+		case known:
+			return open, nil
 		}
 	}
 	if node != "" && allOnOtherNodes {
-		return gateState{}, nil // this host is a known node, and all records belong to other nodes
+		return open, nil // this host is a known node, and all records belong to other nodes
 	}
 	return gateState{}, suspectedFencing{fmt.Errorf("%s matches no record and no cluster node, and %s, "+
 		"which may be this host, is being evacuated: set the gate's host parameter to this host's name in Nova",
@@ -358,11 +396,10 @@ func closedBy(r cib.Stored) gateState {
 
 // matchInNova uses Nova's host names to determine whether one of the records is this host's. known is false if Nova
 // does not know this host, or the host of one of the records.
-func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Stored) (
-	state gateState, known bool, err error) {
+func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Stored) (state gateState, known bool) {
 	services, err := g.Nova.Services(ctx)
 	if err != nil {
-		return gateState{}, false, nil // the cluster may still identify the host
+		return gateState{}, false // the cluster may still identify the host
 	}
 	hosts := hostname.NewDirectory(services, "", history.Clock{})
 	for _, name := range names {
@@ -375,13 +412,13 @@ func (g Gate) matchInNova(ctx context.Context, names []string, records []cib.Sto
 			recordMatch := hosts.Of(r.Record)
 			switch {
 			case slices.Contains(recordMatch.Names(), m.Service.Host):
-				return closedBy(r), true, nil
+				return closedBy(r), true
 			case recordMatch.State != hostname.Unique:
 				known = false
 			}
 		}
 	}
-	return gateState{}, known, nil
+	return gateState{}, known
 }
 
 // pollNova determines the gate's state from Nova. The gate is closed if nova-evac has forced the host down, and

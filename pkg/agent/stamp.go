@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -51,6 +52,18 @@ func (s *Stamp) boot() (string, error) {
 		return "", fmt.Errorf("%s does not identify this boot", s.proc)
 	}
 	return bootID + " " + fields[startTime] + "\n", nil
+}
+
+// bootName returns a short name of the current boot, or "" if that is unknown. s may be nil.
+func (s *Stamp) bootName() string {
+	if s == nil {
+		return ""
+	}
+	boot, err := s.boot()
+	if err != nil {
+		return ""
+	}
+	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(boot+s.path)))
 }
 
 // isCurrent reports whether the stamp was written in this boot, by root or this user.

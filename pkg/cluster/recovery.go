@@ -35,6 +35,12 @@ const (
 	ReachedNodes NodeList = "nova-evac-reached"
 )
 
+// Lists holds each controller's lists. Recovery implements it.
+type Lists interface {
+	Publish(ctx context.Context, list NodeList, nodes []string) error
+	Published(ctx context.Context, list NodeList) (map[string][]string, error)
+}
+
 // Publish replaces this controller's list.
 func (r Recovery) Publish(ctx context.Context, list NodeList, nodes []string) error {
 	return Attribute(list).Set(ctx, r.Node, strings.Join(nodes, ","))

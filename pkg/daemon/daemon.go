@@ -99,8 +99,10 @@ func (d Daemon) Run(ctx context.Context) error {
 		}
 	})
 	if inCluster {
+		yes := func() string { return "yes" }
+		attributes.Go(func() { cluster.RecordsBootsAttribute.Keep(ctx, node, yes, s.Changes) })
+		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, yes, s.Changes) })
 		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }, s.Changes) })
-		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, func() string { return "yes" }, s.Changes) })
 	}
 	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
 	group.Go(func() error { events.run(ctx); return nil })

@@ -55,19 +55,7 @@ func LeftOff(i nova.Server, actions []nova.Action, outage FencingTime) bool {
 	case i.VMState == "stopped":
 		return ReadPower(actions, outage).StoppedByCrash
 	}
-	return i.VMState == "active" || FailedToResume(i, actions, outage) || FailedShortlyBefore(i, actions, outage)
-}
-
-// FailedShortlyBefore reports whether an instance that was not stopped went into error in the day before an outage.
-// Nova may have failed to resume it after an earlier boot that nobody has seen, and resumes no instance in error.
-func FailedShortlyBefore(i nova.Server, actions []nova.Action, outage FencingTime) bool {
-	return i.VMState == "error" && !outage.FirstPossiblyBefore(Stamp(i.Updated)) && outage.MayExplainError(i) &&
-		!ReadPower(actions, outage).StaysStopped()
-}
-
-// MayExplainError reports whether an instance is in error, and has changed since the day before the outage.
-func (f FencingTime) MayExplainError(i nova.Server) bool {
-	return i.VMState == "error" && f.FirstPossiblyBefore(Stamp(i.Updated).Add(earlierFencingWindow))
+	return i.VMState == "active" || FailedToResume(i, actions, outage)
 }
 
 // FailedToResume reports whether a starting nova-compute has put an instance in error that was not stopped. It does so,
@@ -77,12 +65,6 @@ func FailedToResume(i nova.Server, actions []nova.Action, outage FencingTime) bo
 	requested := len(actions) > 0 && outage.FirstPossiblyBefore(Stamp(actions[0].Started))
 	changed := outage.FirstPossiblyBefore(Stamp(i.Updated))
 	return i.VMState == "error" && changed && !requested && !ReadPower(actions, outage).StaysStopped()
-}
-
-// FailedToRebuild reports whether an instance is in error after a rebuild or an evacuation. That request is then no sign
-// that its guest has run.
-func FailedToRebuild(i nova.Server, actions []nova.Action) bool {
-	return i.VMState == "error" && len(actions) > 0 && (actions[0].Name == "rebuild" || actions[0].Name == "evacuate")
 }
 
 // LastStopByNova returns when Nova last stopped an instance because its guest was off. It is zero if it never has.

@@ -290,7 +290,7 @@ func TestDecide(t *testing.T) {
 		{"one of them can be started now", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
 		{"but after a boot not during maintenance", on + " failed=1 cold=1", func(h *State) { h.View.Maintenance = true },
 			map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, "", Write,
-			guestsWait(record.Record{Host: "compute-1", Counts: record.Counts{Failed: 1}}, permit.ClusterMaintenance)},
+			guestsWait(record.Record{Host: "compute-1", Counts: record.Counts{Failed: 1}}, permit.ClusterMaintenance, false)},
 		{"Nova has refused that, as the record says", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Count: 1}}, "", Write, blocker{}},
 		{"all of it runs", on + " failed=1", nil, nil, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
 

@@ -11,7 +11,8 @@ import (
 // holdsGuestsBack reports whether the host has rebooted, and its guests may not be started yet.
 func (h *State) holdsGuestsBack() bool {
 	untried := h.IsReboot() && h.Failed == 0 && !h.admitRequested()
-	return untried && (!h.vetoes().Allow(permit.StartGuests) || h.ComputeAlive && h.hasWaitedTooLong())
+	needsAdmit := h.ComputeAlive && (h.Settings.ManualReturn || h.hasWaitedTooLong())
+	return untried && (needsAdmit || !h.vetoes().Allow(permit.StartGuests))
 }
 
 // hasWaitedTooLong reports whether the users of the guests may have found another solution.
@@ -20,16 +21,21 @@ func (h *State) hasWaitedTooLong() bool { return h.Now.Sub(h.BootedAt) > history
 // planGuestsWait reports the guests that wait. If there are none, because somebody has started them, it ends the wait.
 func (h *State) planGuestsWait() Step {
 	if h.ComputeAlive && !h.resultOf(QueryDownInstances).OK {
-		return h.planRestart()
+		s := h.planRestart()
+		s.Next.Failed = 0 // or the guests would count as tried, and be started once Nova has finished stopping them
+		return s
 	}
-	return h.wait(guestsWait(h.Record, h.vetoes().Against(permit.StartGuests)))
+	return h.wait(guestsWait(h.Record, h.vetoes().Against(permit.StartGuests), h.Settings.ManualReturn))
 }
 
-// guestsWait reports that a boot has left guests off. Without a veto, they have waited too long.
-func guestsWait(r record.Record, veto permit.Vetoes) blocker {
+// guestsWait reports that a boot has left guests off. Without a veto, they wait for admit.
+func guestsWait(r record.Record, veto permit.Vetoes, manualReturn bool) blocker {
 	b, because := vetoed(r, veto), veto.String()
 	if veto == permit.None {
 		b.Reason, because = record.ReasonInstancesDown, "the boot was more than an hour ago"
+		if manualReturn {
+			because = "manual_return is set"
+		}
 	}
 	b.Problem = "Guests of " + r.Host + " have been down since it booted."
 	b.Next = "nova-evac does not start them, because " + because + "."

@@ -115,7 +115,7 @@ func (h *State) planRestart() Step {
 	case off.Count == 0, off.OK && veto == permit.None, h.admitRequested():
 		return h.returnStep()
 	case off.OK:
-		off.Blocker = guestsWait(h.Record, veto)
+		off.Blocker = guestsWait(h.Record, veto, false)
 	case off.Blocker.IsZero():
 		return Step{}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -57,10 +56,7 @@ const (
 	vetoResponds     veto = "its network still responds"
 	vetoNoSupervisor veto = "no supervisor runs on this controller"
 	vetoNoUptime     veto = "Nova does not provide the machine's uptime"
-	vetoOldBoot      veto = "the boot was more than an hour ago"
-	vetoManualReturn veto = "manual_return is set"
 	vetoOnce         veto = "this boot has had a record already"
-	vetoMigration    veto = "a migration or an evacuation from it is open"
 	vetoPowerOn      veto = "its power is on"
 	vetoPowerUnknown veto = "its fence devices do not report its power as off"
 	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
@@ -117,7 +113,8 @@ func (m *Monitor) act(ctx context.Context) error {
 		case fenceUnhealthy:
 			errs = append(errs, m.startHealthFencing(ctx, h))
 		case recordReboot:
-			errs = append(errs, m.recordAsRebooted(ctx, h))
+			_, err := m.recordAsRebooted(ctx, h, h.guests.outage, len(h.guests.off))
+			errs = append(errs, err)
 		}
 	}
 	return errors.Join(errs...)
@@ -184,26 +181,4 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 			log.Warnf("fence the host: %v", err)
 		}
 	})
-}
-
-// recordAsRebooted creates the record under which one supervisor starts a host's guests. Creating it is atomic. Once the
-// guests have been started, their actions in Nova show that, so no later inspection finds the same boot.
-func (m *Monitor) recordAsRebooted(ctx context.Context, h host) error {
-	outage, off, now := h.guests.outage.stored(), len(h.guests.off), record.Stamp{At: m.Now(), By: m.Machine}
-	var stored cib.Stored
-	var err error
-	if h.record == nil {
-		stored, err = m.Records.Create(ctx, record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), outage, off, now))
-	} else {
-		stored, err = m.Records.Replace(ctx, *h.record, h.record.RebootedAgain(outage, off, now))
-	}
-	if errors.Is(err, cib.ErrExists) || errors.Is(err, cib.ErrConflict) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	m.Log.WithField("host", h.novaName()).Warnf("the host has rebooted without a fencing; guests that are off: %d", off)
-	m.noteRecord(stored)
-	return nil
 }

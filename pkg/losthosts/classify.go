@@ -53,8 +53,8 @@ type Facts struct {
 	Began time.Time
 	// Memory has the observations of each node, which the facts above cannot show.
 	Memory map[string]*Memory
-	// Acts is true if a monitor recovers hosts. ManualReturn is the parameter of that name.
-	Acts, ManualReturn bool
+	// Acts is true if a monitor recovers hosts.
+	Acts bool
 	// AbsenceTimeout is the parameter absence_timeout.
 	AbsenceTimeout time.Duration
 	// Final is true if no later poll follows, so that there is no grace period.
@@ -221,6 +221,8 @@ func (h host) judgeEvidence() condition {
 		return h.judgeInMaintenanceMode()
 	case h.wasForgotten():
 		return unused
+	case h.gateWaits && !h.canAnswerGate() && !h.count.provesNoneDown():
+		return h.afterGrace(awaitsBootRecord)
 	case !h.novaAnswered && h.isAbsent():
 		return h.afterGrace(h.judgeSilent())
 	case !h.novaAnswered:

@@ -71,6 +71,8 @@ const (
 	rebooted
 	// computeDownAfterBoot: the machine is on and may have rebooted, and its nova-compute is down.
 	computeDownAfterBoot
+	// awaitsBootRecord: the host has booted, and its gate waits for a record that cannot be written yet.
+	awaitsBootRecord
 	// guestsMayBeOff: the host is up again, and its guests have not been inspected.
 	guestsMayBeOff
 	// unexplained: Nova has the host down, and nothing shows whether its machine is on.
@@ -134,6 +136,7 @@ var namings = map[condition]naming{
 	lost:                     {status.Lost, true},
 	rebooted:                 {status.Rebooted, true},
 	computeDownAfterBoot:     {status.ComputeDown, true},
+	awaitsBootRecord:         {status.ComputeDown, true},
 	guestsMayBeOff:           {status.Unknown, true},
 	unexplained:              {status.Unknown, true},
 	unhealthy:                {status.Unhealthy, true},

@@ -36,9 +36,9 @@ type host struct {
 	disarmed           bool
 	quorum, fencingOff bool
 	// controllerLost is true while the cluster has no quorum, or has to fence a full member.
-	controllerLost            bool
-	acts, manualReturn, final bool          // as in Facts
-	absenceTimeout            time.Duration // as in Facts
+	controllerLost bool
+	acts, final    bool          // as in Facts
+	absenceTimeout time.Duration // as in Facts
 	// away is true if the host has been out of the cluster for a while: see cluster.Coverage.
 	away bool
 	// unparked is true if the host is in Facts.Unparked.
@@ -75,7 +75,7 @@ func (f Facts) nodes() []host {
 			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
 			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
-			controllerLost: controllerLost, acts: f.Acts, manualReturn: f.ManualReturn, final: f.Final,
+			controllerLost: controllerLost, acts: f.Acts, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
 			unparked: slices.Contains(f.Unparked, node),
 		}

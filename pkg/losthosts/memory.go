@@ -55,6 +55,9 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
+	// boot is the value of cluster.BootAttribute. gateWaits is true if no supervisor has answered it.
+	boot      string
+	gateWaits bool
 	absence
 	healthMemory
 	deviceMemory
@@ -67,9 +70,8 @@ type Memory struct {
 type absence struct {
 	// doubtedSince is when the evidence for the host ended; zero while there is all of it.
 	doubtedSince time.Time
-	// left is true if the cluster's connection to the host has broken, and leftAt is when its absence began.
-	left   bool
-	leftAt time.Time
+	// left is true if the cluster's connection to the host has broken.
+	left bool
 	// reboots is true if the host has announced a reboot.
 	reboots bool
 	// wentOff is true if the machine has been off since Nova last had the host up, even if it has booted since.
@@ -168,9 +170,7 @@ func (h host) settleFencings(began time.Time) {
 	}
 	switch {
 	case h.online():
-		if fenced && !f.Completed.Before(began) && h.record == nil {
-			h.noteLeft(f.Completed)
-		}
+		h.left = h.left || fenced && !f.Completed.Before(began) && h.record == nil
 		settle(&h.alive)
 		h.lost = loss{}
 	case !h.failed().IsZero():
@@ -182,26 +182,14 @@ func (h host) settleFencings(began time.Time) {
 	}
 }
 
-func (h host) noteLeft(at time.Time) {
-	if !h.left {
-		h.left, h.leftAt = true, at
-	}
-}
-
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
 	switch {
 	case h.isRecovering():
-		// A host that is in service may reboot again, and its inspection needs to know when it left.
+		// A host that is in service may reboot again, and its inspection needs to know that it left.
 		left := h.left && !h.isOutOfService() && (!h.isHealthy() || !h.guests.complete || len(h.guests.off) > 0)
-		h.absence = absence{left: left, leftAt: h.leftAt}
-		if !left {
-			h.leftAt = time.Time{}
-		}
-		if h.isInService() && !h.isConnected() {
-			h.noteLeft(h.now)
-		}
+		h.absence = absence{left: left || h.isInService() && !h.isConnected()}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
 			h.healthyAt = h.now
 		}
@@ -223,9 +211,7 @@ func (h host) noteAbsence() {
 	if h.novaKnows() && !h.isUp() && h.lastHeartbeat().Before(h.doubtedSince) {
 		h.doubtedSince = h.lastHeartbeat()
 	}
-	if !h.isConnected() {
-		h.noteLeft(h.doubtedSince)
-	}
+	h.left = h.left || !h.isConnected()
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
 }

@@ -46,7 +46,7 @@ func (c condition) entries(hosts []host) []status.Host {
 		case c.isUnhealthy():
 			message = h.healthMessage()
 		case c == rebooted:
-			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.off
+			entry.Power, entry.Total, entry.Instances = "running", len(h.guests.off), h.guests.offInstances()
 			entry.Outage = h.guests.outage.stored()
 		}
 		all = append(all, withMessage(entry, message))
@@ -142,6 +142,10 @@ func (c condition) message(s subject) record.Message {
 	case computeDownAfterBoot:
 		return with(down, "nova-compute is down after a possible reboot of %s.",
 			"Guests may be off. nova-evac inspects them when nova-compute runs.", checkCompute)
+	case awaitsBootRecord:
+		return with(down, "Booted, and the gate holds nova-compute until that is recorded: %s.", fmt.Sprintf(
+			"A supervisor records it once Nova answers, and then starts the guests. The gate waits %d minutes at most.",
+			int(timing.BootRecordWait.Minutes())), "To see what fails: nova-evac check")
 	case guestsMayBeOff:
 		return with(down, "Up again after a possible reboot: %s.",
 			"Guests may be off. nova-evac inspects them as soon as Nova answers.",

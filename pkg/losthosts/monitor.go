@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/timing"
@@ -57,15 +58,8 @@ type State interface {
 
 // Nova is the part of the Nova API that a Monitor uses. It changes nothing.
 type Nova interface {
-	Services(ctx context.Context) ([]nova.Service, error)
+	remaining.Nova
 	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
-	Servers(ctx context.Context, host string) ([]nova.Server, error)
-	Actions(ctx context.Context, id string) ([]nova.Action, error)
-	LiveMigrations(
-		ctx context.Context, host string, servers []nova.Server, died time.Time,
-	) (map[string]nova.Migration, error)
-	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
-	IsGuestRunning(ctx context.Context, id string) (bool, error)
 }
 
 // Observer receives the named hosts, to report them to operators. Its methods must not block. Several hosts that share
@@ -98,10 +92,10 @@ type Options struct {
 	Health    settings.Health
 	// WhyNotMovable is as in package check. Optional: without it, no host is fenced for its health.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
+	// Lists has the answers to the gates that report a boot. Optional; it needs Attribute.
+	Lists cluster.Lists
 	// Recovery is optional. Without it, hosts are only named.
 	Recovery Recovery
-	// ManualReturn is true if an operator has to admit each host.
-	ManualReturn bool
 	// AbsenceTimeout is as in settings.Settings.
 	AbsenceTimeout time.Duration
 	// Observer is optional.
@@ -169,7 +163,7 @@ func New(o Options) *Monitor {
 	return &Monitor{
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		account: Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, ManualReturn: o.ManualReturn,
+		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
 }
@@ -335,6 +329,8 @@ func (h host) pollInterval() time.Duration {
 	case h.mayHaveLeft() && h.probe == cluster.Unreachable && !h.wentOff,
 		h.awaitsTransition() && h.probe.On(), c == parked && !h.isUp():
 		return urgentInterval
+	case h.gateWaits, h.mayHaveJustBooted() && !h.isOutOfService() && h.now.Sub(h.guests.began) < watchInterval:
+		return urgentInterval // a gate's report sends no alert
 	case h.isRecovering() && len(h.fencings) == 0 && !h.isInService(),
 		c == unused && (!h.node.Remote || h.isParked() || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
@@ -362,6 +358,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	}
 	m.failingSince = time.Time{}
 	err = m.recordHostsThatAreOff(ctx)
+	err = errors.Join(err, m.answerGates(ctx))
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.forecastEvacuation(ctx))
 	err = errors.Join(err, m.act(ctx))

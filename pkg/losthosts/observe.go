@@ -91,6 +91,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 		h.noteSession(m.facts.Began)
 		h.noteAbsence()
 	}
+	m.readBoots(ctx, hosts)
 	m.facts.noteHealth(hosts)
 	return fencings, nil
 }

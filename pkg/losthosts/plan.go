@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -117,19 +116,13 @@ func (h host) fencingVeto() veto {
 
 // startVeto returns why only an operator may start the guests that are off, if there is a reason.
 func (h host) startVeto() veto {
-	switch o := h.guests.outage; {
+	switch {
 	case !h.acts:
 		return vetoNoSupervisor
-	case !o.booted:
+	case !h.guests.outage.booted:
 		return vetoNoUptime
-	case h.clock.Time(h.now).Sub(o.to) > history.RecentBoot:
-		return vetoOldBoot
-	case h.manualReturn:
-		return vetoManualReturn
 	case h.guests.wasRecorded():
 		return vetoOnce
-	case h.guests.migrating:
-		return vetoMigration
 	}
 	return noVeto
 }

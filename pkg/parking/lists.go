@@ -11,13 +11,6 @@ import (
 
 // This file publishes what a Keeper sees, and Pacemaker's status soon no longer shows. cluster.Witness reads it.
 
-// Lists holds each controller's lists of nodes. cluster.Recovery implements it.
-type Lists interface {
-	// Publish replaces this controller's list. Published returns the last one of each controller.
-	Publish(ctx context.Context, list cluster.NodeList, nodes []string) error
-	Published(ctx context.Context, list cluster.NodeList) (map[string][]string, error)
-}
-
 // publishedList is a list of nodes, and when the Keeper last published it; zero if it never has.
 type publishedList struct {
 	nodes []string

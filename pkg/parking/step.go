@@ -171,7 +171,7 @@ func (n node) isPortClosed() bool {
 
 func (n node) noteProbe(result cluster.ProbeResult) {
 	n.probe = result
-	// Under a veto the host is not probed: that would fill the backlog of a pacemaker_remote in maintenance mode.
+	// A host whose connection is stopped is not probed.
 	isDown := n.isPortClosed() || !n.vetoes.Allow(permit.Park) && n.showsNewStop()
 	n.leftUnparked = result != cluster.Connectable && (n.leftUnparked || n.hasLeftCleanly() && isDown)
 	if !n.connection.IsParked() {
@@ -196,6 +196,8 @@ func (n node) isBack() bool {
 	switch c := n.connection; {
 	case n.probe != cluster.Connectable:
 		return false
+	case n.isOpen() && n.vetoes.Has(permit.ClusterMaintenance|permit.NodeMaintenance):
+		return false // the ban has had no effect yet, and the connection may be that of an earlier boot
 	case c.Shielded && c.State == cluster.Connecting: // the start may fail, and needs its shield
 		return false
 	case c.Shielded && !n.isOpen(): // it has not parked itself: its port was closed by then, or it was in maintenance

@@ -50,7 +50,8 @@ func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record 
 func (r Record) IsReboot() bool { return r.Gen == 1 && !r.Outage.IsZero() }
 
 // RebootedAgain returns the record that takes the place of r, which must await guests, after another boot of its host.
-// Its ID dates from r's outage, so that FirstFenced still covers what that has done to the instances.
+// Its ID dates from r's outage, so that FirstFenced still covers what that has done to the instances. An
+// operator's admit still applies.
 func (r Record) RebootedAgain(outage Outage, off int, now Stamp) Record {
 	first := r.FirstFenced()
 	if r.IsReboot() && r.Outage.From.Before(first) {
@@ -58,6 +59,9 @@ func (r Record) RebootedAgain(outage Outage, off int, now Stamp) Record {
 	}
 	next := NewlyRebooted(r.Host, r.Node, outage, off, now)
 	next.ID, next.NameConfirmed, next.Extra = newID(first.Add(-time.Nanosecond)), r.NameConfirmed, r.Extra
+	if r.Request == RequestAdmit {
+		next.Request = r.Request
+	}
 	return next
 }
 

@@ -1,6 +1,6 @@
-// Package remaining determines which instances on a host that has returned do not run, and the remedy for each. It only
-// also finds what the failure has left to the instances that have moved (see sweep.go). It only reads from Nova; the
-// supervisor carries the remedies out.
+// Package remaining determines which instances on a host that has returned do not run, and the remedy for each. It also
+// finds errors and stuck tasks on the instances that have moved (see sweep.go). It only reads from Nova; the supervisor
+// carries the remedies out.
 //
 // Nova starts such guests only with resume_guests_state_on_host_boot, which is off by default. Otherwise its first power
 // sync stops them (see history.Power).
@@ -196,7 +196,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 	case i.VMState != "stopped" && i.VMState != "suspended" && i.VMState != "error":
 		// Query the hypervisor first, because a reboot harms a running guest.
 		if runs, err := in.Nova.IsGuestRunning(ctx, i.ID); runs || err != nil {
-			return Instance{}, err
+			return Instance{runs: runs}, err
 		}
 	}
 	actions, err := in.Nova.Actions(ctx, i.ID)

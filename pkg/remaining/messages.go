@@ -101,11 +101,6 @@ func inTask(i nova.Server, wasStopped bool) record.Message {
 		Unless(startTime, serverCommand(i, action))
 }
 
-func suspended(i nova.Server) record.Message {
-	return record.AsConfigured(record.ReasonInstancesDown, i.QuotedName()+" is suspended, as it was before.", "").
-		WithCommand("resume it", serverCommand(i, "resume"))
-}
-
 func wasPaused(i nova.Server) record.Message {
 	return record.AsConfigured(record.ReasonInstancesDown,
 		i.QuotedName()+" was paused when its host failed, and is off.", notStartedByUs,

@@ -27,7 +27,6 @@ func TestMessages(t *testing.T) {
 	c.Add("beingStarted", beingStarted(web))
 	c.Add("inTask", inTask(busy, false))
 	c.Add("inTask, stopped", inTask(busy, true))
-	c.Add("suspended", suspended(web))
 	c.Add("wasPaused", wasPaused(web))
 	c.Add("interrupted", interrupted(web, "building"))
 	c.Add("interrupted", interrupted(web, "rescued"))

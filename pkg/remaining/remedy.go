@@ -19,6 +19,8 @@ type Instance struct {
 	FailedStarts int
 	// Swept is true if the sweep has found it.
 	Swept bool
+
+	runs bool // the hypervisor has shown its guest, so it needs no remedy
 }
 
 // AfterAttempt returns i for the case that it is still down after its automatic remedy. err is Nova's response to that
@@ -47,7 +49,7 @@ const (
 	ByStop                        // it is to be stopped, but runs, is in error or has a lost request: a supervisor stops it
 	ByReset                       // its guest runs: a supervisor resets its task or its error
 	ByWaiting                     // a task of Nova's is in progress
-	ByUser                        // it was suspended or paused, or it runs unasked or with an unconfirmed resize
+	ByUser                        // it was paused, or it runs unasked or with an unconfirmed resize
 )
 
 // Automatic reports whether a supervisor carries the remedy out.
@@ -111,7 +113,7 @@ func (i offInstance) decide() (Remedy, record.Message) {
 	case i.VMState == "error" && i.power.StaysStopped():
 		return ByStop, beingStarted(i.Server)
 	case i.VMState == "suspended":
-		return ByUser, suspended(i.Server)
+		return 0, record.Message{} // its memory is on the disk, and its user can resume it
 	case i.VMState == "paused", i.Evacuable() && i.power.Wanted == history.Paused:
 		return ByUser, wasPaused(i.Server)
 	case !i.Evacuable():

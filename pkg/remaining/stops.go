@@ -11,7 +11,7 @@ import (
 )
 
 // This file tells the guests that an outage has left off from those that have shut themselves down. Nova records both
-// alike, and a record may be kept for months, for example for a suspended instance.
+// alike, and a record may be kept for months, for example for an instance in error.
 
 // mayFollowAnOutage reports whether one of Nova's timestamps may be later than the first outage that the record covers.
 func (in Inspection) mayFollowAnOutage(t time.Time) bool {

@@ -120,7 +120,7 @@ func TestKeptRecordHidesNoLaterBoot(t *testing.T) {
 		},
 	}
 	for name, boot := range boots {
-		for _, state := range []string{"suspended", "paused", "error"} {
+		for _, state := range []string{"paused", "error"} {
 			t.Run(name+"/"+state, func(t *testing.T) {
 				newRecoveringSite(t, func(s *recoveringSite) {
 					guests := s.guests()
@@ -197,39 +197,23 @@ func TestGuestsWaitAfterABootWhileAnEvacuationIsOpen(t *testing.T) {
 		s.must(s.cloud.SetService("compute-1", nova.Up()))
 		s.supervise()
 		time.Sleep(10 * time.Minute)
-		s.expectListed("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 returning rebooted")
 		s.expectGuests(false, guests[1:]...)
 	})
 }
 
 func TestLaterBootWaitsForAdmitLikeTheFirst(t *testing.T) {
-	for name, c := range map[string]struct {
-		veto   func(*recoveringSite)
-		listed string
-	}{
-		"it is disarmed": {disarm, "compute-1 returning rebooted"},
-		"a guest may run elsewhere": {func(s *recoveringSite) {
-			s.must(s.cloud.LiveMigrate(s.guests()[0], "compute-2", "req-1"))
-			time.Sleep(time.Second)
-		}, "compute-1 unfenced rebooted"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			newRecoveringSite(t, func(s *recoveringSite) {
-				s.keepRecord("suspended")
-				guests := s.guests()
-				c.veto(s)
-				s.reboot("compute-1", time.Minute)
-				time.Sleep(10 * time.Minute)
-				s.expectListed(c.listed)
-				s.expectGuests(false, guests[1:]...)
-				s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
-				s.expectGuests(true, guests[1:]...)
-				if name != "it is disarmed" {
-					s.expectNamed(guests[0], "may be running on compute-2")
-				}
-			})
-		})
-	}
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.keepRecord("paused")
+		guests := s.guests()
+		disarm(s)
+		s.reboot("compute-1", time.Minute)
+		time.Sleep(10 * time.Minute)
+		s.expectListed("compute-1 returning rebooted")
+		s.expectGuests(false, guests...)
+		s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
+		s.expectGuests(true, guests...)
+	})
 }
 
 func TestBootWhileGuestsAreBeingStarted(t *testing.T) {
@@ -273,7 +257,7 @@ func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
 		newRecoveringSite(t, func(s *recoveringSite) {
 			ids, err := s.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
 			s.must(err)
-			s.keepRecord("suspended")
+			s.keepRecord("paused")
 			s.must(s.cloud.LiveMigrate(ids[0], "compute-1", "req-1"))
 			time.Sleep(time.Hour)
 			s.must(s.cloud.ShutDown(ids[0]))
@@ -288,7 +272,7 @@ func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
 					s.skew.Max = 25 * time.Second
 				}
 				guests := s.guests()
-				s.addInstance(novasim.Batch{VMState: "suspended"})
+				s.addInstance(novasim.Batch{VMState: "paused"})
 				s.supervise()
 				s.reboot("compute-1", time.Minute+time.Duration(wait)*time.Second)
 				time.Sleep(time.Hour)
@@ -302,14 +286,14 @@ func TestKeptRecordStartsNoGuestThatShutsItselfDown(t *testing.T) {
 	})
 	t.Run("Nova has resumed it", func(t *testing.T) {
 		newRecoveringSite(t, func(s *recoveringSite) {
-			s.addInstance(novasim.Batch{VMState: "suspended"})
+			s.addInstance(novasim.Batch{VMState: "paused"})
 			s.rules.LocalDisks = rules.Leave
 			local := novasim.Batch{FromImage: true}
 			resumed := []string{s.addInstance(local), s.addInstance(local)}
 			time.Sleep(time.Hour)
 			s.supervise()
 			s.must(s.fakePower.fenceHost("compute-1"))
-			s.awaitDownInstanceText("is suspended")
+			s.awaitDownInstanceText("was paused")
 			time.Sleep(time.Hour)
 			s.must(s.cloud.ShutDown(resumed[0]))
 			time.Sleep(10 * time.Minute)
@@ -473,19 +457,6 @@ func TestGuestsThatNovaFailsToResume(t *testing.T) {
 	}
 }
 
-func TestFailureToResumeStaysNamedAfterAnotherBoot(t *testing.T) {
-	newRecoveringSite(t, func(s *recoveringSite) {
-		guests := s.guests()
-		for range 2 {
-			time.Sleep(time.Hour)
-			s.reboot("compute-1", time.Minute)
-		}
-		s.supervise()
-		time.Sleep(5 * time.Minute)
-		s.expectNamed(guests[0], "is in error")
-	}, resumingGuests, withoutStorage)
-}
-
 func TestOtherErrorsAreNoFailureToResume(t *testing.T) {
 	for name, fail := range map[string]func(s *recoveringSite, id string){
 		"it was in error before": func(s *recoveringSite, id string) {
@@ -546,7 +517,7 @@ func TestForgetDismissesGuestsThatAreOff(t *testing.T) {
 	}{
 		"the host has no record": {func(s *recoveringSite) { s.supervise(); disarm(s); boot(s) }, nil},
 		"it has the record of an earlier boot": {
-			func(s *recoveringSite) { s.keepRecord("suspended"); disarm(s); boot(s) }, nil},
+			func(s *recoveringSite) { s.keepRecord("paused"); disarm(s); boot(s) }, nil},
 		"Nova has failed to resume them": {func(s *recoveringSite) { s.supervise(); disarm(s); boot(s) },
 			[]func(*novasim.Config){resumingGuests, withoutStorage}},
 		"their starts are failing": {func(s *recoveringSite) {

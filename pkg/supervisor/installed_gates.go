@@ -44,11 +44,19 @@ func (s *Supervisor) watchInstalledGates(ctx context.Context) {
 	}
 }
 
-// isInService reports whether a node is online and has no record. A fenced remote node may seem online.
+// isInService reports whether a node is online and has no record. A remote node also seems online while the cluster tries
+// to connect to it.
 func (s *Supervisor) isInService(ctx context.Context, node string) bool {
 	if slices.ContainsFunc(s.cache.all(), func(r cib.Stored) bool { return r.NodeName() == node }) {
 		return false
 	}
 	view, err := s.view(ctx, idlePollInterval)
-	return err == nil && view.Nodes[node].Live()
+	if err != nil || !view.Nodes[node].Live() {
+		return false
+	}
+	if !view.Nodes[node].Remote || s.Coverage == nil {
+		return true
+	}
+	coverage, err := s.Coverage(ctx)
+	return err == nil && coverage.Nodes[node].Connection.State == cluster.Connected
 }

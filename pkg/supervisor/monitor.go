@@ -20,7 +20,7 @@ func (s *Supervisor) newMonitor() *losthosts.Monitor {
 	}
 	return losthosts.New(losthosts.Options{
 		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
-		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, ManualReturn: s.ManualReturn,
+		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, Lists: s.Lists,
 		Attribute: s.Attribute, Health: s.Health, WhyNotMovable: s.WhyNotMovable,
 		AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
 	})

@@ -12,7 +12,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -28,7 +27,8 @@ type recoveringSite struct {
 	mu          sync.Mutex
 	transitions int
 	nodeLists   map[cluster.NodeList]map[string][]string
-	older       bool // ctl3 runs an older version
+	boots       map[string]string // see cluster.BootAttribute
+	older       bool              // ctl3 runs an older version
 	// oldHook is true if the hook does not say why a host was fenced. history has the fencings, newest first.
 	oldHook bool
 	history []cluster.Fencing
@@ -133,7 +133,7 @@ func withEitherHook(t *testing.T, test func(s *recoveringSite), configure ...fun
 
 func (s *recoveringSite) clearNodeLists() {
 	s.set(func() {
-		s.nodeLists = map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}}
+		s.nodeLists = map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}, cluster.AnsweredBoots: {}}
 	})
 }
 
@@ -162,6 +162,9 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 			options(o)
 			o.Recovery, o.Versions, o.AbsenceTimeout = recovery{s, o.Owner}, s.versions, s.absenceTimeout
 			o.Parking, o.Lists, o.WhyFenced = noParking{}, recovery{s, o.Owner}, s.witness().WhyFenced
+			if o.Attribute == nil {
+				o.Attribute = s.reportedBoots
+			}
 		}
 		s.fakePower.whyFenced = s.hook
 		test(s)
@@ -662,27 +665,27 @@ func TestGuestStartVetoes(t *testing.T) {
 				time.Sleep(5 * time.Minute)
 				s.expectStarts(0)
 				_, hosts := s.headline("ctl1")
-				if len(hosts) == 0 || hosts[0].Phase != status.Unfenced || !strings.Contains(hosts[0].WaitingFor, "nova-evac admit compute-1") {
+				if len(hosts) == 0 || !hosts[0].NeedsOperator(time.Now()) || !strings.Contains(hosts[0].WaitingFor, "nova-evac admit compute-1") {
 					s.Fatalf("%+v", hosts)
 				}
-				commands := s.operator()
-				commands.Rebooted = map[string]operator.Reboot{"compute-1": {Outage: hosts[0].Outage, Off: hosts[0].Total}}
-				s.must(commands.Admit(s.Context(), "compute-1"))
+				s.must(s.informedOperator().Admit(s.Context(), "compute-1"))
 				s.expectStarts(6)
 			})
 		})
 	}
 }
 
-func TestGuestsAreNotStartedAfterAnInterruptedLiveMigration(t *testing.T) {
+func TestGuestIsNotStartedAfterAnInterruptedLiveMigration(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		s.supervise()
-		s.must(s.cloud.LiveMigrate(s.cloud.Servers("compute-1")[0].ID, "compute-2", "req-1"))
+		guests := s.guests()
+		s.must(s.cloud.LiveMigrate(guests[0], "compute-2", "req-1"))
 		time.Sleep(time.Second)
 		quickReboot(s)
 		time.Sleep(5 * time.Minute)
-		s.expectStarts(0)
-		s.expectListed("compute-1 unfenced rebooted")
+		s.expectStarts(len(guests) - 1)
+		s.expectGuests(true, guests[1:]...)
+		s.expectNamed(guests[0], "may be running on compute-2")
 	})
 }
 
@@ -886,6 +889,7 @@ func TestGuestsThatAreOffStayNamedAfterASecondBoot(t *testing.T) {
 			s.reboot("compute-1", 2*time.Minute)
 			time.Sleep(time.Hour)
 		}
-		s.expectListed("compute-1 unfenced rebooted")
+		s.expectListed("compute-1 returning rebooted")
+		s.expectStarts(0)
 	})
 }

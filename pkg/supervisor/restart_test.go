@@ -157,7 +157,7 @@ func TestRestartThatFailsIsNamedAndNotRepeated(t *testing.T) {
 
 func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
 	simulateWithPower(t, 0, func(w *world, h *fakePower) {
-		commands := map[string]string{"paused": "reboot --hard", "suspended": "resume", "rescued": "unrescue", "resized": "resize confirm"}
+		commands := map[string]string{"paused": "reboot --hard", "rescued": "unrescue", "resized": "resize confirm"}
 		states := map[string]string{}
 		for state := range commands {
 			states[w.addInstance(novasim.Batch{VMState: state})] = state
@@ -167,7 +167,7 @@ func TestRestartNamesWhatOnlyItsUserCanContinue(t *testing.T) {
 		w.awaitDownInstanceText("nova-evac status compute-1 --instances")
 		time.Sleep(time.Hour) // the power sync stops the paused one
 		host := p.Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts[0]
-		if len(host.Instances) != 4 || host.Failed != 4 || !host.NeedsOperator(time.Now()) {
+		if len(host.Instances) != 3 || host.Failed != 3 || !host.NeedsOperator(time.Now()) {
 			w.Fatalf("%+v", host)
 		}
 		for _, i := range host.Instances {

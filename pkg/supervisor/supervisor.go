@@ -117,8 +117,8 @@ type Options struct {
 	Recovery losthosts.Recovery
 	// Parking lets it park and unpark remote nodes. Optional; it needs Disarmings, and all that Coverage needs.
 	Parking parking.Cluster
-	// Lists publishes what the parking sees, for the hook. Optional.
-	Lists parking.Lists
+	// Lists publishes what the parking sees, for the hook, and the answers to gates that report a boot. Optional.
+	Lists cluster.Lists
 	// Roster reads which hosts are in maintenance. Optional.
 	Roster func(ctx context.Context) (parking.Roster, error)
 	// Observer is optional.

@@ -381,15 +381,15 @@ func TestSweepIsNotRepeatedWhileARecordIsKept(t *testing.T) {
 	const evacuated = 20
 	simulate(t, evacuated, func(w *world) {
 		queries := w.watchNova(nil)
-		w.addInstance(novasim.Batch{VMState: "suspended"})
+		w.addInstance(novasim.Batch{VMState: "paused"})
 		w.start("ctl1")
 		w.fence()
 		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		queries.Store(0)
 		w.bootHost()
-		w.awaitDownInstanceText("is suspended")
+		w.awaitDownInstanceText("was paused")
 		time.Sleep(5 * time.Minute)
-		// The return to service sweeps, and then the watch does. The suspended instance takes one query a minute.
+		// The return to service sweeps, and then the watch does. The paused instance takes one query a minute.
 		if n := queries.Swap(0); n > 2*2*evacuated+10 {
 			w.Errorf("the return has taken %d queries", n)
 		}

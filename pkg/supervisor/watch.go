@@ -243,7 +243,8 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 	if !waits && !h.HasClaim && free && h.Match.State == hostname.Unique {
 		liveness := w.heartbeats.Observe(h.Match.Service, r.Since, w.s.Now())
 		h.ComputeAlive = liveness == history.Alive || liveness == history.StampChanged && r.Request == record.RequestAdmit
-		h.ComputeAlive = h.ComputeAlive || r.IsReboot() && h.Match.Service.Up // it was never forced down
+		// It was never forced down. But after a quick reboot, Nova has it up by a heartbeat from before.
+		h.ComputeAlive = h.ComputeAlive || r.IsReboot() && h.Match.Service.Up && h.Match.Service.Updated.After(r.Outage.To)
 		h.ComputeProven, h.ComputeSilent = liveness == history.Alive, liveness == history.Silent
 	}
 	return h

@@ -52,6 +52,8 @@ const (
 	NormalBoot = 5 * time.Minute
 	// GoneTime is how long a host is away before that is no longer taken for a reboot.
 	GoneTime = 2 * NormalBoot
+	// BootRecordWait is how long a gate waits at most for the record of its host's boot.
+	BootRecordWait = 10 * time.Minute
 	// MaxBoot is the maximum time that a host needs to boot and start its services.
 	MaxBoot = 15 * time.Minute
 	// StaleService is how long before a fencing a nova-compute must have sent its last heartbeat for its service to count

@@ -59,6 +59,9 @@ type siteHost struct {
 	// operator's command until the one that ends the maintenance.
 	hasOperator, inMaintenance bool
 	departure
+	siteGate
+	// bootIsUnrecorded is true if the gate has given up its last wait for a boot's record.
+	bootIsUnrecorded bool
 }
 
 func (h *siteHost) setLink(l link) { h.link, h.linkSince, h.revision = l, time.Now(), h.revision+1 }
@@ -72,7 +75,7 @@ type site struct {
 	blind, noProbes, noAuto, noVetoes           bool // guards that are off: see TestOutagesFindTheViolation
 	noParking, noDrops, noShield, noPowerStatus bool
 	noRevisions, noDisabling, noCatchUp         bool
-	noCause, noLists, noEvidence                bool
+	noCause, noLists, noEvidence, noBootWait    bool
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
@@ -156,8 +159,7 @@ func (s *site) runCluster() {
 				if h.link == connected && h.power && len(s.running) > 0 && !recorded {
 					h.reachedFor += time.Second
 				}
-				held := s.gated && (h.link != connected || recorded && r.HoldsGate())
-				if h.daemonRuns() && !h.computeStarted && !held && s.brokerRuns() {
+				if h.daemonRuns() && !h.computeStarted && !s.gateHolds(h, r.Record) && s.brokerRuns() {
 					h.computeStarted, h.computeAt = true, time.Now()
 					_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "start"})
 				}
@@ -238,6 +240,7 @@ func (s *site) setPower(h *siteHost, on bool, firmware time.Duration) {
 	}
 	h.power, h.poweredAt, h.computeStarted = on, time.Now(), false
 	h.kernelAt, h.daemonAt = h.poweredAt.Add(firmware), h.poweredAt.Add(firmware+10*time.Second)
+	h.siteGate = s.newGate(h)
 	change := novasim.HostChange{Power: "off"}
 	if on {
 		change = novasim.HostChange{Power: "on", Compute: "held"}
@@ -252,12 +255,13 @@ func (s *site) firmware(about string) time.Duration {
 }
 
 // abandonStopped excuses the guests of a host that is about to lose its power, unless the supervisors have had the time
-// to record its boot. It excuses none that Nova has stopped within recent. The caller has locked the site.
+// to record its boot, or its gate has seen to that. It excuses none that Nova has stopped within recent. The caller has
+// locked the site.
 func (s *site) abandonStopped(h *siteHost, recent time.Duration) {
 	lastTrouble := slices.MaxFunc([]time.Time{h.computeAt, s.lastFaultAt, s.novaDownUntil}, time.Time.Compare)
 	inMaintenance := s.has(disarming, h.name) || s.has(maintenanceMode, h.name)
 	canRecord := !s.noUptime && h.computeStarted && (h.link == connected || inMaintenance)
-	if canRecord && time.Since(lastTrouble) > namingTime {
+	if s.gated && !h.bootIsUnrecorded || canRecord && time.Since(lastTrouble) > namingTime {
 		return
 	}
 	for _, i := range s.cloud.State().Instances {
@@ -316,7 +320,7 @@ func (s *site) whyFenced(about, name string, requested bool) record.Cause {
 	lists, crashed := emptyNodeLists(), false
 	s.locked(func() {
 		h := s.compute(name)
-		coverage, view, crashed = s.coverage(), s.view(), !h.member && !requested && h.droppedAt.Equal(h.linkSince)
+		coverage, view, crashed = s.coverage(), s.view(), !h.member && !requested && !h.hasOperator && h.droppedAt.Equal(h.linkSince)
 		for list := range lists {
 			lists[list] = maps.Clone(s.nodeLists[list])
 		}

@@ -13,7 +13,7 @@ import (
 
 // ---- what keeps a site's guests from running after a boot: see site_test.go
 
-// suspendedName is the name of instances that stay suspended, and so keep the records of their hosts.
+// suspendedName is the name of instances that stay suspended, and must keep no record alive.
 const suspendedName = "suspended"
 
 // addGuestTroubles lets starts take their time at some sites, and gives the hosts of others a suspended instance.
@@ -111,15 +111,6 @@ func (s *site) haltGuests() {
 		if id := halted[h.name]; id != "" {
 			_ = s.cloud.Start(id, "req-user-"+id)
 			s.halted.Delete(id)
-		}
-	}
-}
-
-// resumeSuspended has users resume their instances, which ends the records that those have kept.
-func (s *site) resumeSuspended() {
-	for _, i := range s.cloud.State().Instances {
-		if strings.HasPrefix(i.Name, suspendedName) && i.VMState == "suspended" && s.recordOfHost(i.Host).Failed > 0 {
-			_ = s.cloud.Resume(i.ID, "req-user-"+i.ID)
 		}
 	}
 }

@@ -315,7 +315,10 @@ type healthProcess struct {
 	site *healthSite
 }
 
-func (p healthProcess) Attribute(context.Context, string) (map[string]string, error) {
+func (p healthProcess) Attribute(ctx context.Context, name string) (map[string]string, error) {
+	if name == string(cluster.BootAttribute) {
+		return p.reportedBoots(ctx, name)
+	}
 	values := map[string]string{}
 	return values, p.inCluster("attribute", func(*site) {
 		for host, probe := range p.site.probes {

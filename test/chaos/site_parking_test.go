@@ -192,7 +192,7 @@ func (p *siteProcess) Park(_ context.Context, node string) error {
 	crashed := false
 	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
-			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop() || h.diedInMidMessage
+			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop() || h.diedInMidMessage && !h.hasOperator
 			s.configurationChanged()
 		}
 	})

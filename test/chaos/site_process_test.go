@@ -45,6 +45,7 @@ func (s *site) start(node string) {
 		Settings: settings.Settings{Policy: evacuate.DefaultPolicy, Guard: settings.Guard{Share: 50}, Refence: !s.gated},
 		Owner:    node, Records: siteRecords{s.records, p}, Members: p, Nova: p, Power: p, Disarmings: s.records,
 		Fencings: p.Fencings, Coverage: p.Coverage, Uptime: p.Uptime, Recovery: p, Lists: p, GateVersions: p.gateVersions,
+		Attribute: p.reportedBoots,
 		WhyFenced: cluster.Witness{Coverage: p.Coverage, View: p.View, Published: p.Published,
 			Requested: cluster.LastRequest(p.Fencings), Final: true}.WhyFenced,
 		Now: s.clock(node), Machine: node, Log: logrus.NewEntry(logger),
@@ -367,7 +368,7 @@ func (p *siteProcess) Reconnect(context.Context) error {
 
 func (p *siteProcess) Publish(_ context.Context, list cluster.NodeList, nodes []string) error {
 	return p.inCluster("publish "+string(list), func(s *site) {
-		if s.nodeLists[list][p.node] = nodes; s.noLists {
+		if s.nodeLists[list][p.node] = nodes; s.noLists && list == cluster.ReachedNodes {
 			s.nodeLists[list][p.node] = []string{p.node}
 		}
 	})
@@ -380,7 +381,7 @@ func (p *siteProcess) Published(_ context.Context, list cluster.NodeList) (all m
 
 // emptyNodeLists returns the lists of a cluster that has just started.
 func emptyNodeLists() map[cluster.NodeList]map[string][]string {
-	return map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}}
+	return map[cluster.NodeList]map[string][]string{cluster.ShutDownNodes: {}, cluster.ReachedNodes: {}, cluster.AnsweredBoots: {}}
 }
 
 // siteRecords is the CIB as a process reaches it. Each write starts a transition.

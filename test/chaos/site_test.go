@@ -64,7 +64,9 @@ type siteOutcome struct {
 	operator   []string // what status said about the hosts on which guests were down until an operator acted
 	// staysStopped is true if a guest is off at the end by the one known limit: see site.abandoned.
 	staysStopped bool
-	trace        []event
+	// hosts says what of the compute package the hosts have.
+	hosts string
+	trace []event
 }
 
 // runSite runs the schedule of a seed. weaken, if not nil, turns guards off.
@@ -101,6 +103,7 @@ func runSite(t *testing.T, seed uint64, weaken func(*site), verbose bool) (o sit
 		for _, b := range s.cloud.Report().Breaches {
 			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
+		o.hosts = fmt.Sprintf("gate: %t, parks itself: %t", s.gated, s.packaged)
 		o.staysStopped = slices.ContainsFunc(s.cloud.State().Instances, s.staysStopped)
 		s.ended.Store(true)
 		s.locked(func() { o.violations, o.faults = s.siteViolations, s.faults })
@@ -227,11 +230,16 @@ func (s *site) reboot(about string, h *siteHost) {
 }
 
 func (s *site) rebootOnce(about string, h *siteHost) bool {
-	return s.leave(h, cluster.Rebooting, func() {
+	reset := s.endGuestsSlowly(about, h)
+	left := s.leave(h, cluster.Rebooting, func() {
 		s.stopLibvirtFirst(h)
 		s.setPower(h, false, 0)
 		s.setPower(h, true, s.firmware(about))
 	})
+	if !left {
+		reset()
+	}
+	return left
 }
 
 func (s *site) restartDaemon(about string, h *siteHost) {
@@ -422,6 +430,8 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 	if slices.ContainsFunc(p.supervisor.Status(), listed) {
 		return
 	}
+	var disarmed bool // also if that ends while the supervisor answers
+	s.locked(func() { disarmed = s.has(disarming, i.Host) })
 	response := p.supervisor.Handle(context.Background(), control.Request{Op: control.OpStatus})
 	stored, _ := s.records.Query(context.Background())
 	hosts := status.WithUnprotected(status.Newest(stored, response.Hosts), response.Hosts)
@@ -430,8 +440,7 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 		return
 	}
 	var novaRanFor time.Duration
-	var disarmed bool
-	s.locked(func() { novaRanFor, disarmed = time.Since(s.novaDownUntil), s.has(disarming, i.Host) })
+	s.locked(func() { novaRanFor, disarmed = time.Since(s.novaDownUntil), disarmed || s.has(disarming, i.Host) })
 	if response.Census != nil && slices.Contains(response.Census.Maintenance, i.Host) && disarmed {
 		return // an operator has chosen the wait, and the headline names the host
 	}
@@ -460,15 +469,19 @@ func (s *site) reasonsForOperator() []string {
 	return slices.Collect(maps.Keys(reasons))
 }
 
-// checkNoOperatorIsMissed requires that the guests of a healthy host run without anybody's help, if Nova has its uptime.
+// checkNoOperatorIsMissed requires that the guests of a healthy host run without anybody's help, if it has a gate, or
+// Nova has its uptime.
 func (s *site) checkNoOperatorIsMissed() {
 	for _, i := range s.downInstances() {
-		var recent bool
-		s.locked(func() { h := s.compute(i.Host); recent = h.power && time.Since(h.poweredAt) < 50*time.Minute })
+		var recent, reported bool
+		s.locked(func() {
+			h := s.compute(i.Host)
+			recent, reported = h.power && time.Since(h.poweredAt) < 50*time.Minute, s.gated && !h.bootIsUnrecorded
+		})
 		r := s.recordOfHost(i.Host)
 		hidden := r.AwaitsGuests() && i.VMState == "stopped" // the record of a fencing names those in error
 		unretried := r.StartsAllGuests() && r.Failed > 0 && s.hasFailedToStart(i)
-		if recent && !s.noUptime && !s.blind && (r.Gen == 0 || unretried || hidden) {
+		if recent && (!s.noUptime || reported) && !s.blind && (r.Gen == 0 || unretried || hidden) {
 			s.violate("%.8s is still down on %s, which has booted", i.ID, i.Host)
 		}
 	}
@@ -487,7 +500,6 @@ func (s *site) operateUntilRecovered() {
 		}
 		s.log("an operator reads: %s", headline)
 		s.followStatus(p, response.Hosts)
-		s.resumeSuspended()
 		time.Sleep(2 * time.Minute)
 	}
 	s.violate("%d guests are down at the end, and status says: %s", len(s.downInstances()), headline)
@@ -538,7 +550,7 @@ func TestChaosOutages(t *testing.T) {
 		return
 	}
 	const shortRun = 20
-	staysStopped, limited := exemption{id: "stays-stopped", ceiling: 30}, []uint64(nil)
+	staysStopped, limited := exemption{id: "stays-stopped", ceiling: 30}, []string(nil)
 	var mu sync.Mutex
 	schedules, attended, faults, reasons := 0, 0, map[string]int{}, map[string]int{}
 	hashes := make([]string, *seeds)
@@ -552,7 +564,7 @@ func TestChaosOutages(t *testing.T) {
 		schedules++
 		hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
 		if o.staysStopped {
-			limited = append(limited, seed)
+			limited = append(limited, fmt.Sprintf("%d (%s)", seed, o.hosts))
 		}
 		attended += min(len(o.operator), 1)
 		for _, reason := range o.operator {
@@ -562,7 +574,8 @@ func TestChaosOutages(t *testing.T) {
 			faults[name] += n
 		}
 		if len(o.violations) > 0 {
-			t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaosOutages -v -seed %[1]d", seed, o.violations[0])
+			t.Errorf("seed %d (%s): %s\nreplay it: go test ./test/chaos -run TestChaosOutages -v -seed %[1]d",
+				seed, o.hosts, o.violations[0])
 		}
 	})
 	writeDigests(t, hashes)
@@ -599,6 +612,7 @@ func TestOutagesFindTheViolation(t *testing.T) {
 		{"the cause of a fencing", func(s *site) { s.noCause = true }, "has lost its disk", 1},
 		{"the list of reached nodes", func(s *site) { s.noLists = true }, "for late", 1},
 		{"the evidence of a departure", func(s *site) { s.noEvidence, s.packaged = true, true }, "which has crashed", 1},
+		{"the gate's wait for a boot's record", func(s *site) { s.noBootWait, s.gated, s.noUptime = true, true, true }, "which has booted", 1},
 		{"the shield", func(s *site) { s.noShield, s.packaged = true, false }, "which has left cleanly", 6},
 		{"the revision of a connection", func(s *site) { s.noRevisions, s.packaged = true, true }, "about to stop", 8},
 		{"the power devices' status", func(s *site) { s.noPowerStatus = true }, "which is healthy", 12},
