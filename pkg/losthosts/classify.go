@@ -168,9 +168,6 @@ func Classify(f Facts) Account {
 // classify returns the host's condition.
 func (h host) classify() condition {
 	fencing := h.judgeFencing()
-	if fencing == awaited && h.condition.isUnrecorded() {
-		fencing = h.condition // Pacemaker fences a dead remote node again after each attempt to connect
-	}
 	switch {
 	case fencing == noFencingProblem, fencing == awaited, fencing.isUnrecorded() && h.isExcused(fencing):
 	default:
@@ -211,7 +208,7 @@ func (h host) judgeEvidence() condition {
 	case h.record != nil && !h.hasUnclaimedGuests():
 		return recovering
 	case len(h.guests.off) > 0 && h.startVeto() == noVeto &&
-		h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.condition.pages():
+		h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.wasOverdue:
 		return h.pendingOrInMaintenance() // some supervisor is about to start them
 	case len(h.guests.off) > 0 && (!h.isAbsent() || h.afterGrace(h.judgeSilent()) == pending):
 		return rebooted
@@ -260,7 +257,7 @@ func (h host) judgeSilent() condition {
 		return emptyAndDown
 	case h.isShutDown():
 		return shutDown
-	case h.probe == cluster.Unreachable && !h.unreachable() && !h.condition.isNamed():
+	case h.probe == cluster.Unreachable && !h.unreachable() && !h.wentOff:
 		return pending // a single probe may be lost
 	case h.isAbsent():
 		return lost
@@ -280,9 +277,9 @@ func (h host) judgeInMaintenanceMode() condition {
 	return inMaintenance
 }
 
-// pagesUntilInspected reports whether the host has paged, and is back with guests that have not been inspected yet.
+// pagesUntilInspected reports whether the host was overdue, and is back with guests that have not been inspected yet.
 func (h host) pagesUntilInspected() bool {
-	return !h.guests.complete && h.condition.pages() && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown()
+	return !h.guests.complete && h.wasOverdue && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown()
 }
 
 // judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.
@@ -305,14 +302,19 @@ func (h host) pendingOrInMaintenance() condition {
 	return pending
 }
 
-// afterGrace returns c once the host has lacked evidence for the grace period, or for a normal boot if it has announced
+// isGraceOver reports whether the host has lacked evidence for the grace period, or for a normal boot if it has announced
 // one.
-func (h host) afterGrace(c condition) condition {
+func (h host) isGraceOver() bool {
 	grace := gracePeriod
 	if h.reboots {
 		grace = rebootGrace
 	}
-	if !h.final && h.now.Sub(h.doubtedSince) < grace {
+	return h.final || h.now.Sub(h.doubtedSince) >= grace
+}
+
+// afterGrace returns c if the grace period is over.
+func (h host) afterGrace(c condition) condition {
+	if !h.isGraceOver() {
 		return pending
 	}
 	return c

@@ -176,9 +176,8 @@ func (h host) isIdle() bool { return h.count.known() && h.count.running == 0 }
 func (h host) judgeHealth(c condition) condition {
 	fault := h.fault()
 	named := fault != nil && fault.named && h.isConnected()
-	ownPage := c == guestsMayBeOff && h.condition == unhealthy // judgeEvidence takes any page for a possible boot
 	switch {
-	case h.disarmed, c == recovering && !h.isInService(), c.pages() && !ownPage:
+	case h.disarmed, c == recovering && !h.isInService(), c.pages():
 		return c
 	case named && !h.isIdle():
 		return unhealthy

@@ -155,8 +155,9 @@ func (f Facts) otherOutage(h host, hosts []host) veto {
 // isInOutage reports whether the host is being recovered, or may soon be.
 func (h host) isInOutage() bool {
 	beingFenced := h.node.Unclean || len(h.fencings) > 0
-	down := h.condition.pages() && h.condition != unhealthy || h.condition == parked
-	inDoubt := !h.isHealthy() && (h.condition == pending || h.condition == protected) // as of the last poll
+	c := h.classify()
+	down := c.pages() && c != unhealthy || c == parked
+	inDoubt := !h.isHealthy() && c == pending
 	return h.isOutOfService() || h.record != nil && h.record.Owner != "" || beingFenced || down || inDoubt
 }
 

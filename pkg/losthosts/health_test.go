@@ -40,7 +40,7 @@ func newRack() *rack {
 		r.services = append(r.services, nova.Service{Host: name, Up: true, Enabled: true})
 		r.View.Nodes[name] = cluster.Node{Online: true, Remote: true}
 		r.Coverage.Nodes[name] = cluster.Cover{Plug: name, Hooked: true}
-		r.Memory[name] = &Memory{condition: protected, count: instanceCount{total: 2, running: 2, at: died}}
+		r.Memory[name] = &Memory{guests: inspection{complete: true}, count: instanceCount{total: 2, running: 2, at: died}}
 		for _, readings := range r.Health {
 			readings[name] = good
 		}
@@ -122,10 +122,12 @@ func TestAnUnhealthyHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 		"a host outside is evacuating":   {func(r *rack) { r.record("c9", record.Evacuating) }, "c9 is down"},
 		"another host is to be fenced":   {func(r *rack) { r.setNode("c2", cluster.Node{Remote: true, Unclean: true}) }, "c2 is down"},
 		"another host is silent":         {func(r *rack) { r.services[1].Up = false }, "c2 is down"},
-		"another host has guests off":    {func(r *rack) { r.Memory["c2"].condition = rebooted }, "c2 is down"},
-		"another host reboots":           {func(r *rack) { r.Memory["c2"].condition = parked }, "c2 is down"},
-		"it is disabled":                 {func(r *rack) { r.services[0].Enabled = false }, "disabled it in Nova"},
-		"it is disarmed":                 {func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }, "it is disarmed"},
+		"another host has guests off":    {func(r *rack) { r.Memory["c2"].guests.off = []nova.Server{{}} }, "c2 is down"},
+		"another host reboots": {func(r *rack) {
+			r.Coverage.Nodes["c2"] = cluster.Cover{Plug: "c2", Hooked: true, Connection: cluster.Connection{Parked: cluster.Rebooting}}
+		}, "c2 is down"},
+		"it is disabled": {func(r *rack) { r.services[0].Enabled = false }, "disabled it in Nova"},
+		"it is disarmed": {func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }, "it is disarmed"},
 		"it is in standby": {
 			func(r *rack) { r.setNode("c1", cluster.Node{Online: true, Remote: true, Standby: true}) }, "standby"},
 		"it has a record":          {func(r *rack) { r.record("c1", record.Returning) }, string(vetoRecorded)},

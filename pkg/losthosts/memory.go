@@ -76,6 +76,8 @@ type absence struct {
 	reboots bool
 	// wentOff is true if the machine has been off since Nova last had the host up, even if it has booted since.
 	wentOff bool
+	// wasOverdue is true if the host has been away beyond the grace period, and no operator had chosen to wait for it.
+	wasOverdue bool
 }
 
 // loss is when the cluster was first seen without a node. fencingOff is true if fencing has been disabled at any time
@@ -214,4 +216,6 @@ func (h host) noteAbsence() {
 	h.left = h.left || !h.isConnected()
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
+	isAway := h.isAbsent() || h.gateWaits || h.novaKnows() && !h.isUp() && (h.mayHaveRebooted() || !h.machineIsOn())
+	h.wasOverdue = !h.disarmed && (h.wasOverdue || isAway && h.isGraceOver())
 }

@@ -29,6 +29,17 @@ func (h host) fenced() (last cluster.Fencing, found bool) {
 	return last, false
 }
 
+// firstFencedAt returns the end of the first successful fencing that no record covers. Pacemaker fences a dead remote node
+// again after each attempt to connect.
+func (h host) firstFencedAt() (first time.Time) {
+	for _, f := range h.fencings {
+		if !f.Failed && (h.record == nil || !f.Completed.Before(h.record.Updated)) {
+			first = f.Completed
+		}
+	}
+	return first
+}
+
 // heartbeatAfter reports whether Nova may have received a heartbeat from the host after the fencing f.
 func (h host) heartbeatAfter(f cluster.Fencing) bool {
 	return h.novaKnows() && h.clock.LocalFencing(f.Completed).PossiblyBefore(history.Stamp(h.nova.Service.Updated))
@@ -49,7 +60,7 @@ func (h host) judgeUnrecorded() condition {
 		return h.judgeReset(f)
 	case fenced && f.MayRun && !f.Confirmed && h.probe.On(): // it was spared
 		return noFencingProblem
-	case fenced && h.now.Sub(f.Completed) < recordTime:
+	case fenced && h.now.Sub(h.firstFencedAt()) < recordTime:
 		return awaited
 	case fenced:
 		return notRecorded
@@ -74,7 +85,7 @@ func (h host) judgeReset(f cluster.Fencing) condition {
 	case h.probe != cluster.NotProbed && h.novaKnows() && !h.node.Unclean && h.looksDead() && h.othersAlive:
 		return resetOff
 	}
-	if h.now.Sub(f.Completed) < resetTime {
+	if h.now.Sub(h.firstFencedAt()) < resetTime {
 		return awaited
 	}
 	return state
