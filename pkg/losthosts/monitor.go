@@ -83,20 +83,21 @@ type Options struct {
 	Disarmings cib.Disarmings
 	// Nova must pass each result of Services, whoever asked for it, to OnServices.
 	Nova Nova
-	// Uptime is as nova.Client.Uptime. Optional: without it, no boot is proven.
+	// Uptime returns for how long a host's machine has run. If it is nil, only a gate proves a boot.
 	Uptime   func(ctx context.Context, host string) (time.Duration, error)
 	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
 	// Attribute returns the values of a transient node attribute, by node. Optional: without it, no attribute is watched.
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
 	Health    settings.Health
-	// WhyNotMovable is as in package check. Optional: without it, no host is fenced for its health.
+	// WhyNotMovable returns why fencing a running host would lose an instance or a disk. If it is nil, no host is fenced
+	// for its health.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
 	// Lists has the answers to the gates that report a boot. Optional; it needs Attribute.
 	Lists cluster.Lists
 	// Recovery is optional. Without it, hosts are only named.
 	Recovery Recovery
-	// AbsenceTimeout is as in settings.Settings.
+	// AbsenceTimeout is the parameter absence_timeout.
 	AbsenceTimeout time.Duration
 	// Observer is optional.
 	Observer Observer

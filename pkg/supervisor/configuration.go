@@ -29,10 +29,8 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 		return nil
 	}
 	var err error
-	if w.s.Power != nil && !w.s.inShell() {
-		if c.banned, err = w.s.Power.BannedRemotes(ctx); err != nil {
-			return err
-		}
+	if c.banned, err = w.s.role.bannedRemotes(ctx); err != nil {
+		return err
 	}
 	for _, node := range c.banned {
 		if !slices.Contains(w.configuration.banned, node) {
@@ -63,7 +61,7 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 func (w *watch) endMaintenance(ctx context.Context) error {
 	for _, d := range w.configuration.disarmed {
 		appeared := w.configuration.appeared[[2]string{d.Host, d.Encode()}]
-		if w.s.inShell() || !d.Expired(w.s.Now(), w.s.Machine, appeared) {
+		if !d.Expired(w.s.Now(), w.s.Machine, appeared) {
 			continue
 		}
 		if view, err := w.s.viewNow(ctx); err != nil || !view.Quorum {

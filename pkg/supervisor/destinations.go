@@ -104,7 +104,7 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 // fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
-		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
+		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.backend.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
 		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.account().Census.Unhealthy,
 	}
 }

@@ -62,9 +62,7 @@ func (e *evacuator) run() {
 	probed := make(chan struct{})
 	var background sync.WaitGroup
 	background.Go(func() { e.writeProgress(working) })
-	if e.s.Power != nil {
-		background.Go(func() { e.watchSource(working, probed) })
-	}
+	background.Go(func() { e.s.backend.watchNode(working, e, probed) })
 	host, ledger := e.identify()
 	if ledger == nil {
 		cause := context.Cause(e.ctx)
@@ -76,12 +74,7 @@ func (e *evacuator) run() {
 		return
 	}
 	e.latency.mark("name", e.s.Now())
-	if e.s.Power == nil {
-		background.Go(func() { e.watchAddress(working, host, probed) })
-	} else {
-		// The list of instances needs the hypervisor, which the client caches. It repeats a query that has failed here.
-		background.Go(func() { _, _ = e.s.Nova.Hypervisor(working, host) })
-	}
+	background.Go(func() { e.s.backend.watchHost(working, e, host, probed) })
 	if !e.awaitCause() || e.fresh && !e.awaitGuard(host) {
 		e.s.ledgers.release(host)
 		e.cancel(nil)
@@ -108,7 +101,7 @@ func (e *evacuator) run() {
 	if err == nil && e.purgeAtEnd(host) {
 		e.purged = true
 	}
-	e.releases = err == nil && e.s.inShell() && e.stored().Request == "" && e.isQueueHarmless(host)
+	e.releases = err == nil && !e.s.role.outlastsBoots() && e.stored().Request == "" && e.isQueueHarmless(host)
 	cause := context.Cause(e.ctx)
 	done()
 	background.Wait()

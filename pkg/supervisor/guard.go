@@ -170,9 +170,6 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 	if s.Guard.LimitsShare() || s.Guard.Hosts > 0 {
 		fallback.minDelay = settleTime
 	}
-	if s.Power == nil {
-		return fallback
-	}
 	// Only remote nodes are probed: the death of a full member is detected immediately.
 	off, nodes := now.keptOff(), map[string]string{}
 	for name, n := range now.view.Nodes {
@@ -180,7 +177,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 			nodes[name] = ""
 		}
 	}
-	results, err := s.probeAll(ctx, nodes)
+	results, err := s.backend.probeAll(ctx, nodes)
 	if err != nil {
 		return fallback
 	}

@@ -11,8 +11,8 @@ import (
 // hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.
 type hostMemory struct {
 	tried lifecycle.Attempts
-	// retried is the fencing after which this supervisor powered the host on although it was already recorded as on.
-	retried fencing
+	// secondPowerOnFor is the fencing for which this supervisor has used its one extra power-on.
+	secondPowerOnFor fencing
 	// recordedOnAt is lifecycle.State.RecordedOnAt for the fencing recordedOnAfter.
 	recordedOnAt    time.Time
 	recordedOnAfter fencing
@@ -22,11 +22,12 @@ type hostMemory struct {
 	strandedClaim     string
 	// since is when each query first ran, provided that every poll since has run it too; see pendingFor.
 	since map[lifecycle.Query]time.Time
-	// down is the result of QueryDownInstances as of downCheckedAt. startable identifies the instances that a
-	// supervisor could start then, and restarted those for which this supervisor last repeated the return to service.
-	down                 lifecycle.Result
-	downCheckedAt        time.Time
-	startable, restarted string
+	// down is the result of QueryDownInstances as of downCheckedAt.
+	down          lifecycle.Result
+	downCheckedAt time.Time
+	// startableKey has the IDs and update times of the instances that could be started then, and triedKey those of the last
+	// attempt. If they are equal, another attempt would change nothing.
+	startableKey, triedKey string
 	// restartID is the request for a restart of nova-compute that pendingForRestart has timed last.
 	restartID string
 	// settled has the instances on other hosts that have needed no remedy since the record's update at settledAsOf. A

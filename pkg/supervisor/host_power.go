@@ -80,13 +80,13 @@ func (e *evacuator) isComputeStopped() bool {
 }
 
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.
-func (e *evacuator) canProbe() bool { return e.s.Power != nil || e.hasAddress }
+func (e *evacuator) canProbe() bool { return e.s.backend.hasPower() || e.hasAddress }
 
 // machineOff reports whether the machine has been probed often enough, and nothing indicates that it is on.
 func (e *evacuator) machineOff() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	return e.s.Power != nil && !e.power.unprobeable && e.power.probes >= cluster.MinProbes &&
+	return e.s.backend.hasPower() && !e.power.unprobeable && e.power.probes >= cluster.MinProbes &&
 		e.power.power == record.PowerOff && e.record.Power == record.PowerOff
 }
 
@@ -290,7 +290,7 @@ func (e *evacuator) recordPowerOn(power record.PowerSeen) {
 // isSwitchable reports whether the supervisor can power a node on and off, and query its gate.
 func (s *Supervisor) isSwitchable(node string) bool {
 	_, isNode := s.cluster.last().Nodes[node]
-	return isNode && s.Power != nil
+	return isNode && s.backend.hasPower()
 }
 
 // isMember reports whether a node is a full member of the cluster. Pacemaker knows whether a full member is on.

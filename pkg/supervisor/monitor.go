@@ -13,13 +13,13 @@ import (
 // This file connects a supervisor to the losthosts.Monitor, which accounts for the hosts that have no record, and to
 // the parking.Keeper.
 
-// newMonitor returns nil if the supervisor has no cluster, or handles only some records.
-func (s *Supervisor) newMonitor() *losthosts.Monitor {
-	if s.inShell() || s.Fencings == nil || s.Coverage == nil || s.Power == nil {
+// newMonitor returns nil if the supervisor has no cluster.
+func (s daemon) newMonitor() *losthosts.Monitor {
+	if s.Fencings == nil || s.Coverage == nil || !s.backend.hasPower() {
 		return nil
 	}
 	return losthosts.New(losthosts.Options{
-		State: sharedState{s}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
+		State: sharedState{s.Supervisor}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
 		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, Lists: s.Lists,
 		Attribute: s.Attribute, Health: s.Health, WhyNotMovable: s.WhyNotMovable,
 		AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,

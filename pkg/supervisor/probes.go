@@ -125,13 +125,10 @@ func (s *Supervisor) probeSeries(ctx context.Context, r record.Record, times int
 
 // startProbes sends the first probes of an evacuation in the background. They take as long as writing its claim, and
 // need none. The channel is closed without a value if there is no result.
-func (s *Supervisor) startProbes(ctx context.Context, r record.Record) <-chan probeRound {
+func (s inCluster) startProbes(ctx context.Context, r record.Record) <-chan probeRound {
 	first := make(chan probeRound, 1)
 	s.queries.Go(func() {
 		defer close(first)
-		if s.Power == nil {
-			return
-		}
 		if round, err := s.sendProbes(ctx, r, cluster.MinProbes); err == nil && ctx.Err() == nil {
 			first <- round
 		}
@@ -252,11 +249,8 @@ const recordReadDelay = 30 * time.Second
 
 // maybeRunning returns the fenced hosts that this supervisor has not seen off since, by their names in Nova. Rebuilds
 // on them may still be running, because the fence device may have powered off another machine, or none.
-func (s *Supervisor) maybeRunning(cloud hostname.Directory) map[string]bool {
+func (s inCluster) maybeRunning(cloud hostname.Directory) map[string]bool {
 	running := map[string]bool{}
-	if s.Power == nil {
-		return running
-	}
 	nodes := slices.Collect(maps.Keys(s.cluster.last().Nodes))
 	for _, service := range cloud.Services { // its record may be lost, or this supervisor has not read it yet
 		marker, ours := record.ParseMarker(service.DisabledReason)

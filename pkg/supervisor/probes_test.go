@@ -55,7 +55,7 @@ func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	s := &Supervisor{cache: newRecordCache(), Options: Options{Power: struct{ Power }{}, Now: func() time.Time { return now }}}
+	s := &Supervisor{cache: newRecordCache(), Options: Options{Now: func() time.Time { return now }}}
 	s.cluster.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {
 		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.NovaMarker{Gen: 1, FencedAt: at, Claim: claim}.DisabledReason()}
@@ -72,7 +72,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 		{"another cluster has just fenced it", down("rack-1", "rackctl1/a", lately), true},
 		{"an operator has forced it down", nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: "broken"}, false},
 	} {
-		if may := s.maybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
+		if may := (inCluster{s}).maybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
 			t.Errorf("%s: %v", c.name, may)
 		}
 	}

@@ -38,7 +38,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 		if changed.IsZero() {
 			changed = e.s.Now()
 		}
-		if !isUrgent(old.Record, next) && e.s.Now().Sub(changed) < maxProgressDelay && !e.s.takeWriteTurn(written) {
+		if !isUrgent(old.Record, next) && e.s.Now().Sub(changed) < maxProgressDelay && !e.s.backend.takeWriteTurn(written) {
 			delay = time.Second
 			continue
 		}
@@ -86,10 +86,7 @@ func isUrgent(old, next record.Record) bool {
 
 // takeWriteTurn reports whether a host's progress, last written at the given time, may be written now. The hosts under
 // evacuation take turns.
-func (s *Supervisor) takeWriteTurn(written time.Time) bool {
-	if s.Power == nil { // there is no cluster, and no scheduler
-		return s.Now().Sub(written) >= time.Duration(s.claims.count())*fileWriteShare
-	}
+func (s inCluster) takeWriteTurn(written time.Time) bool {
 	hosts := 0
 	for _, r := range s.cache.all() {
 		if r.Owner != "" && r.Unfinished() {

@@ -46,7 +46,7 @@ func (s *Supervisor) keepQueuesEmpty(ctx context.Context) {
 				r = c.current()
 			}
 			p := s.purges.of(r)
-			ours := stored.Err == nil && s.handles(r) && (first || p.isAwaited(r))
+			ours := stored.Err == nil && s.role.handles(r) && (first || p.isAwaited(r))
 			if ours && mayBeStopped(r) && s.purges.begin(r, s.fencedBy(r), s.Now()) {
 				attempts.Go(func() {
 					defer func() { s.purges.end(r, s.Now()) }()
@@ -61,7 +61,7 @@ func (s *Supervisor) keepQueuesEmpty(ctx context.Context) {
 
 // purgeRank returns how many supervisors come before this one in purging. One in a shell waits for none.
 func (s *Supervisor) purgeRank() int {
-	if s.inShell() {
+	if !s.role.takesTurns() {
 		return 0
 	}
 	return supervisorsBefore(s.Owner, s.cluster.last())

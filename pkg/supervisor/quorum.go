@@ -102,8 +102,7 @@ func (s *Supervisor) renewLease(ctx context.Context) {
 }
 
 // quorateRecords wraps the store for this supervisor. It writes only with a valid lease, because Pacemaker also accepts
-// writes without quorum. It sets Selective in each record that it writes, if the parameters skip some instances.
-// Concurrent callers of Query share one query.
+// writes without quorum. Concurrent callers of Query share one query.
 type quorateRecords struct {
 	cib.Records
 	s       *Supervisor

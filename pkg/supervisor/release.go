@@ -64,7 +64,7 @@ func (c *claim) powerOn(host string) {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if err == nil && !again { // planPowerOn has checked the conditions of a start
-			keepsGate := r.Unreleased && c.s.Broker != nil && !c.s.inShell()
+			keepsGate := r.Unreleased && c.s.Broker != nil && c.s.role.outlastsBoots()
 			markReleased(r, purged)
 			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge
 		}

@@ -74,7 +74,7 @@ func (s *Supervisor) markLastReleases(ctx context.Context) {
 // released returns the records of this supervisor's hosts that are released. A rebooted host was never held.
 func (s *Supervisor) released(all []cib.Stored) []cib.Stored {
 	return slices.DeleteFunc(slices.Clone(all), func(r cib.Stored) bool {
-		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !s.handles(r.Record)
+		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !s.role.handles(r.Record)
 	})
 }
 

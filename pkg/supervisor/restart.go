@@ -193,12 +193,12 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	}
 	m.down = lifecycle.Result{
 		Blocker: remaining.Summary(h.Host, down),
-		OK:      startable != m.restarted && startable != "",
+		OK:      startable != m.triedKey && startable != "",
 		Count:   len(down),
 	}
 	if startable != "" && !m.down.OK {
 		m.down.Blocker = blocker{} // the record has Nova's refusal, which only another request would show
 	}
-	m.startable, m.downCheckedAt = startable, w.s.Now()
+	m.startableKey, m.downCheckedAt = startable, w.s.Now()
 	return m.down, nil
 }

@@ -120,7 +120,7 @@ func (e *evacuator) purgeAtEnd(host string) bool {
 		return false
 	}
 	confirmation, _ := s.callBroker(e.ctx, r, host, broker.AllQueues)
-	return confirmation == broker.ByAllNodes && (s.inShell() || !s.isSwitchable(r.NodeName()))
+	return confirmation == broker.ByAllNodes && (!s.role.outlastsBoots() || !s.isSwitchable(r.NodeName()))
 }
 
 // isQueueStale reports whether the queue of r's host is stale. If so, keepQueuesEmpty purges it from now on.

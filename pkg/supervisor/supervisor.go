@@ -102,16 +102,17 @@ type Options struct {
 	// Coverage returns how the cluster's configuration gets fenced hosts recorded. Optional: without it, the supervisor
 	// does not monitor hosts that have no record.
 	Coverage func(ctx context.Context) (cluster.Coverage, error)
-	// WhyFenced is that of a cluster.Witness that is Final. Optional: without it, a host has failed unless its record says
-	// otherwise.
+	// WhyFenced decides the cause of a fencing that the hook has left open: see cluster.Witness. If it is nil, such a host
+	// has failed.
 	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
 	// Uptime returns for how long a host's machine has been running. Optional.
 	Uptime func(ctx context.Context, host string) (time.Duration, error)
 	// Attribute returns the values of a transient node attribute, by node. Optional.
 	Attribute func(ctx context.Context, name string) (map[string]string, error)
-	// WhyNotMovable is as in package check. Optional.
+	// WhyNotMovable returns why fencing a running host would lose an instance or a disk. If it is nil, no host is fenced
+	// for its health.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
-	// Forecast is as in evacuate.Engine. Optional.
+	// Forecast predicts where a host's instances would fit, to order the destinations that a request names. Optional.
 	Forecast func(ctx context.Context, host string) (evacuate.Forecast, error)
 	// Recovery lets the supervisor recover hosts that the cluster does not fence. Optional.
 	Recovery losthosts.Recovery
@@ -147,6 +148,8 @@ const (
 // Supervisor evacuates fenced hosts and returns them to service. Create one with New, and call Run once.
 type Supervisor struct {
 	Options
+	role    role
+	backend backend
 
 	began time.Time
 	// running is canceled, by quit, when the supervisor stops.
@@ -220,7 +223,8 @@ func New(o Options) *Supervisor {
 	s.Records = quorateRecords{o.Records, s, share(s, o.Records.Query)}
 	s.unsharedNova = o.Nova
 	s.Nova = sharedNova{o.Nova, share(s, s.notifyingLoops(o.Nova.Services))}
-	s.monitor = s.newMonitor()
+	s.chooseMode()
+	s.monitor = s.role.newMonitor()
 	s.keeper = s.newKeeper()
 	s.disabler = s.newDisabler()
 	s.beat()
@@ -236,8 +240,8 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	defer watching.Wait()
 	watching.Go(func() { s.watchHosts(ctx) })
 	watching.Go(func() { s.watchReleases(ctx) })
-	if !s.inShell() {
-		watching.Go(func() { s.watchMarkers(ctx) })
+	for _, run := range append(s.role.tasks(), s.backend.tasks()...) {
+		watching.Go(func() { run(ctx) })
 	}
 	if s.monitor != nil {
 		watching.Go(func() { s.monitor.Run(ctx) })
@@ -248,9 +252,6 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.disabler != nil {
 		watching.Go(func() { s.disabler.Run(ctx) })
 	}
-	if s.Power != nil {
-		watching.Go(func() { s.watchDestinations(ctx) })
-	}
 	if s.GateVersions != nil {
 		watching.Go(func() { s.watchInstalledGates(ctx) })
 	}
@@ -260,9 +261,6 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	if s.Verifications != nil {
 		watching.Go(func() { s.newVerifier().Run(ctx) })
 	}
-	if !s.inShell() && s.Reserve != "" {
-		watching.Go(func() { s.keepReserve(ctx) })
-	}
 	leaseCtx, done := context.WithCancel(context.WithoutCancel(ctx)) // a stopping supervisor still needs the lease
 	defer done()
 	watching.Go(func() { s.renewLease(leaseCtx) })
@@ -270,9 +268,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	for s.awaitWakeup(ctx, s.round(ctx)) {
 	}
 	s.stop()
-	if s.inShell() {
-		s.markLastReleases(ctx)
-	}
+	s.role.finish(ctx)
 	s.Log.Infof("supervisor of %s has stopped", s.Owner)
 	return nil
 }
@@ -343,17 +339,11 @@ func (s *Supervisor) onRecordsChanged(changed bool) {
 	}
 }
 
-// inShell reports whether the supervisor is part of an operator's command, and so handles only that command's hosts.
-func (s *Supervisor) inShell() bool { return s.Only != nil }
-
-// handles reports whether r's host is among those that this supervisor may act on.
-func (s *Supervisor) handles(r record.Record) bool { return !s.inShell() || s.Only(r) }
-
 // evacuates reports whether this supervisor would evacuate r's host. It would not if the host's name is unresolved;
 // watchHosts handles such records.
 func (s *Supervisor) evacuates(r cib.Stored) bool {
 	nameless := r.Hold == record.HeldByName && r.Owner == ""
-	return r.Err == nil && r.Unfinished() && !nameless && s.handles(r.Record)
+	return r.Err == nil && r.Unfinished() && !nameless && s.role.handles(r.Record)
 }
 
 // stop cancels all claims together, and waits until their tasks have ended.

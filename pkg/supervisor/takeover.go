@@ -97,7 +97,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	all := slices.SortedFunc(maps.Values(t.free), func(a, b freeRecord) int {
 		return cmp.Compare(a.record.Host, b.record.Host)
 	})
-	if len(all) == 1 || t.s.inShell() {
+	if len(all) == 1 || !t.s.role.takesTurns() {
 		return all
 	}
 	view, err := t.s.view(ctx, idlePollInterval)
@@ -145,7 +145,7 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
 	read, _ := s.cache.lastRead()
-	probes := s.startProbes(ctx, f.step.Next)
+	probes := s.backend.startProbes(ctx, f.step.Next)
 	c, err := s.claim(ctx, r, f.step.Next)
 	if c == nil {
 		return err

@@ -60,18 +60,9 @@ func (w *watch) poll(ctx context.Context) error {
 	if err := w.readConfiguration(ctx); err != nil {
 		return err
 	}
-	w.maintenanceErrors.Observe(w.endMaintenance(ctx), w.s.Log, "end expired maintenance windows")
-	recorded := w.s.cache.all()
-	if !w.s.inShell() {
-		if err := w.s.deleteReappeared(ctx); err != nil {
-			return err
-		}
-	}
-	if w.s.Power != nil && !w.s.inShell() && (len(recorded) > 0 || len(w.configuration.banned) > 0) {
-		// A failure for one host must not keep the others from returning to service.
-		if err := w.reconnect(ctx, recorded); ctx.Err() == nil {
-			w.connectionErrors.Observe(err, w.s.Log, "check the connections to fenced hosts")
-		}
+	recorded, err := w.s.role.tidyUp(ctx, w)
+	if err != nil {
+		return err
 	}
 	records := slices.DeleteFunc(slices.Clone(recorded), func(r cib.Stored) bool { return !w.concerns(r) })
 	if len(records) == 0 {
@@ -124,10 +115,9 @@ func (w *watch) concerns(r cib.Stored) bool {
 	case r.Unfinished():
 		// With an operator request the record is not on hold, so the main loop does not remove a dead owner from it.
 		held := r.Hold == record.HeldByName || r.Hold == record.HeldByGuard && r.Request == ""
-		return w.s.handles(r.Record) && held && (r.Owner == "" || r.Request != "")
+		return w.s.role.handles(r.Record) && held && (r.Owner == "" || r.Request != "")
 	}
-	// A nova-evac in a shell returns to service only the hosts for which that was requested.
-	return !w.s.inShell() || r.Request != "" && w.s.Only(r.Record)
+	return w.s.role.returnsToService(r.Record)
 }
 
 // reset discards the observed heartbeats, the supervisors' turns, and the start times of pending queries.
@@ -209,7 +199,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		Record:           r.Record,
 		Self:             w.s.Owner,
 		Settings:         w.s.Settings,
-		HasPower:         w.s.Power != nil,
+		HasPower:         w.s.backend.hasPower(),
 		View:             now.view,
 		Fresh:            now.fresh,
 		Guard:            now.guard,
@@ -217,7 +207,7 @@ func (w *watch) stateOf(r cib.Stored, now snapshot) lifecycle.State {
 		Match:            now.cloud.Of(r.Record),
 		Tried:            w.memoryOf(r.Host).tried,
 		RecordedOnAt:     w.memoryOf(r.Host).noteRecordedOn(r.Record),
-		PoweredOnAgain:   w.memoryOf(r.Host).retried == fencingOf(r.Record),
+		PoweredOnAgain:   w.memoryOf(r.Host).secondPowerOnFor == fencingOf(r.Record),
 		Now:              w.s.Now(),
 		HasClaim:         w.s.claims.of(r.Host) != nil,
 		UnreachableSince: w.s.probes.unreachableSince(r.NodeName(), w.s.Now()),
@@ -283,14 +273,14 @@ func (w *watch) apply(ctx context.Context, r cib.Stored, host string, s lifecycl
 	case c == nil:
 	case s.Action == lifecycle.PowerOn:
 		if r.Power != record.PowerOff {
-			w.memoryOf(r.Host).retried = fencingOf(r.Record)
+			w.memoryOf(r.Host).secondPowerOnFor = fencingOf(r.Record)
 		}
 		go c.perform(func() { c.powerOn(host) })
 	case s.Action == lifecycle.ReleaseGate:
 		go c.perform(func() { c.releaseGate(host) })
 	case s.Action == lifecycle.ReturnToService:
 		m := w.memoryOf(r.Host)
-		m.restarted, m.downCheckedAt = m.startable, time.Time{}
+		m.triedKey, m.downCheckedAt = m.startableKey, time.Time{}
 		go c.perform(c.admit)
 	case s.Action == lifecycle.FenceAgain:
 		go c.perform(c.fenceAgain)

@@ -1,0 +1,176 @@
+package losthosts
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+)
+
+// This file classifies a host whose fencings explain nothing.
+
+// evidenceRule classifies the hosts of which a fact holds.
+type evidenceRule struct {
+	fact  func(host) bool
+	judge func(host) condition
+}
+
+// evidenceRules is ordered: the first fact that holds decides. A host to which none applies is protected.
+var evidenceRules = []evidenceRule{
+	// A record covers one outage. It may be kept for months, for instances that are in error.
+	{host.isDownAgainDespiteRecord, host.judgeSilent},
+	{host.isUninspectedDespiteRecord, always(guestsMayBeOff)},
+	{host.isCoveredByRecord, always(recovering)},
+
+	// Guests that are known to be off precede an operator's choices.
+	{host.isAboutToBeRecorded, host.pendingOrInMaintenance},
+	{host.isBackWithGuestsOff, always(rebooted)},
+	{host.isAmissWhileDisarmed, always(inMaintenance)},
+	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode},
+	{host.wasForgotten, always(unused)},
+
+	// What Nova cannot tell.
+	{host.hasGateThatWaitsInVain, onceOverdue(awaitsBootRecord)},
+	{host.isAbsentWithoutNova, host.judgeSilentAfterGrace},
+	{host.lacksNova, always(sharesCause)},
+	{host.isUnknownToNova, onceOverdue(unknownToNova)},
+	{host.isPresentInLostCell, onceOverdue(cellDown)},
+
+	// The evidence that a protected host needs.
+	{host.isReturningUninspected, always(guestsMayBeOff)},
+	{host.isSilent, host.judgeSilentAfterGrace},
+	{host.isUnmonitored, onceOverdue(notMonitored)},
+	{host.isUninspected, host.judgeUninspected},
+	{host.isInMaintenanceMode, always(inMaintenance)},
+	{host.lacksQuorum, onceOverdue(withoutQuorum)},
+}
+
+func always(c condition) func(host) condition { return func(host) condition { return c } }
+
+func onceOverdue(c condition) func(host) condition {
+	return func(h host) condition { return h.afterGrace(c) }
+}
+
+func (h host) judgeEvidence() condition {
+	for _, rule := range evidenceRules {
+		if rule.fact(h) {
+			return rule.judge(h)
+		}
+	}
+	return protected
+}
+
+func (h host) isDownAgainDespiteRecord() bool {
+	return h.record != nil && !h.isRecovering() && !h.disarmed && h.judgeSilentAfterGrace().pages()
+}
+
+func (h host) isUninspectedDespiteRecord() bool {
+	return h.record != nil && !h.guests.dueSince.IsZero() && h.judgeUninspected() == guestsMayBeOff
+}
+
+func (h host) isCoveredByRecord() bool { return h.record != nil && !h.hasUnclaimedGuests() }
+
+// isAboutToBeRecorded reports whether guests were just found off, and some supervisor is about to start them.
+func (h host) isAboutToBeRecorded() bool {
+	isNews := h.now.Sub(h.guests.offFoundAt) < retryInterval && !h.wasOverdue
+	return len(h.guests.off) > 0 && isNews && h.startVeto() == noVeto
+}
+
+func (h host) isBackWithGuestsOff() bool {
+	return len(h.guests.off) > 0 && (!h.isAbsent() || h.judgeSilentAfterGrace() == pending)
+}
+
+func (h host) hasGateThatWaitsInVain() bool {
+	return h.gateWaits && !h.canAnswerGate() && !h.count.provesNoneDown()
+}
+
+func (h host) isReturningUninspected() bool {
+	return h.pagesUntilInspected() && (h.nova.Service.Up || h.judgeSilentAfterGrace() == pending)
+}
+
+func (h host) isAmissWhileDisarmed() bool     { return h.disarmed && !h.isHealthy() }
+func (h host) isAmissInMaintenanceMode() bool { return h.isInMaintenanceMode() && !h.isHealthy() }
+func (h host) isAbsentWithoutNova() bool      { return !h.novaAnswered && h.isAbsent() }
+func (h host) lacksNova() bool                { return !h.novaAnswered }
+func (h host) isUnknownToNova() bool          { return h.nova.State != hostname.Unique }
+func (h host) isPresentInLostCell() bool      { return h.nova.Service.Partial && !h.isAbsent() }
+func (h host) isSilent() bool                 { return !h.nova.Service.Up }
+func (h host) isUnmonitored() bool            { return !h.isMonitored() }
+func (h host) isUninspected() bool            { return !h.guests.complete }
+func (h host) lacksQuorum() bool              { return !h.quorum }
+
+func (h host) judgeSilentAfterGrace() condition { return h.afterGrace(h.judgeSilent()) }
+
+// judgeSilent classifies a host that Nova does not have up.
+func (h host) judgeSilent() condition {
+	switch on := h.machineIsOn(); {
+	case h.isAwayRebooting() && !h.isUp() && !h.count.provesNoneDown():
+		return notBack
+	case on && (!h.mayHaveRebooted() || h.count.provesNoneDown()):
+		return computeDown
+	case on:
+		return computeDownAfterBoot
+	case h.count.provesNoneDown() && len(h.guests.off) == 0:
+		return emptyAndDown
+	case h.isShutDown():
+		return shutDown
+	case h.probe == cluster.Unreachable && !h.unreachable() && !h.wentOff:
+		return pending // a single probe may be lost
+	case h.isAbsent():
+		return lost
+	}
+	return unexplained
+}
+
+// judgeInMaintenanceMode classifies a host that is not healthy. Unlike disarm, that mode is no choice that guests wait.
+func (h host) judgeInMaintenanceMode() condition {
+	isSilent := h.novaKnows() && !h.isUp() && !h.wasForgotten()
+	switch c := h.judgeSilentAfterGrace(); {
+	case isSilent && (c == pending || c.pages()):
+		return c
+	case h.isUp() && h.pagesUntilInspected():
+		return guestsMayBeOff
+	}
+	return inMaintenance
+}
+
+// pagesUntilInspected reports whether the host was overdue, and is back with guests that have not been inspected yet.
+func (h host) pagesUntilInspected() bool {
+	return !h.guests.complete && h.wasOverdue && (h.isConnected() || h.machineIsOn()) && !h.count.provesNoneDown()
+}
+
+// judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.
+func (h host) judgeUninspected() condition {
+	switch {
+	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
+		return h.pendingOrInMaintenance()
+	case h.count.provesNoneDown():
+	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):
+		return guestsMayBeOff
+	}
+	return uninspected
+}
+
+// pendingOrInMaintenance classifies a host about which more will be known soon.
+func (h host) pendingOrInMaintenance() condition {
+	if h.disarmed {
+		return inMaintenance
+	}
+	return pending
+}
+
+// isGraceOver reports whether the host has lacked evidence for the grace period, or for a normal boot if it has announced
+// one.
+func (h host) isGraceOver() bool {
+	grace := gracePeriod
+	if h.reboots {
+		grace = rebootGrace
+	}
+	return h.final || h.now.Sub(h.doubtedSince) >= grace
+}
+
+// afterGrace returns c if the grace period is over.
+func (h host) afterGrace(c condition) condition {
+	if !h.isGraceOver() {
+		return pending
+	}
+	return c
+}

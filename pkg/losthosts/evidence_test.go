@@ -1,0 +1,75 @@
+package losthosts
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// The cases are in the order of evidenceRules, and each must be decided by its own rule.
+func TestEvidenceRules(t *testing.T) {
+	type change func(*rack)
+	var (
+		recorded change = func(r *rack) {
+			r.Records = []cib.Stored{{Record: record.NewlyRebooted("c1", "", record.Outage{From: died, To: died}, 1, record.Stamp{At: died})}}
+		}
+		silent     change = func(r *rack) { r.services[0].Up = false }
+		offline    change = func(r *rack) { r.View.Nodes["c1"] = cluster.Node{Remote: true} }
+		novaIsDown change = func(r *rack) { r.services, r.NovaErr = nil, errors.New("refused") }
+		guestsOff  change = func(r *rack) { r.Memory["c1"].guests.off = []nova.Server{{}} }
+		maintained change = func(r *rack) { r.View.Maintenance = true }
+		mayBeOff   change = func(r *rack) {
+			r.Memory["c1"].left, r.Memory["c1"].guests = true, inspection{dueSince: r.Now.Add(-time.Hour)}
+		}
+	)
+	cases := []struct {
+		changes []change
+		want    condition
+	}{
+		{[]change{recorded, silent, offline}, lost},
+		{[]change{recorded, mayBeOff}, guestsMayBeOff},
+		{[]change{recorded}, recovering},
+		{[]change{guestsOff, func(r *rack) { g := &r.Memory["c1"].guests; g.offFoundAt, g.outage.booted = r.Now, true }}, pending},
+		{[]change{guestsOff}, rebooted},
+		{[]change{silent, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, inMaintenance},
+		{[]change{maintained, silent, offline}, lost},
+		{[]change{func(r *rack) { r.services[0] = nova.Service{Host: "c1", ForcedDown: true} }}, unused},
+		{[]change{novaIsDown, func(r *rack) { r.Memory["c1"].gateWaits = true }}, awaitsBootRecord},
+		{[]change{novaIsDown, offline}, lost},
+		{[]change{novaIsDown}, sharesCause},
+		{[]change{func(r *rack) { r.services = r.services[1:] }}, unknownToNova},
+		{[]change{func(r *rack) { r.services[0].Partial = true }}, cellDown},
+		{[]change{mayBeOff, func(r *rack) { r.Memory["c1"].wasOverdue = true }}, guestsMayBeOff},
+		{[]change{silent, offline}, lost},
+		{[]change{offline}, notMonitored},
+		{[]change{func(r *rack) { r.Memory["c1"].guests = inspection{} }}, uninspected},
+		{[]change{maintained}, inMaintenance},
+		{[]change{func(r *rack) { r.View.Quorum = false }}, withoutQuorum},
+	}
+	if len(cases) != len(evidenceRules) {
+		t.Fatalf("%d cases for %d rules", len(cases), len(evidenceRules))
+	}
+	for n, c := range cases {
+		r := newRack()
+		for _, change := range c.changes {
+			change(r)
+		}
+		r.Cloud = hostname.NewDirectory(r.services, "", history.Clock{})
+		h := r.hosts()[0]
+		first := slices.IndexFunc(evidenceRules, func(rule evidenceRule) bool { return rule.fact(h) })
+		if got := h.judgeEvidence(); first != n || got != c.want {
+			t.Errorf("case %d: rule %d gives the condition %d, want %d", n, first, got, c.want)
+		}
+	}
+	if got := newRack().hosts()[0].judgeEvidence(); got != protected {
+		t.Errorf("a healthy host has the condition %d", got)
+	}
+}
