@@ -20,7 +20,12 @@ if [ -n "$id" ]; then
 fi
 # The API reads the cells once. The setting is that of docs/reference/cloud-settings.md.
 printf '[database]\nmax_retries = 0\n' >"$RUN/etc/cell.conf"
-stop nova-api KILL
-spawn nova-api nova-api --config-file="$RUN"/etc/{nova,nova-top-db,cell}.conf
+if api_has_server; then
+    stop nova-api KILL
+    spawn nova-api nova-api --config-file="$RUN"/etc/{nova,nova-top-db,cell}.conf
+else
+    stop nova-api INT
+    api_under_wsgi ";$RUN/etc/cell.conf"
+fi
 wait_http "$P_NOVA" / 240 nova-api || die nova-api
 [ -z "$id" ] || { rm "$socket"; sql -e "kill user cell2@localhost"; }

@@ -48,6 +48,21 @@ spawn() {
 sql() { mariadb --no-defaults -S "$RUN/mysql.sock" -u root "$@"; }
 start_cinder() { start cinder $PY "$NOVA/py/stub.py" cinder "$P_CINDER" "$RUN/state/cinder.json"; }
 alive() { pid_alive "$RUN/pid/$1"; }
+wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
+    local name=$1 port=$2 app=$3; shift 3
+    start "$name" "$@" uwsgi_python3 --http-socket "0.0.0.0:$port" $app --master \
+        --enable-threads --lazy-apps --die-on-term --need-app --buffer-size 65535 \
+        --hook-master-start "unix_signal:15 gracefully_kill_them_all" --listen 100 --disable-logging \
+        --add-header "Connection: close" --socket-timeout 60
+        # without that header clients reuse a connection uwsgi is closing: now and then
+        # "RemoteDisconnected" from keystone, fatal to a starting nova-compute (devstack adds it too)
+}
+# Since Nova 34 its API has no server of its own.
+api_has_server() { [ -e /usr/lib/python3/dist-packages/nova/cmd/api_os_compute.py ]; }
+api_under_wsgi() { # api_under_wsgi [";MORE.conf"]
+    wsgi nova-api "$P_NOVA" "--processes 2 --threads 32 --wsgi-file $NOVA/py/launch.py" \
+        LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-top-db.conf${1:-}"
+}
 stop() { pid_kill "$RUN/pid/$1" "${2:-TERM}" "${3:-10}"; }      # NAME [SIGNAL [SECONDS]]
 wait_port() {   # wait_port PORT SECONDS [NAME]: that NAME, if given, must stay alive
     local i

@@ -247,15 +247,6 @@ if [ $FRESH = 1 ]; then
 fi
 
 # ---- keystone, placement: under uwsgi --------------------------------------------------------
-wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
-    local name=$1 port=$2 app=$3; shift 3
-    start "$name" "$@" uwsgi_python3 --http-socket "0.0.0.0:$port" $app --master \
-        --enable-threads --lazy-apps --die-on-term --need-app --buffer-size 65535 \
-        --hook-master-start "unix_signal:15 gracefully_kill_them_all" --listen 100 --disable-logging \
-        --add-header "Connection: close" --socket-timeout 60
-        # without that header clients reuse a connection uwsgi is closing: now and then
-        # "RemoteDisconnected" from keystone, fatal to a starting nova-compute (devstack adds it too)
-}
 # script FILE MODULE: Debian's own start script; since 2026 there is none, and its module does the same
 script() { if [ -e "/usr/bin/$1" ]; then echo "--wsgi-file /usr/bin/$1"; else echo "--module $2:application"; fi; }
 wsgi keystone "$P_KEYSTONE" "$(script keystone-wsgi-public keystone.wsgi.api)" \
@@ -294,12 +285,7 @@ fi
 # ---- nova --------------------------------------------------------------------------------------
 mkdir -p "$RUN/state/controller"
 servers="conductor scheduler"
-if [ -e /usr/lib/python3/dist-packages/nova/cmd/api_os_compute.py ]; then
-    servers+=" api"
-else                        # since Nova 34 its API has no server of its own
-    wsgi nova-api "$P_NOVA" "--processes 2 --threads 32 --wsgi-file $NOVA/py/launch.py" \
-        LAB_RUN="$RUN" OS_NOVA_CONFIG_FILES="$CACHE/nova-api-paste.ini;$RUN/etc/nova.conf;$RUN/etc/nova-top-db.conf"
-fi
+if api_has_server; then servers+=" api"; else api_under_wsgi; fi
 # A quorum queue has members only on the nodes that are in the cluster when it is declared.
 wait $rabbit || die rabbit
 for s in $servers; do
