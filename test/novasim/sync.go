@@ -45,7 +45,7 @@ func (c *Cloud) stopByNova(i *instance, h *host) {
 	i.vmState, i.updated = "stopped", c.now
 }
 
-// ShutDown has the guest of an instance shut itself down, which Nova notices at once.
+// ShutDown has the guest of an instance shut itself down, which a running nova-compute notices at once.
 func (c *Cloud) ShutDown(id string) error {
 	return c.ask(id, "", "", func(i *instance) error {
 		if err := wrongState(i, "shut down", []string{"active"}, true); err != nil {
@@ -53,7 +53,9 @@ func (c *Cloud) ShutDown(id string) error {
 		}
 		h := c.host(i.host)
 		delete(h.guests, i.id)
-		c.stopByNova(i, h)
+		if h.compute {
+			c.stopByNova(i, h)
+		}
 		return nil
 	})
 }

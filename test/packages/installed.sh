@@ -94,7 +94,10 @@ systemd-analyze verify nova-compute.service 2>"$tmp/verify" || { cat "$tmp/verif
 ! grep -q nova-evac "$tmp/verify" || fail "$(cat "$tmp/verify")"
 
 echo "== the gate makes no ordering cycle if Pacemaker starts nova-compute"
-printf '[Unit]\nWants=pacemaker.service\nBefore=pacemaker.service pacemaker_remote.service\n' >>/etc/systemd/system/nova-compute.service
+printf '[Unit]\nWants=pacemaker.service pacemaker_remote.service libvirt-guests.service\n' >>/etc/systemd/system/nova-compute.service
+for unit in pacemaker_remote libvirt-guests; do printf '[Service]\nExecStart=/bin/true\n' >/etc/systemd/system/$unit.service; done
+mkdir -p /run/systemd/system/nova-compute.service.d   # as Pacemaker does (lib/services/systemd.c)
+printf '[Unit]\nBefore=pacemaker.service pacemaker_remote.service\n' >/run/systemd/system/nova-compute.service.d/50-pacemaker.conf
 systemd-analyze verify nova-compute.service >"$tmp/verify" 2>&1 || fail "$(cat "$tmp/verify")"
 ! grep -q 'ordering cycle' "$tmp/verify" || fail "$(cat "$tmp/verify")"
 

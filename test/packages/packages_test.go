@@ -444,6 +444,7 @@ func contents(t *testing.T, dir string) {
 		}, {
 			"-rw-r--r-- root root /usr/share/doc/nova-evac/copyright",
 		}, {
+			"-rw-r--r-- root root /usr/lib/systemd/system/nova-compute.service.d/50-pacemaker.conf",
 			"-rw-r--r-- root root /usr/lib/systemd/system/nova-compute.service.d/nova-evac-gate.conf",
 			"lrwxrwxrwx root root /usr/lib/systemd/system/nova-compute.service.wants/" +
 				"nova-evac-restart@nova-compute.service -> ../nova-evac-restart@.service",
@@ -464,6 +465,7 @@ func contents(t *testing.T, dir string) {
 		}, {
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac/LICENSE",
 		}, {
+			"-rw-r--r-- root root /usr/lib/systemd/system/openstack-nova-compute.service.d/50-pacemaker.conf",
 			"-rw-r--r-- root root /usr/lib/systemd/system/openstack-nova-compute.service.d/nova-evac-gate.conf",
 			"lrwxrwxrwx root root /usr/lib/systemd/system/openstack-nova-compute.service.wants/" +
 				"nova-evac-restart@openstack-nova-compute.service -> ../nova-evac-restart@.service",

@@ -45,6 +45,8 @@ type site struct {
 	cloud  api.Client
 	// cutsBefore is what powerCuts returned when the step began.
 	cutsBefore map[string]int
+	// packagesOf is the source tree whose packages this step builds, if not the working tree.
+	packagesOf string
 }
 
 // boot starts the machines, which have no cluster software yet. suite is their Debian release, or "" for Debian 13.

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -42,7 +43,7 @@ var rpmCommand = regexp.MustCompile(`(?m)^dnf .*$`)
 
 // buildPackages writes the packages and the collection to the directory that the machines see as /mnt.
 func (s *site) buildPackages() {
-	source := "."
+	source := cmp.Or(s.packagesOf, ".")
 	if *commit != "" {
 		source = older.Source(s.T, *commit)
 	}

@@ -19,6 +19,8 @@ contents:
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evac-gate, type: symlink, file_info: {mode: 0o777}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/nova-compute.service.d/nova-evac-gate.conf, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/openstack-nova-compute.service.d/nova-evac-gate.conf, packager: rpm, file_info: {mode: 0o644}}
+  - {src: ../../../crm-examples/nova-compute-stops-first.conf, dst: /usr/lib/systemd/system/nova-compute.service.d/50-pacemaker.conf, packager: deb, file_info: {mode: 0o644}}
+  - {src: ../../../crm-examples/nova-compute-stops-first.conf, dst: /usr/lib/systemd/system/openstack-nova-compute.service.d/50-pacemaker.conf, packager: rpm, file_info: {mode: 0o644}}
   - {src: nova-evac-announce-gate.service, dst: /usr/lib/systemd/system/nova-evac-announce-gate.service, file_info: {mode: 0o644}}
   - {src: nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/nova-evac-announce-gate.timer, file_info: {mode: 0o644}}
   - {src: ../nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer, type: symlink, file_info: {mode: 0o777}}

@@ -70,6 +70,9 @@ func (s *Server) controlRoutes() {
 		"POST /control/instances/{id}/resume": func(r *http.Request) (any, error) {
 			return object{}, s.cloud.Resume(r.PathValue("id"), "")
 		},
+		"POST /control/instances/{id}/shutdown": func(r *http.Request) (any, error) {
+			return object{}, s.cloud.ShutDown(r.PathValue("id"))
+		},
 		"POST /control/services/{host}": reading(func(r *http.Request, change nova.ServiceChange) (any, error) {
 			return object{}, s.cloud.SetService(r.PathValue("host"), change)
 		}),
