@@ -37,18 +37,19 @@ func (w *BootWait) Poll(ctx context.Context, boot string, view cluster.View) (wa
 	if progress == cluster.BootPending {
 		awaited, w.supervisedAt = "a supervisor has recorded this boot", now
 	}
+	limit := int(timing.BootRecordWait.Minutes())
 	const goesOn = "nova-compute starts without a record of this boot"
 	switch {
 	case progress == cluster.BootSettled:
 	case now.Sub(w.began) >= timing.BootRecordWait:
-		notice = fmt.Sprintf("%s, because no supervisor has written one in %v", goesOn, timing.BootRecordWait)
+		notice = fmt.Sprintf("%s, because no supervisor has written one in %d minutes", goesOn, limit)
 	case now.Sub(w.supervisedAt) >= supervisorStartTime && err != nil:
 		notice = fmt.Sprintf("%s: report it to the cluster: %v", goesOn, err)
 	case now.Sub(w.supervisedAt) >= supervisorStartTime:
 		notice = goesOn + ", because no supervisor runs"
 	default:
 		return true, fmt.Sprintf("nova-compute waits until %s, so that the guests are started afterwards. "+
-			"That takes seconds if Nova answers, and %v at most.", awaited, timing.BootRecordWait)
+			"That takes seconds if Nova answers, and %d minutes at most.", awaited, limit)
 	}
 	w.end(ctx)
 	return false, notice

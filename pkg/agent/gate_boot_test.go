@@ -37,7 +37,7 @@ func TestGateWaitsForTheRecordOfItsBoot(t *testing.T) {
 			lastMessage: "waits until a supervisor has recorded this boot"},
 		"no record can come": {progress: until(0, pending, settled)},
 		"Nova is down": {progress: until(0, pending, pending), opensAfter: 10 * time.Minute,
-			lastMessage: "because no supervisor has written one in 10m"},
+			lastMessage: "because no supervisor has written one in 10 minutes"},
 		"no supervisor starts": {progress: until(0, absent, absent), opensAfter: 2 * time.Minute,
 			lastMessage: "because no supervisor runs"},
 		"one starts late": {progress: until(time.Minute, absent, pending), opensAfter: 10 * time.Minute,
