@@ -110,7 +110,26 @@ func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) err
 		}
 		fmt.Fprintf(c.App.Writer, "%s: in maintenance; %s. Afterwards: nova-evac maintenance --end %[1]s\n", host, advice)
 	}
+	if err == nil {
+		warnOfQuorum(c, m, view)
+	}
 	return err
+}
+
+// warnOfQuorum warns if the cluster would lose its majority without the full members that are in maintenance.
+func warnOfQuorum(c *cli.Context, m parking.Maintenance, view cluster.View) {
+	windows, _ := m.Disarmings.Disarmed(c.Context) // they have just been written
+	var leaving []string
+	for _, window := range windows {
+		if window.Parks {
+			leaving = append(leaving, window.Host)
+		}
+	}
+	online, _ := view.CountMembers(nil)
+	if staying, members := view.CountMembers(leaving); staying < online && 2*staying <= members {
+		fmt.Fprintf(c.App.Writer, "WARNING: without the hosts in maintenance, %d of %d controllers run. "+
+			"The cluster would lose its quorum, and recover no host. Do not shut them all down.\n", staying, members)
+	}
 }
 
 func endMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {

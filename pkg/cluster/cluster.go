@@ -5,6 +5,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -39,6 +40,20 @@ type Node struct {
 
 // Live reports whether the node is online, has finished joining, and is not unclean.
 func (n Node) Live() bool { return n.Online && !n.Unclean && !n.Pending }
+
+// CountMembers returns how many full members are live and not among leaving, and how many there are.
+func (v View) CountMembers(leaving []string) (staying, all int) {
+	for name, n := range v.Nodes {
+		if n.Remote {
+			continue
+		}
+		all++
+		if n.Live() && !slices.Contains(leaving, name) {
+			staying++
+		}
+	}
+	return staying, all
+}
 
 // HasLostMember reports whether a full member has to be fenced.
 func (v View) HasLostMember() bool {
