@@ -29,11 +29,7 @@ func TestBrokerCluster(t *testing.T) {
 		c.must(c.SetKnob(host, "silent_death", "yes"))
 	}
 	c.enableGate()
-	var nodes []string
-	for node := 1; node <= brokerNodes; node++ {
-		nodes = append(nodes, lab.BrokerAddress(node))
-	}
-	c.setParameter("transport_url_file", c.transportFile(nodes...))
+	c.useAllBrokerNodes()
 
 	c.scenario("all nodes are up", func(c *cluster) {
 		n := c.beginNight("compute-1")
@@ -58,9 +54,18 @@ func TestBrokerCluster(t *testing.T) {
 	})
 }
 
+func (c *cluster) useAllBrokerNodes() {
+	var nodes []string
+	for node := 1; node <= brokerNodes; node++ {
+		nodes = append(nodes, lab.BrokerAddress(node))
+	}
+	c.setParameter("transport_url_file", c.transportFile(nodes...))
+}
+
 // brokerNight is the failure of a host whose queue has a history.
 type brokerNight struct {
 	*staleRequests
+	node        string // the host's name in the cluster
 	ids         []string
 	connectedTo int // the node of RabbitMQ that has the host's connection
 }
@@ -72,7 +77,7 @@ func (c *cluster) beginNight(host string) *brokerNight {
 	for _, host := range computes {
 		c.awaitReturnOnNova(host)
 	}
-	n := &brokerNight{staleRequests: c.newStaleRequests(host), ids: c.boot(4, host)}
+	n := &brokerNight{staleRequests: c.newStaleRequests(host), node: host, ids: c.boot(4, host)}
 	c.watchForSplitBrain(n.ids)
 	n.execute(n.ids[0], `{"os-stop":null}`, "SHUTOFF")
 	n.execute(n.ids[0], `{"os-start":null}`, "ACTIVE")
@@ -119,7 +124,7 @@ func (n *brokerNight) die(nodes ...int) {
 	for _, node := range nodes {
 		n.must(n.KillBroker(n.Context(), node))
 	}
-	n.must(n.Kill(n.Context(), n.host, "power"))
+	n.must(n.Kill(n.Context(), n.node, "power"))
 	n.reached(fmt.Sprintf("the cluster can notice; its connection is on node %d, and the nodes %v are dead",
 		n.connectedTo, nodes))
 }

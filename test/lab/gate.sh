@@ -1,7 +1,7 @@
 #!/bin/bash
 # gate.sh on|off: from now on nova-compute of a compute host that is powered on starts
 # behind the gate, as with the systemd drop-in, or at once.
-# gate.sh start NODE: like the drop-in, run the gate, then nova-compute. Like
+# gate.sh start NODE [HOST]: like the drop-in, run the gate, then nova-compute. Like
 # nova-evac-restart@.service, then restart nova-compute whenever the record asks for it.
 . "$(dirname "$0")/cluster/lib.sh"
 need
@@ -16,10 +16,11 @@ case ${1:-} in
 on)  touch "$DIR/gated";;
 off) rm -f "$DIR/gated";;
 start)
-    "$LABDIR/exec.sh" "$2" nova-evac gate --host "$2" --timeout 10m || exit
-    compute start "$2"
-    while "$LABDIR/exec.sh" "$2" nova-evac gate --host "$2" --await-restart; do
-        compute stop "$2" && compute start "$2"
+    host=${3:-$2}
+    "$LABDIR/exec.sh" "$2" nova-evac gate --host "$host" --timeout 15m || exit
+    compute start "$host"
+    while "$LABDIR/exec.sh" "$2" nova-evac gate --host "$host" --await-restart; do
+        compute stop "$host" && compute start "$host"
     done;;
 *)  die "usage: gate.sh on|off|start NODE";;
 esac

@@ -3,6 +3,8 @@ package lab
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"strings"
 )
@@ -42,4 +44,10 @@ func (l *Lab) BrokerOf(ctx context.Context, host string) (int, error) {
 // Rabbitmqctl runs that command on a node of RabbitMQ that is up, and returns its standard output.
 func (l *Lab) Rabbitmqctl(ctx context.Context, args ...string) (string, error) {
 	return l.nova(ctx, shortTimeout, "broker.sh", append([]string{"ctl"}, args...)...)
+}
+
+// Combine has a compute host of Nova and a node of RabbitMQ live and die with a controller's power.
+func (l *Lab) Combine(controller, host string, brokerNode int) error {
+	path := filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", controller, "runs")
+	return os.WriteFile(path, fmt.Appendln(nil, host, brokerNode), 0o600)
 }

@@ -97,7 +97,15 @@ cloud_net() {
 }
 # the effect of a compute host's power on its nova-compute and its guests
 cloud_power() {  # on|off NODE
-    [[ $2 = compute-* ]] || [ -e "$DIR/nodes/$2/disk/etc/init.d/nova-compute" ] || return 0  # a hyperconverged machine
+    local node=$2 host broker
+    if [ -e "$DIR/nodes/$node/runs" ]; then  # a controller with a compute host and a broker node of the real Nova
+        read -r host broker <"$DIR/nodes/$node/runs"
+        set -- "$1" "$host"
+        if [ "$1" = on ]; then detached "$DIR/nodes/$node/broker.log" "$LABDIR/nova/broker.sh" start "$broker"
+        else "$LABDIR/nova/broker.sh" kill "$broker"; fi
+    fi
+    local etc=$DIR/nodes/$2/disk/etc  # a controller with nova-compute is hyperconverged
+    [[ $2 = compute-* || -e $etc/init.d/nova-compute || -e $etc/systemd/system/kolla-nova_compute-container.service ]] || return 0
     local out body="{\"power\":\"$1\"}" gated=
     [ "$1" = on ] && [ -e "$DIR/gated" ] && gated=1
     [ "$1" = on ] && { [ -n "$gated" ] || has_systemd; } && body='{"power":"on","compute":"held"}'
@@ -110,7 +118,7 @@ cloud_power() {  # on|off NODE
           on)  [ -n "$gated" ] || pid_alive "$DIR/nova/pid/$2" || "$LABDIR/nova/compute.sh" start "$2" --nowait;;
           esac;;
     esac || return 1
-    [ -z "$gated" ] || detached "$DIR/nodes/$2/gate.log" "$LABDIR/gate.sh" start "$2"
+    [ -z "$gated" ] || detached "$DIR/nodes/$node/gate.log" "$LABDIR/gate.sh" start "$node" "$2"
 }
 
 # ---- network -------------------------------------------------------------
