@@ -28,12 +28,14 @@ check() {  # check TOOL ARGUMENT...
 }
 [ ${#shell[@]} = 0 ] || check shellcheck --external-sources --source-path=SCRIPTDIR "${shell[@]}"
 [ ${#python[@]} = 0 ] || check flake8 --max-line-length=120 "${python[@]}"
-# One at a time: mypy refuses two programs of one name.
-for file in "${typed[@]}"; do check mypy --strict --no-error-summary --cache-dir=/dev/null "$file"; done
-# It finds the roles and modules only in an installed collection, and must not download one.
+# ansible-lint finds the roles and modules only in an installed collection, and must not download one.
 collections=$(mktemp -d); trap 'rm -rf "$collections"' EXIT
 mkdir -p "$collections/ansible_collections/nova_evac"
 cp -RL ansible "$collections/ansible_collections/nova_evac/ha"
+# One at a time: mypy refuses two programs of one name. The modules import the collection's module_utils.
+for file in "${typed[@]}"; do
+    MYPYPATH=$collections check mypy --strict --namespace-packages --no-error-summary --cache-dir="$collections/mypy" "$file"
+done
 cd "$collections/ansible_collections/nova_evac/ha"
 ANSIBLE_COLLECTIONS_PATH=$collections XDG_CACHE_HOME=$collections/cache LC_ALL=C.UTF-8 \
     check ansible-lint --offline --strict -q playbooks roles

@@ -105,7 +105,7 @@ fi
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
 race=(env CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
 plain=(go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
-units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance) || exit 1
+units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance ./test/collection) || exit 1
 units=$(grep -v '/pkg/broker$' <<<"$units")  # it has a part of its own
 meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
 # These would take half of the race detector's time. Only `all` runs them with it.
@@ -188,6 +188,11 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab work-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w12" "${site[@]}" -run '^TestMaintenanceOnDebian12$'
     lab ansible env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ans" "${site[@]}" -run '^TestAnsible$'
     lab kolla env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_kolla" "${site[@]}" -run '^TestAnsibleUnderKolla$'
+    lab kolla-docker env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_dock" "${site[@]}" -run '^TestAnsibleUnderKolla$' -engine docker
+    lab ansible-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_a12" "${site[@]}" -run '^TestAnsibleOnDebian12$'
+    lab second-day env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_day2" "${site[@]}" -run '^TestAnsibleOnTheSecondDay$'
+    lab three env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_three" "${site[@]}" -run '^TestHyperconverged'
+    lab boots env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_boots" "${site[@]}" -run '^TestBoots$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
@@ -206,6 +211,11 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: drawn operations that overlap" outcome operations
     part "Debian 13: the Ansible collection on packages" outcome ansible
     part "Debian 13: the Ansible collection on containers of Kolla's shape" outcome kolla
+    part "Debian 13: the same under Docker" outcome kolla-docker
+    part "Debian 12: the Ansible collection with ansible-core 2.14" outcome ansible-12
+    part "Debian 13: other fence devices, mistakes, and replaced machines" outcome second-day
+    part "Debian 13: three hyperconverged machines" outcome three
+    part "Debian 13: an upgrade, and boots without an uptime" outcome boots
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
 fi

@@ -5,3 +5,6 @@
   become: true
   any_errors_fatal: true
   roles: [nova_evac.ha.site, nova_evac.ha.monitoring]
+
+- name: Report
+  ansible.builtin.import_playbook: common/report.yml

@@ -7,3 +7,6 @@
   vars:
     nova_evac_reconfigure: true
   roles: [nova_evac.ha.site, nova_evac.ha.install]
+
+- name: Report
+  ansible.builtin.import_playbook: common/report.yml

@@ -14,3 +14,6 @@
   tasks:
     - name: Remove the files
       ansible.builtin.import_role: {name: nova_evac.ha.monitoring, tasks_from: remove}
+
+- name: Report
+  ansible.builtin.import_playbook: common/report.yml

@@ -92,6 +92,25 @@ func (c *Cloud) AddHost(name string) error {
 	return nil
 }
 
+// DeleteService removes a host that has no instances, also from its aggregates (nova/api/openstack/compute/services.py,
+// delete).
+func (c *Cloud) DeleteService(id string) error {
+	defer c.lock()()
+	n := slices.IndexFunc(c.hosts, func(h *host) bool { return h.id == id })
+	if n < 0 {
+		return Refuse(404, "Service %s not found.", id)
+	}
+	name := c.hosts[n].name
+	if slices.ContainsFunc(c.instances, func(i *instance) bool { return i.host == name && i.vmState != "deleted" }) {
+		return Refuse(409, "Unable to delete compute service that is hosting instances. Migrate or delete the instances first.")
+	}
+	c.hosts = slices.Delete(c.hosts, n, n+1)
+	for a := range c.aggregates {
+		c.aggregates[a].Hosts = slices.DeleteFunc(slices.Clone(c.aggregates[a].Hosts), func(h string) bool { return h == name })
+	}
+	return nil
+}
+
 func (c *Cloud) addHost(name string) {
 	if c.host(name) != nil {
 		return

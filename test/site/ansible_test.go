@@ -27,10 +27,7 @@ const oldRelease = "b3ec667b"
 func TestAnsible(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
 		{"a cloud without a cluster", startCloud, nil},
-		{"the collection", func(s *site) {
-			s.runLocally(`rm -f "$DIST"/*.{deb,rpm,gz}; make packages`, "DIST="+s.Shared())
-			s.installCollection("nova_evac_dist: /mnt")
-		}, nil},
+		{"the collection", installCollectionWithPackages, nil},
 		{"a dry run on bare machines", dryRunOnBareMachines, nil},
 		{"install", installByPlaybook, nil},
 		{"a second run", runAgain, nil},
@@ -43,6 +40,39 @@ func TestAnsible(t *testing.T) {
 		{"uninstall", uninstallByPlaybook, nil},
 		{"upgrade on an existing cluster", upgradePackages, nil},
 	})
+}
+
+// TestAnsibleOnDebian12 runs each playbook with the oldest ansible-core that the collection supports.
+func TestAnsibleOnDebian12(t *testing.T) {
+	runStepsAt(bootImage(t, lab.Options{Suite: "bookworm", Deploy: true}), []step{
+		{"a cloud without a cluster", startCloud, nil},
+		{"the collection", installCollectionWithPackages, nil},
+		{"install", installByPlaybook, nil},
+		{"a second run", runAgain, nil},
+		{"monitoring", monitorWith("/etc/prometheus/scrape.d/nova-evac.yml", "/etc/prometheus/rules.d/nova-evac.yml"), nil},
+		{"patch with migration", patchWithMigration, nil},
+		{"remove", func(s *site) { s.playbook("remove --extra-vars nova_evac_remove=compute-2") }, nil},
+		{"uninstall", func(s *site) { s.playbook("uninstall") }, nil},
+	})
+}
+
+func installCollectionWithPackages(s *site) {
+	s.runLocally(`rm -f "$DIST"/*.{deb,rpm,gz}; make packages`, "DIST="+s.Shared())
+	s.installCollection("nova_evac_dist: /mnt")
+}
+
+// editInventory replaces the lines that match.
+func (s *site) editInventory(matches func(line string) bool, replacement string) {
+	s.Helper()
+	text, err := os.ReadFile(filepath.Join(s.Shared(), "inventory.yml"))
+	s.must(err)
+	lines := strings.Split(string(text), "\n")
+	for n, line := range lines {
+		if matches(line) {
+			lines[n] = replacement
+		}
+	}
+	s.share("inventory.yml", strings.Join(lines, "\n"))
 }
 
 // installCollection installs the archive in /mnt on the deployer, and writes the manual's inventory
@@ -81,7 +111,7 @@ func (s *site) startPlaybook(playbook string) {
 // tryPlaybook runs a playbook, and returns its output and whether it has succeeded. watch runs every few seconds.
 func (s *site) tryPlaybook(playbook string, watch ...func()) (out string, succeeded bool) {
 	s.Helper()
-	listeners, err := s.ConsumeQueues(s.Context(), computes...) // setup and check look for them
+	listeners, err := s.ConsumeQueues(s.Context(), s.novaHosts...) // setup and check look for them
 	s.must(err)
 	defer listeners.Close()
 	began := time.Now()
@@ -112,16 +142,18 @@ func (s *site) playbook(playbook string, watch ...func()) string {
 }
 
 // expectFailure runs a playbook that has to fail, and to say why.
-func (s *site) expectFailure(playbook, why string) {
+func (s *site) expectFailure(playbook, why string) string {
 	s.Helper()
-	if out, succeeded := s.tryPlaybook(playbook); succeeded || !strings.Contains(out, why) {
+	out, succeeded := s.tryPlaybook(playbook)
+	if succeeded || !strings.Contains(out, why) {
 		s.Fatalf("%s has not failed with %q:\n%s", playbook, why, out)
 	}
+	return out
 }
 
 var (
 	changes = regexp.MustCompile(`changed=[1-9]`)
-	secrets = regexp.MustCompile(`\b` + lab.Password + `\b|guest:guest`)
+	secrets = regexp.MustCompile(`\b` + lab.Password + `\b|guest:guest|mistyped`)
 )
 
 func (s *site) expectNoChange(playbook string) {
@@ -136,7 +168,7 @@ func dryRunOnBareMachines(s *site) {
 		s.Errorf("the dry run finds nothing to do, or shows a secret:\n%s", out)
 	}
 	s.runOnAll(slices.Concat(controllers, computes), "test ! -e /etc/nova-evac -a ! -e /etc/corosync/corosync.conf")
-	s.expectFailure("install --extra-vars nova_evac_bmc_port=623", "the same nova_evac_bmc")
+	s.expectFailure("install --extra-vars nova_evac_bmc_port=623", "is also the BMC of")
 }
 
 func installByPlaybook(s *site) {
@@ -150,13 +182,14 @@ func (s *site) expectRecommended() {
 	s.Helper()
 	s.expectNothingToSetUp()
 	s.run("ctl1", `nova-evac status --wait-protected 1m
+		crm configure show nova-evacuate >/dev/null
 		crm_resource --resource nova-evacuate --get-parameter transport_url_file
 		version=$(nova-evac version | cut -d ' ' -f 2)
 		for attribute in nova-evac-version nova-evac-gate-version; do
 			test "$(attrd_updater --name $attribute --all --query | grep --count --fixed-strings "\"$version\"")" = 3
 		done`)
-	s.addInstances(novasim.Batch{Host: "compute-3", FromImage: true})
-	if plan := s.run("ctl1", "nova-evac plan compute-3"); !strings.Contains(plan, "a host that shares its disk") {
+	s.addInstances(novasim.Batch{Host: s.novaHosts[2], FromImage: true})
+	if plan := s.run("ctl1", "nova-evac plan "+s.novaHosts[2]); !strings.Contains(plan, "a host that shares its disk") {
 		s.Errorf("the instance with a local disk would not stay in its aggregate:\n%s", plan)
 	}
 }
@@ -189,7 +222,7 @@ func monitorWith(job, rules string) func(*site) {
 // bootTimes returns when each compute host has booted.
 func (s *site) bootTimes() map[string]string {
 	times := map[string]string{}
-	for _, host := range computes {
+	for _, host := range s.novaHosts {
 		times[host] = s.run(host, "systemctl show --property UserspaceTimestamp")
 	}
 	return times
@@ -284,14 +317,18 @@ func uninstallByPlaybook(s *site) {
 
 	s.playbook("uninstall")
 	s.expectNoChange("uninstall")
+	s.expectNothingInstalled()
+	s.awaitIdle(computes...)
+	s.awaitInstances()
+}
+
+func (s *site) expectNothingInstalled() {
 	s.run("ctl1", `! cibadmin --query --scope configuration | grep -E 'fence[-_]nova|nova-evacuate|nova-evac-alert|stonith-action'`)
 	for _, node := range slices.Concat(controllers, computes, []string{deployer}) {
 		if out := s.run(node, `find /etc /usr /opt /var/lib/grafana -name '*nova[-_]evac*' -not -type d 2>/dev/null || :`); out != "" {
 			s.Errorf("left behind on %s:\n%s", node, out)
 		}
 	}
-	s.awaitIdle(computes...)
-	s.awaitInstances()
 }
 
 // upgradePackages installs the old release manually, on a cluster whose files differ from the collection's.
@@ -313,7 +350,7 @@ func upgradePackages(s *site) {
 	before := cluster()
 	s.share("renamed.yml", "all: {hosts: {compute-1: {nova_evac_node: another}}}")
 	s.expectFailure("install --inventory renamed.yml", "but not as another")
-	s.playbook("install --extra-vars nova_evac_bmc_username=another")
+	s.playbook("install")
 	if after := cluster(); after != before {
 		s.Errorf("the cluster was\n%s\nand is now\n%s", before, after)
 	}

@@ -45,6 +45,8 @@ type site struct {
 	cloud  api.Client
 	// cutsBefore is what powerCuts returned when the step began.
 	cutsBefore map[string]int
+	// novaHosts are the compute hosts with which the cloud begins.
+	novaHosts []string
 	// packagesOf is the source tree whose packages this step builds, if not the working tree.
 	packagesOf string
 }
@@ -59,7 +61,7 @@ func boot(t *testing.T, suite string) *site {
 func bootImage(t *testing.T, image lab.Options) *site {
 	t.Helper()
 	lab.RequireRoot(t)
-	s := &site{T: t, manual: readManual(t)}
+	s := &site{T: t, manual: readManual(t), novaHosts: computes}
 	if image.Suite == "bookworm" { // as the manual says
 		s.manual.installCluster = strings.Replace(s.manual.installCluster, "fence-agents-ipmilan", "fence-agents", 1)
 	}
@@ -269,9 +271,9 @@ func (s *site) awaitHost(name, what string, is func(novasim.HostState) bool) {
 // newCloud replaces the simulated cloud with one that has four instances on each of the three hosts.
 func (s *site) newCloud() {
 	s.Helper()
-	args := []string{"--hosts", strings.Join(computes, ","), "--user", "nova-evac", "--project", "service", "--rebuild-time", "5s",
+	args := []string{"--hosts", strings.Join(s.novaHosts, ","), "--user", "nova-evac", "--project", "service", "--rebuild-time", "5s",
 		"--reboot-time", "10s"}
-	for _, host := range computes {
+	for _, host := range s.novaHosts {
 		args = append(args, "--instances", host+"=4")
 	}
 	s.must(s.RestartNovasim(s.Context(), args...))

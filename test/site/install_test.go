@@ -72,7 +72,7 @@ func setUp(s *site) {
 
 func (s *site) expectNothingToSetUp() {
 	s.Helper()
-	if out := s.run("ctl1", "nova-evac setup --diff"); out != "nothing to do\n" {
+	if out := s.run("ctl1", "nova-evac setup --diff 2>&1 | grep -v ': note: .* is both'"); out != "nothing to do\n" {
 		s.Errorf("setup proposes more changes:\n%s", out)
 	}
 }

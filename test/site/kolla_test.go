@@ -1,6 +1,7 @@
 package site
 
 import (
+	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -19,16 +20,13 @@ const (
 	computeUnit   = "kolla-nova_compute-container"
 )
 
-// TestAnsibleUnderKolla runs the playbooks on Podman containers of Kolla's shape. testdata/kolla stands in for
+var engine = flag.String("engine", "podman", "the container engine of TestAnsibleUnderKolla: podman or docker")
+
+// TestAnsibleUnderKolla runs the playbooks on containers of Kolla's shape. testdata/kolla stands in for
 // kolla-ansible.
 func TestAnsibleUnderKolla(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
-		{"the collection", func(s *site) {
-			s.runLocally(`cp bin/nova-evac "$DIR"; VERSION=1.0.0 cmd/nova-evac/packaging/collection.sh "$DIR"`,
-				"DIR="+s.Shared())
-			s.installCollection("nova_evac_engine: podman", "nova_evac_program: /mnt/nova-evac",
-				"nova_evac_kolla_image: registry.example.org/hacluster-pacemaker:1")
-		}, nil},
+		{"the collection", func(s *site) { s.installCollectionForKolla(*engine) }, nil},
 		{"a cloud with Kolla's cluster", deployKolla, nil},
 		{"install", installByPlaybook, nil},
 		{"a second run", runAgain, nil},
@@ -48,38 +46,58 @@ func TestAnsibleUnderKolla(t *testing.T) {
 	})
 }
 
-// deployKolla also puts Pacemaker's tools on the controllers, for the test. They fail over SSH, so that no playbook
-// can rely on them.
-func deployKolla(s *site) {
+func (s *site) installCollectionForKolla(engine string) {
+	s.runLocally(`cp bin/nova-evac "$DIR"; VERSION=1.0.0 cmd/nova-evac/packaging/collection.sh "$DIR"`, "DIR="+s.Shared())
+	s.installCollection("nova_evac_engine: "+engine, "nova_evac_program: /mnt/nova-evac",
+		"nova_evac_kolla_image: registry.example.org/hacluster-pacemaker:1")
+}
+
+// prepareKolla does what kolla-ansible needs before its first run. It also puts Pacemaker's tools on the controllers,
+// for the test. They fail over SSH, so that no playbook can rely on them.
+func (s *site) prepareKolla(engine string, machines []string) {
 	s.newCloud()
 	s.runLocally(`cp -r test/site/testdata/kolla "$DIR"`, "DIR="+s.Shared())
+	s.share("engine", engine)
+	if engine == "docker" {
+		s.runOnAll(machines, "kolla/install-docker.sh")
+	}
 	s.share("corosync.sh", strings.Split(s.adapt(s.manual.configureCluster), "\ncorosync-keygen")[0])
-	s.runOnAll(slices.Concat(controllers, computes), `mkdir -p /etc/kolla/{corosync,pacemaker}
+	s.runOnAll(machines, `mkdir -p /etc/kolla/{corosync,pacemaker}
 		sed s,/etc/corosync,/etc/kolla/corosync, corosync.sh | sh
 		seq 300 | tee /etc/kolla/corosync/authkey >/etc/kolla/pacemaker/authkey
 		chmod 400 /etc/kolla/corosync/authkey`)
 	s.runOnAll(controllers, `for tool in attrd_updater cibadmin crm_attribute crm_mon crm_resource stonith_admin; do
-			printf '#!/bin/sh\n[ -z "$SSH_CONNECTION" ] && exec podman exec hacluster_pacemaker %s "$@"\n' $tool |
+			printf '#!/bin/sh\n[ -z "$SSH_CONNECTION" ] && exec `+engine+` exec hacluster_pacemaker %s "$@"\n' $tool |
 				install /dev/stdin /usr/sbin/$tool
 		done`)
 	s.run(deployer, `install kolla/kolla-ansible /usr/bin/; mkdir -p /etc/kolla`)
-	s.changeKollaSetting("first")
-	s.run(deployer, plainKollaRun)
+}
+
+// deployKolla builds the cluster of a site that has had Masakari, and leaves that switch on at first.
+func deployKolla(s *site) {
+	s.prepareKolla(*engine, slices.Concat(controllers, computes))
+	s.share("globals.yml", "setting: first\nwants_ha: 'yes'\nenable_masakari: '{{ wants_ha }}'")
+	s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)
 	s.awaitIdle(computes...)
+	s.expectFailure("install", "Set enable_hacluster and enable_masakari_hostmonitor to false")
+	s.run("ctl1", "test ! -e /etc/nova-evac")
+	s.run(deployer, `mkdir -p /etc/kolla/globals.d
+		printf 'enable_hacluster: false\nenable_masakari_hostmonitor: "no"\n' >/etc/kolla/globals.d/own.yml`)
 }
 
 const plainKollaRun = "kolla-ansible reconfigure --inventory inventory.yml"
 
-// changeKollaSetting makes the next run replace every container that it covers.
+// changeKollaSetting makes the next run replace every container that it covers. Like those of an older installation, the
+// site's own files then have Kolla's role on.
 func (s *site) changeKollaSetting(value string, more ...string) {
 	s.Helper()
 	s.share("globals.yml", strings.Join(append(more, "enable_hacluster: true", "setting: "+value), "\n"))
-	s.run(deployer, "cp globals.yml /etc/kolla/")
+	s.run(deployer, "cp globals.yml /etc/kolla/; rm -f /etc/kolla/globals.d/own.yml")
 }
 
 func (s *site) containerOf(node, name string) string {
 	s.Helper()
-	return s.run(node, "podman container inspect --format '{{.Id}} {{.State.StartedAt}}' "+name)
+	return s.run(node, *engine+" container inspect --format '{{.Id}} {{.State.StartedAt}}' "+name)
 }
 
 func runKollaPlainly(s *site) {
@@ -101,9 +119,11 @@ func reconfigure(s *site) {
 	s.expectNothingToSetUp()
 	s.run("ctl1", "nova-evac maintenance --end compute-2; nova-evac status --wait-protected 5m")
 
-	const journal = "podman exec hacluster_pacemaker cat /run/nova-evac/journal.jsonl"
+	journal := *engine + " exec hacluster_pacemaker cat /run/nova-evac/journal.jsonl"
 	events := s.run("ctl1", journal)
-	s.playbook("reconfigure")
+	if out := s.playbook("reconfigure"); !strings.Contains(out, "WARNING: Without globals.d/nova-evac.yml") {
+		s.Errorf("it does not warn of Kolla's switch:\n%s", out)
+	}
 	if s.containerOf("ctl1", "hacluster_pacemaker") == before {
 		s.Error("the container was not replaced")
 	}
@@ -162,6 +182,7 @@ func holdContainer(s *site) {
 	hangRebuilds(true)
 	s.run("ctl1", "stonith_admin --fence "+host)
 	s.awaitRecord(host, "to be evacuating", func(h status.Host) bool { return h.Phase == record.Evacuating })
+	s.run("ctl1", "crm_resource --wait --timeout 5min") // Pacemaker fences it once more
 	s.must(s.Power(s.Context(), "on", host))
 	s.awaitWithin(5*time.Minute, "the gate to read the record", func() error {
 		_, err := s.try(host, "journalctl --boot --unit "+computeUnit+" | grep 'nova-evac admit "+host+"'")

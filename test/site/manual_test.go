@@ -27,7 +27,9 @@ type manual struct {
 	// The README
 	quickStart, installCollection, runPlaybook string
 	// The collection's page
-	inventory string
+	inventory, redfish, outlets, proveBMC string
+	// These are a playbook's name with its options.
+	removeHost, installWithout, removeController string
 }
 
 // readManual fails if a page has a code block that the test does not know, so that no command goes untested.
@@ -44,7 +46,7 @@ func readManual(t *testing.T) manual {
 	}
 	var declareSharedDisks string // the site has no OpenStack client
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.installCluster, &m.configureCluster,
-		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.installRemote, &m.addRemoteNode, &m.confine, &m.build,
+		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.proveBMC, &m.installRemote, &m.addRemoteNode, &m.confine, &m.build,
 		&m.install, &m.writePassword, &m.propose, &m.installGate, &declareSharedDisks, &m.exposeMetrics, &m.verify, &m.drill,
 		&m.report, &m.protectHost, &m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure,
 		&m.purgeController, &m.purgeCompute)
@@ -52,7 +54,11 @@ func readManual(t *testing.T) manual {
 	_, section, _ := strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
 	assign("A planned shutdown", codeBlocks(section), &m.stopSite, &m.startSite)
 
-	assign("docs/ansible.md", codeBlocks(readPage(t, "docs/ansible.md")), &m.inventory)
+	assign("docs/ansible.md", codeBlocks(readPage(t, "docs/ansible.md")), &m.inventory, &m.redfish, &m.outlets,
+		&m.removeHost, &m.installWithout, &m.removeController)
+	for _, command := range []*string{&m.removeHost, &m.installWithout, &m.removeController} {
+		*command = strings.TrimPrefix(*command, "ansible-playbook -i inventory.yml nova_evac.ha.")
+	}
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {

@@ -5,6 +5,7 @@ import re
 from xml.etree import ElementTree
 
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, has_record
 
 DOCUMENTATION = """
 module: cluster_info
@@ -17,6 +18,10 @@ options:
     type: list
     elements: str
     default: []
+  node:
+    description: The node that the results about a node describe.
+    type: str
+    default: ""
 """
 
 RETURN = """
@@ -24,7 +29,12 @@ nodes: {description: All nodes., type: list, returned: success}
 online: {description: The nodes that are online and connected. None are without quorum., type: list, returned: success}
 fencing: {description: Whether fencing is enabled., type: bool, returned: success}
 fencing_option: {description: The cluster option that decides that., type: str, returned: success}
-covered: {description: The nodes that a fence device or a fencing level names., type: list, returned: success}
+members: {description: The nodes that are no remote nodes., type: list, returned: success}
+unclean: {description: The nodes that the cluster has yet to fence., type: list, returned: success}
+has_fence_device: {description: Whether there is any., type: bool, returned: success}
+has_record: {description: Whether nova-evac has a record of I(node)., type: bool, returned: success}
+remove_node: {description: The commands that remove I(node)., type: list, returned: success}
+remove_node_devices: {description: Those that delete its levels and our devices for it., type: list, returned: success}
 versions: {description: The versions of the supervisors., type: list, returned: success}
 clones: {description: The supervisors' resources., type: list, returned: success}
 resources: {description: All resources of nova-evac., type: list, returned: success}
@@ -38,7 +48,6 @@ remove: {description: Those that delete its stopped resources., type: list, retu
 """
 
 OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience")
-OWN_DEVICE = "created by nova_evac.ha"
 NO_SUCH_ATTRIBUTE = 78
 # These may run on compute hosts: the probes that pkg/cibconfig/probes.go knows, and our own, which setup places.
 UNCONFINED = ("ping", "pingd", "ethmonitor", "storage-mon", "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART",
@@ -60,20 +69,6 @@ def fencing_option(state: ElementTree.Element, config: ElementTree.Element) -> s
     known = state.find("summary/cluster_options[@fencing-enabled]") is not None
     is_set = config.find("crm_config/*/nvpair[@name='fencing-enabled']") is not None
     return "fencing-enabled" if known and is_set else "stonith-enabled"
-
-
-def covered_nodes(config: ElementTree.Element) -> list[str]:
-    nodes = {level.get("target", "") for level in config.iter("fencing-level")}
-    for device in config.iterfind(".//primitive[@class='stonith']"):
-        if device.get("type") in OWN_FENCE_AGENTS:
-            continue
-        for pair in device.iterfind("instance_attributes/nvpair"):
-            value = pair.get("value", "")
-            if pair.get("name") == "pcmk_host_list":
-                nodes.update(re.split(r"[\s,;]+", value))
-            elif pair.get("name") == "pcmk_host_map":
-                nodes.update(re.split("[:=]", entry)[0] for entry in re.split(r"[\s;]+", value))
-    return sorted(nodes - {""})
 
 
 def resources_of(config: ElementTree.Element, agents: tuple[str, ...]) -> list[str]:
@@ -139,8 +134,27 @@ def remove(config: ElementTree.Element, resources: list[str]) -> list[list[str]]
             + [delete(f"//resources/*[@id='{resource}']") for resource in resources])
 
 
+def remove_node(config: ElementTree.Element, node: str, nodes: list[str]) -> list[list[str]]:
+    commands = []
+    if any(p.get("id") == node and p.get("type") == "remote" for p in config.iterfind("resources/primitive")):
+        stop = ["crm_resource", "--resource", node, "--meta", "--set-parameter", "target-role", "--parameter-value"]
+        commands = [[*stop, "Stopped"], ["crm_resource", "--wait", "--timeout", "300s"], *remove(config, [node])]
+    return commands + ([["crm_node", "--force", "--remove", node]] if node in nodes else [])
+
+
+def remove_node_devices(config: ElementTree.Element, node: str, own: list[str]) -> list[list[str]]:
+    name = re.escape(node)
+    devices = [device for device in own if re.fullmatch(rf"(ipmi|bmc)-{name}|fence-{name}-\d+-\d+", device)]
+    levels = [level for level in config.iter("fencing-level") if level.get("target") == node]
+    commands = [delete(f"//fencing-level[@id='{level.get('id')}']") for level in levels]
+    return commands + [command for command in remove(config, devices) if command not in commands]
+
+
 def main() -> None:
-    module = AnsibleModule({"prefix": {"type": "list", "elements": "str", "default": []}}, supports_check_mode=True)
+    module = AnsibleModule({
+        "prefix": {"type": "list", "elements": "str", "default": []},
+        "node": {"type": "str", "default": ""},
+    }, supports_check_mode=True)
 
     def run(*command: str, also_fine: int = 0) -> str:
         code, out, err = module.run_command(module.params["prefix"] + list(command), handle_exceptions=False)
@@ -156,13 +170,19 @@ def main() -> None:
         module.fail_json(msg=f"cannot read the cluster: {error}")
     resources = resources_of(config, ("nova-evacuate", *OWN_FENCE_AGENTS))
     devices = [p.attrib["id"] for p in config.iterfind(f"resources/primitive[@description='{OWN_DEVICE}']")]
+    node, nodes = module.params["node"], [n.attrib["name"] for n in state.iterfind("nodes/node")]
     module.exit_json(
         changed=False,
-        nodes=[n.attrib["name"] for n in state.iterfind("nodes/node")],
+        nodes=nodes,
+        members=[n.attrib["name"] for n in state.iterfind("nodes/node") if n.get("type") != "remote"],
+        unclean=[n.attrib["name"] for n in state.iterfind("nodes/node[@unclean='true']")],
         online=online_nodes(state),
         fencing=state.find("summary/cluster_options[@stonith-enabled='false']") is None,
         fencing_option=fencing_option(state, config),
-        covered=covered_nodes(config),
+        has_fence_device=config.find("resources//primitive[@class='stonith']") is not None,
+        has_record=has_record(config, node),
+        remove_node=remove_node(config, node, nodes),
+        remove_node_devices=remove_node_devices(config, node, devices),
         versions=sorted(set(re.findall(r'value="([^"]+)"', versions)) - {"(null)"}),
         clones=resources_of(config, ("nova-evacuate",)),
         resources=resources,

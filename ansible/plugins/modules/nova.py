@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import json
 import time
+from pathlib import Path
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import quote
@@ -12,7 +13,7 @@ from ansible.module_utils.urls import open_url  # type: ignore
 
 DOCUMENTATION = """
 module: nova
-short_description: Declare shared disks in Nova, or migrate a host's instances away
+short_description: Try a login, declare shared disks in Nova, or empty a host
 description: Runs on a controller. A host may be named with or without its domain.
 author: nova-evac
 options:
@@ -31,15 +32,32 @@ options:
   enable:
     description: Enable this host if I(drain) has disabled it.
     type: str
+  retire:
+    description: Disable this host, and fail if it has an instance. Nova need not know it.
+    type: str
+  delete:
+    description: Delete the service of this host, if Nova has one.
+    type: str
+  try_password:
+    description: Only find out whether this password works, in place of the one that the controller has.
+    type: str
+  try_cacert:
+    description: The same for the text of the CA certificate.
+    type: str
   timeout:
     description: The seconds that one migration may take.
     type: int
     default: 1800
 """
 
+RETURN = """
+is_up: {description: Whether the nova-compute of I(retire) runs., type: bool, returned: success}
+"""
+
 PASSWORD_FILE = "/etc/nova-evac/password"
 SHARED_DISKS = "nova-evac:shared_disks"
 DRAINED = "drained by the playbook nova_evac.ha.patch"
+RETIRED = "removed from the cluster by the playbook nova_evac.ha.remove"
 TASK, HOST = "OS-EXT-STS:task_state", "OS-EXT-SRV-ATTR:host"
 POLL_SECONDS = 2
 
@@ -49,8 +67,8 @@ class Failure(Exception):
 
 
 class Nova:
-    def __init__(self, login: dict[str, str], dry_run: bool) -> None:
-        self.login, self.dry_run, self.changed = login, dry_run, False
+    def __init__(self, login: dict[str, str], password: str, dry_run: bool) -> None:
+        self.login, self.password, self.dry_run, self.changed = login, password, dry_run, False
         self.authenticate()
 
     def send(self, method: str, url: str, body: Any, headers: dict[str, str]) -> Any:
@@ -58,9 +76,7 @@ class Nova:
                         ca_path=self.login.get("cacert"), headers={"Content-Type": "application/json", **headers})
 
     def authenticate(self) -> None:
-        login = self.login
-        with open(PASSWORD_FILE, encoding="utf-8") as file:
-            password = file.read().rstrip("\n")
+        login, password = self.login, self.password
         user = {"name": login["username"], "domain": {"name": login["user_domain"]}, "password": password}
         project = {"name": login["project_name"], "domain": {"name": login["project_domain"]}}
         keystone = login["auth_url"].rstrip("/")
@@ -90,15 +106,24 @@ class Nova:
         return None if self.dry_run else self.request(method, path, body)
 
     def services(self, names: list[str]) -> list[Any]:
-        listed = self.request("GET", "/os-services?binary=nova-compute")["services"]
-        services = []
+        listed, services = self.all_services(), []
         for name in names:
-            found = ([s for s in listed if s["host"] == name]
-                     or [s for s in listed if name == s["host"].split(".")[0] or s["host"] == name.split(".")[0]])
+            found = named(listed, name)
             if len(found) != 1:
                 raise Failure(f"{name} matches {len(found)} of Nova's compute hosts, and not one")
             services += found
         return services
+
+    def all_services(self) -> Any:
+        return self.request("GET", "/os-services?binary=nova-compute")["services"]
+
+    def servers(self, host: str) -> Any:
+        return self.request("GET", f"/servers/detail?all_tenants=1&host={quote(host)}")["servers"]
+
+
+def named(services: list[Any], name: str) -> list[Any]:
+    return ([s for s in services if s["host"] == name]
+            or [s for s in services if name == s["host"].split(".")[0] or s["host"] == name.split(".")[0]])
 
 
 def declare_shared_disks(nova: Nova, by_node: dict[str, str]) -> None:
@@ -141,8 +166,7 @@ def drain(nova: Nova, name: str, timeout: int) -> None:
 
     # The list is read again after each instance, because users go on working.
     while True:
-        servers = nova.request("GET", f"/servers/detail?all_tenants=1&host={quote(host)}")["servers"]
-        server = next((s for s in servers if s[TASK] or s["status"] in ("ACTIVE", "PAUSED")), None)
+        server = next((s for s in nova.servers(host) if s[TASK] or s["status"] in ("ACTIVE", "PAUSED")), None)
         if server is None or nova.dry_run:
             return
         if server[TASK]:
@@ -161,28 +185,69 @@ def enable(nova: Nova, name: str) -> None:
         nova.change("PUT", f"/os-services/{service['id']}", {"status": "enabled"})
 
 
+def retire(nova: Nova, name: str) -> bool:
+    if not named(nova.all_services(), name):
+        return False
+    service, = nova.services([name])
+
+    def require_empty() -> None:
+        if servers := nova.servers(service["host"]):
+            raise Failure(f"{service['host']} still has instances: {len(servers)}. Move or delete them first")
+
+    require_empty()
+    if service["status"] == "enabled":
+        nova.change("PUT", f"/os-services/{service['id']}", {"status": "disabled", "disabled_reason": RETIRED})
+        require_empty()  # the scheduler may just have chosen it
+    return bool(service["state"] == "up")
+
+
+def delete(nova: Nova, name: str) -> None:
+    if named(nova.all_services(), name):
+        service, = nova.services([name])
+        nova.change("DELETE", f"/os-services/{service['id']}", None)
+
+
 def main() -> None:
-    actions = ("shared_disks", "drain", "enable")
+    actions = ("shared_disks", "drain", "enable", "retire", "delete", "try_password")
     module = AnsibleModule({
         "login": {"type": "dict", "required": True},
         "shared_disks": {"type": "dict"},
         "drain": {"type": "str"},
         "enable": {"type": "str"},
+        "retire": {"type": "str"},
+        "delete": {"type": "str"},
+        "try_password": {"type": "str", "no_log": True},
+        "try_cacert": {"type": "str"},
         "timeout": {"type": "int", "default": 1800},
     }, mutually_exclusive=[actions], required_one_of=[actions], supports_check_mode=True)
+    params, is_up, doing = module.params, False, ""
+    login = dict(params["login"])
+    if params["try_password"] is not None:
+        doing = f"{login['username']} cannot use Nova with nova_evac_password: "
+    if params["try_cacert"]:
+        login["cacert"] = f"{module.tmpdir}/ca.crt"
+        Path(login["cacert"]).write_text(params["try_cacert"] + "\n", encoding="utf-8")
     try:
-        nova = Nova(module.params["login"], module.check_mode)
-        if module.params["drain"]:
-            drain(nova, module.params["drain"], module.params["timeout"])
-        elif module.params["enable"]:
-            enable(nova, module.params["enable"])
+        password = params["try_password"] if doing else Path(PASSWORD_FILE).read_text(encoding="utf-8").rstrip("\n")
+        nova = Nova(login, password, module.check_mode)
+        if params["drain"]:
+            drain(nova, params["drain"], params["timeout"])
+        elif params["enable"]:
+            enable(nova, params["enable"])
+        elif params["retire"]:
+            is_up = retire(nova, params["retire"])
+        elif params["delete"]:
+            delete(nova, params["delete"])
+        elif doing:
+            nova.all_services()  # that needs the admin role
         else:
-            declare_shared_disks(nova, module.params["shared_disks"])
+            declare_shared_disks(nova, params["shared_disks"])
     except HTTPError as error:
-        module.fail_json(msg=f"{error.filename}: {error.code} {error.read(1000).decode(errors='replace')}")
+        said = " ".join(error.read(1000).decode(errors="replace").split())
+        module.fail_json(msg=f"{doing}{error.filename}: {error.code} {said}")
     except (Failure, OSError) as error:
-        module.fail_json(msg=str(error))
-    module.exit_json(changed=nova.changed)
+        module.fail_json(msg=f"{doing}{error}")
+    module.exit_json(changed=nova.changed, is_up=is_up)
 
 
 if __name__ == "__main__":

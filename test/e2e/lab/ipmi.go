@@ -2,6 +2,8 @@ package lab
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
@@ -23,4 +25,19 @@ const (
 func (l *Lab) BreakIPMI(ctx context.Context, node string, fault IPMIFault, d time.Duration) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "ipmi.sh", node, string(fault), strconv.Itoa(int(d/time.Second)))
 	return err
+}
+
+// BMCSetting is what can be changed about an IPMI BMC.
+type BMCSetting string
+
+const (
+	// BMCPassword is [Password] by default.
+	BMCPassword BMCSetting = "bmc-password"
+	// BMCUUID is what it reports as its machine's GUID. By default it lacks that command.
+	BMCUUID BMCSetting = "bmc-uuid"
+)
+
+// SetBMC changes a setting of a node's BMC. An empty value restores the default.
+func (l *Lab) SetBMC(node string, setting BMCSetting, value string) error {
+	return os.WriteFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, string(setting)), []byte(value), 0o600)
 }

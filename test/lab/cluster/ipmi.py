@@ -2,14 +2,16 @@
 """ipmi.py DIR IP PORT - an IPMI 2.0 BMC for each node of the lab, for the real fence_ipmilan.
 
 Each listens at IP, on UDP port 7000 plus the last number of its node's address, for the user
-"fence" with the password "secret". The fake BMC at IP:PORT (bmc.py) switches the power, so that
+"fence" with the password "secret", or the one in the node's file bmc-password. The file bmc-uuid has its
+machine's UUID, if it is to tell that. The fake BMC at IP:PORT (bmc.py) switches the power, so that
 one log has all power cuts. ipmi.sh injects faults, through a file in the node's directory."""
-import os, socket, sys, threading, time
+import os, socket, sys, threading, time, uuid
 from pyghmi.ipmi import bmc
 
 lab, ip, port = sys.argv[1], sys.argv[2], int(sys.argv[3])
 
 RMCP_PLUS, OPEN_SESSION, SESSION_OPENED = 0x06, 0x10, 0x11
+GET_SYSTEM_GUID = (0x06, 0x37)
 NO_RESOURCES = 0x01  # the status of a BMC whose sessions are all taken
 
 
@@ -37,6 +39,7 @@ class NodeBMC(bmc.Bmc):
 
     def sessionless_data(self, data, sockaddr):
         fault, packet = self.fault(), bytes(data)
+        self.authdata["fence"] = read(f"{self.dir}/bmc-password") or "secret"
         if fault == "busy" and packet[4:6] == bytes([RMCP_PLUS, OPEN_SESSION]):
             self.log("is busy, and refuses a session")
             tag, client_session = packet[16:17], packet[20:24]
@@ -47,7 +50,12 @@ class NodeBMC(bmc.Bmc):
             super().sessionless_data(data, sockaddr)
 
     def handle_raw_request(self, request, session):
-        if self.fault() != "silent":
+        guid = read(f"{self.dir}/bmc-uuid")
+        if self.fault() == "silent":
+            return
+        if guid and (request["netfn"], request["command"]) == GET_SYSTEM_GUID:
+            session.send_ipmi_response(data=list(uuid.UUID(guid).bytes_le))  # in the order of SMBIOS
+        else:
             super().handle_raw_request(request, session)
 
     def get_power_state(self):

@@ -117,6 +117,7 @@ func (s *Server) routes() {
 		"GET /v2.1":                                               {"version", s.novaVersion},
 		"GET /v2.1/{$}":                                           {"version", s.novaVersion},
 		"GET /v2.1/os-services":                                   {"services", s.nova(s.listServices)},
+		"DELETE /v2.1/os-services/{id}":                           {"service", s.nova(s.deleteService)},
 		"PUT /v2.1/os-services/{id}":                              {"service", s.nova(s.putService)},
 		"GET /v2.1/servers":                                       {"servers", s.nova(s.listServers)},
 		"GET /v2.1/servers/detail":                                {"servers", s.nova(s.listServers)},

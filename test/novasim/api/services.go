@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strconv"
@@ -235,4 +236,8 @@ func (s *Server) showHypervisor(r *request) (any, error) {
 		body["servers"] = servers
 	}
 	return object{"hypervisor": body}, nil
+}
+
+func (s *Server) deleteService(r *request) (any, error) {
+	return reply{code: http.StatusNoContent}, s.cloud.DeleteService(r.PathValue("id"))
 }

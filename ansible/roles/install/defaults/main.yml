@@ -3,3 +3,4 @@
 nova_evac_reconfigure: false
 nova_evac_kolla_command: [kolla-ansible, reconfigure]
 nova_evac_kolla_volumes: []
+nova_evac_correct_fencing: []

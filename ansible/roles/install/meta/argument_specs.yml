@@ -14,8 +14,12 @@ argument_specs:
         description: The CA certificate of the API endpoints, on the machine that runs Ansible.
         type: path
       nova_evac_bmc_password:
-        description: The password of the BMCs. Required with C(nova_evac_bmc).
+        description: The password of this machine's BMC. Required with C(nova_evac_bmc).
         no_log: true
+      nova_evac_correct_fencing:
+        description: The nodes whose fence devices are to be corrected from the inventory, although nothing proves it right.
+        type: list
+        elements: str
       nova_evac_transport_url:
         description: Nova's transport_url, as in nova.conf. Needed only if the controllers have no nova.conf.
         no_log: true

@@ -5,10 +5,12 @@
 
 - name: Configure the cluster
   block:
-    - name: Create the fence devices
+    - name: Try the fence devices that could not be tried at first
+      ansible.builtin.include_tasks: late_trial.yml
+      when: nova_evac_trial.lacks != ''
+    - name: Create or correct the fence devices
       ansible.builtin.import_tasks: fence_devices.yml
-      vars: {nova_evac_fenced: "{{ nova_evac_with_bmc }}"}
-
+      vars: {nova_evac_step: configure}
     - name: Read the program's version
       ansible.builtin.command: /usr/sbin/nova-evac version
       register: nova_evac_version

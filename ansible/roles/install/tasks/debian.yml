@@ -1,5 +1,5 @@
 ---
-# No file of a cluster is ever replaced, and no running node is restarted.
+# No key of a cluster is ever replaced, and no running node is restarted. Only a new controller changes corosync.conf.
 - name: Require Debian's packages
   ansible.builtin.assert:
     that: ansible_facts.os_family == 'Debian'
@@ -13,52 +13,58 @@
 - name: Refuse a machine that has the other role in a cluster
   ansible.builtin.assert:
     that: "('pacemaker-remote' if nova_evac_is_controller else 'pacemaker') not in nova_evac_debs"
-    fail_msg: A controller must not have the package pacemaker-remote, and a compute host not pacemaker.
+    fail_msg: A controller must not have the package pacemaker-remote, and any other compute host not pacemaker.
     quiet: true
 
-- name: Look for a cluster
-  ansible.builtin.stat: {path: "{{ item }}"}
-  loop: [/etc/corosync/corosync.conf, /var/lib/pacemaker/cib/cib.xml]
+- name: Look for corosync.conf
+  ansible.builtin.stat: {path: /etc/corosync/corosync.conf}
   register: nova_evac_found
-  when: nova_evac_is_controller
+  when: inventory_hostname in nova_evac_bare
 
-- name: Note what is there
-  ansible.builtin.set_fact:
-    nova_evac_corosync: >-
-      {{ 'none' if not nova_evac_found.results[0].stat.exists else 'ours' if
-         nova_evac_found.results[0].stat.checksum == lookup('template', 'corosync.conf.j2') | hash('sha1') else 'other' }}
-    nova_evac_has_cib: "{{ nova_evac_found.results[1].stat.exists }}"
-  when: nova_evac_is_controller
-
-- name: Refuse to add a controller to an existing cluster
-  ansible.builtin.assert:
-    that: "'other' not in nova_evac_kinds or 'none' not in nova_evac_kinds"
-    fail_msg: >-
-      Some controllers have no corosync.conf, and others have one that differs from the inventory's. Add the new
-      controllers to that cluster yourself. If it is Debian's one-node cluster, purge corosync and pacemaker.
-    quiet: true
-  vars:
-    nova_evac_kinds: "{{ nova_evac_controllers | map('extract', hostvars, 'nova_evac_corosync') | list }}"
-  run_once: true
-
-# Before the package, whose own file would look like an existing cluster after an interruption.
-- name: Configure corosync on a new controller
-  when: nova_evac_is_controller and nova_evac_corosync == 'none'
+# Before the package, whose own file would start a one-node cluster.
+- name: Prepare corosync on a new controller
+  when: inventory_hostname in nova_evac_bare
   block:
+    - name: Refuse another corosync.conf
+      ansible.builtin.assert:
+        that: >-
+          not nova_evac_found.stat.exists or nova_evac_is_joining
+          or nova_evac_found.stat.checksum == lookup('template', 'corosync.conf.j2') | hash('sha1')
+        fail_msg: This controller has no cluster, and a corosync.conf that differs from the inventory's. Remove that file.
+        quiet: true
     - name: Create /etc/corosync
       ansible.builtin.file: {path: /etc/corosync, state: directory, mode: "0755"}
     - name: Write corosync.conf
       ansible.builtin.template: {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: false}
 
+- name: Require that the controllers with a cluster have the same one
+  when: nova_evac_has_cluster and nova_evac_bare | length > 0
+  block:
+    - name: Read the cluster
+      ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
+    - name: Refuse Debian's one-node cluster
+      ansible.builtin.assert:
+        that: nova_evac_machine.node in nova_evac_cluster.members
+        fail_msg: >-
+          This controller is not a member of the cluster of {{ nova_evac_leader }}. If it has Debian's one-node cluster,
+          purge corosync and pacemaker.
+        quiet: true
+      when: nova_evac_is_controller and not nova_evac_is_joining
+
 - name: Share corosync's key
   ansible.builtin.include_tasks: key.yml
   vars: {nova_evac_key: /etc/corosync/authkey, nova_evac_key_group: root, nova_evac_key_mode: "0400"}
-  when: nova_evac_is_controller and nova_evac_corosync != 'other'
+  when: nova_evac_is_controller and nova_evac_bare | length > 0
 
 # Before the package, which would generate a different key on each machine.
 - name: Share the key of the remote nodes
   ansible.builtin.include_tasks: key.yml
   vars: {nova_evac_key: /etc/pacemaker/authkey, nova_evac_key_group: haclient, nova_evac_key_mode: "0640"}
+
+- name: Look for the fence agents
+  ansible.builtin.stat: {path: "/usr/sbin/{{ item }}", get_checksum: false}
+  loop: "{{ nova_evac_agents if nova_evac_is_controller else [] }}"
+  register: nova_evac_agent_files
 
 - name: Install the cluster software that is missing
   ansible.builtin.apt:
@@ -67,11 +73,18 @@
     policy_rc_d: 101  # no service starts or restarts
   environment: {NEEDRESTART_SUSPEND: "1"}
   vars:
-    nova_evac_ipmi: >-
-      {{ [] if nova_evac_bmcs | length == 0 or 'fence-agents' in nova_evac_debs else
-         ['ipmitool', 'fence-agents' if ansible_facts.distribution_release == 'bookworm' else 'fence-agents-ipmilan'] }}
+    nova_evac_lacking_agents: "{{ nova_evac_agent_files.results | rejectattr('stat.exists') | map(attribute='item') | list }}"
+    # Debian 13 has a package for each agent. Ubuntu has two, and older releases of Debian one.
+    nova_evac_agent_packages: >-
+      {{ [] if nova_evac_lacking_agents | length == 0
+         else ['fence-agents-base'] + ['fence-agents-extra'] * (nova_evac_lacking_agents != ['fence_ipmilan'])
+           if ansible_facts.distribution == 'Ubuntu'
+         else ['fence-agents'] if ansible_facts.distribution_release in ['bullseye', 'bookworm']
+         else nova_evac_lacking_agents | map('replace', 'fence_', 'fence-agents-') | map('replace', '_', '-') | list }}
+    # The manual's commands use crmsh.
     nova_evac_missing: >-
-      {{ (['pacemaker-cli-utils'] + (['pacemaker', 'corosync'] + nova_evac_ipmi if nova_evac_is_controller
+      {{ (['pacemaker-cli-utils'] + (['pacemaker', 'corosync', 'crmsh'] + nova_evac_agent_packages
+          + ['ipmitool'] * ('fence_ipmilan' in nova_evac_agents) if nova_evac_is_controller
          else ['pacemaker-remote'])) | difference(nova_evac_debs.keys() | list) }}
   when: nova_evac_missing | length > 0
   register: nova_evac_software
@@ -80,11 +93,7 @@
   ansible.builtin.import_tasks: preview.yml
   vars: {nova_evac_needed: nova_evac_software}
 
-- name: Start a new controller
-  ansible.builtin.systemd: {name: "{{ item }}", state: started, enabled: true}
-  loop: [corosync, pacemaker]
-  when: nova_evac_is_controller and nova_evac_corosync != 'other' and not nova_evac_has_cib
-
+# Before a new controller starts: without the hook, it could not fence a compute host.
 - name: Install the controllers' packages
   ansible.builtin.include_tasks: packages.yml
   vars: {nova_evac_package: nova-evac}
@@ -93,6 +102,16 @@
 - name: End a dry run without the current program
   ansible.builtin.import_tasks: preview.yml
   vars: {nova_evac_needed: nova_evac_installed}
+
+- name: Start a new cluster
+  ansible.builtin.systemd: {name: "{{ item }}", state: started, enabled: true}
+  loop: [corosync, pacemaker]
+  when: nova_evac_is_controller and not nova_evac_has_cluster
+
+- name: Add each new controller
+  ansible.builtin.include_tasks: join.yml
+  loop: "{{ nova_evac_bare if nova_evac_has_cluster else [] }}"
+  loop_control: {loop_var: nova_evac_joining}
 
 - name: Wait for the controllers
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: online}

@@ -1,10 +1,18 @@
 ---
-- name: Create the fence devices that are missing
-  ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + ['cibadmin', '--create', '--scope', 'resources', '--xml-pipe'] }}"
-    stdin: "{{ lookup('template', 'fence-device.xml.j2') }}"
-  loop: "{{ nova_evac_fenced | rejectattr('node', 'in', nova_evac_cluster.covered) }}"
-  loop_control: {label: "{{ item.node }}"}
-  changed_when: true
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
+# Runs the step nova_evac_step of the module fencing for the hosts nova_evac_fenced, on this machine.
+- name: Handle the fence devices, step {{ nova_evac_step }}
+  nova_evac.ha.fencing:
+    step: "{{ nova_evac_step }}"
+    machines: "{{ nova_evac_fenced | default(ansible_play_hosts_all) | map('extract', hostvars, 'nova_evac_fencing') | list }}"
+    broken: "{{ nova_evac_broken_bmcs }}"
+    confirmed: "{{ nova_evac_correct_fencing }}"
+    prefix: "{{ nova_evac_prefix }}"
+  register: nova_evac_devices
+  failed_when: false
+  when: inventory_hostname == nova_evac_leader or nova_evac_step == 'store' and nova_evac_is_controller
+  no_log: true
+
+# no_log hides the module's own message.
+- name: Stop if that has failed
+  ansible.builtin.fail: {msg: "{{ nova_evac_devices.msg.splitlines() }}"}
+  when: nova_evac_devices is not skipped and nova_evac_devices.notes is not defined

@@ -13,26 +13,6 @@
     fail_msg: Two services would evacuate the same host. Stop and remove the container masakari_hostmonitor first.
     quiet: true
 
-# kolla-ansible reads these files in alphabetical order.
-- name: Refuse a file of globals.d that could enable Kolla's role again
-  ansible.builtin.find:
-    paths: "{{ nova_evac_kolla_config }}/globals.d"
-    contains: "^(enable_hacluster|hacluster_pacemaker_(image|tag|image_full|extra_volumes)) *:"
-    excludes: nova-evac.yml
-  register: nova_evac_rivals
-  failed_when: nova_evac_rivals.matched > 0
-  delegate_to: localhost
-  become: false
-  run_once: true
-
-- name: Require Kolla's configuration
-  ansible.builtin.stat: {path: "{{ nova_evac_kolla_config }}/globals.yml"}
-  register: nova_evac_globals
-  failed_when: not nova_evac_globals.stat.exists
-  delegate_to: localhost
-  become: false
-  run_once: true
-
 - name: Copy the program
   ansible.builtin.copy: {src: "{{ nova_evac_program }}", dest: /opt/nova-evac/, mode: "0755"}
   register: nova_evac_installed

@@ -3,7 +3,8 @@
 # container.
 - name: Write the compute host's files
   ansible.builtin.import_tasks: kolla_files.yml
-  vars: {nova_evac_host_files: "{{ nova_evac_kolla_files.compute }}"}
+  vars:
+    nova_evac_host_files: "{{ nova_evac_kolla_files.compute | combine({} if nova_evac_is_controller else nova_evac_kolla_files.remote) }}"
 
 - name: Link Pacemaker's tools
   ansible.builtin.shell:
@@ -20,5 +21,5 @@
 
 - name: Start the units
   ansible.builtin.systemd: {name: "{{ item }}", state: started}
-  loop: [nova-evac-depart.service, nova-evac-announce-gate.timer]
+  loop: "{{ ([] if nova_evac_is_controller else ['nova-evac-depart.service']) + ['nova-evac-announce-gate.timer'] }}"
   ignore_errors: "{{ ansible_check_mode }}"

@@ -17,7 +17,10 @@
           enabled again afterwards. Bring these nodes back, or remove them from the cluster.
         quiet: true
       vars:
-        nova_evac_absent: "{{ nova_evac_cluster.nodes | difference(nova_evac_cluster.online) }}"
+        # The role starts a controller that was fenced, and has been installed anew.
+        nova_evac_absent: >-
+          {{ nova_evac_cluster.nodes | difference(nova_evac_cluster.online) | difference(nova_evac_bare
+             | map('extract', hostvars, ['nova_evac_machine', 'node']) | difference(nova_evac_cluster.unclean)) }}
       run_once: true
 
     - name: Confine the resources that exist
@@ -49,7 +52,7 @@
   ansible.builtin.command:
     argv: >-
       {{ nova_evac_kolla_command + ansible_inventory_sources | map('regex_replace', '^', '--inventory=') | list
-         + ['--configdir', nova_evac_kolla_config, '--tags', 'hacluster', '--extra-vars', 'enable_hacluster=true'] }}
+         + ['--configdir', nova_evac_kolla_config, '--tags', 'hacluster', '-e', 'enable_hacluster=true'] }}
   register: nova_evac_kolla_run
   changed_when: true
   ignore_errors: true

@@ -13,12 +13,15 @@
       otherwise: Without nova_evac_engine, set nova_evac_dist, and use the playbook install.
     - holds: "{{ not nova_evac_under_kolla or nova_evac_program is defined and nova_evac_kolla_image is defined }}"
       otherwise: Under Kolla, set nova_evac_program and nova_evac_kolla_image.
-    - holds: "{{ nova_evac_bmcs | length == 0 or nova_evac_bmc_password is defined }}"
-      otherwise: With nova_evac_bmc, set nova_evac_bmc_password.
-    - holds: "{{ nova_evac_bmcs | unique | length == nova_evac_bmcs | length }}"
-      otherwise: Two machines have the same nova_evac_bmc. The failure of one would have the other powered off.
   loop_control: {label: "{{ item.holds }}"}
   run_once: true
+
+- name: Check Kolla's switches
+  ansible.builtin.include_tasks: kolla_switches.yml
+  when: nova_evac_under_kolla
+
+- name: Try the secrets and the fence devices
+  ansible.builtin.import_tasks: trial.yml
 
 - name: Write the secrets
   ansible.builtin.include_tasks: secrets.yml
@@ -33,17 +36,25 @@
 - name: Install the gate and parking
   ansible.builtin.include_tasks: "{{ 'kolla_compute.yml' if nova_evac_under_kolla else 'packages.yml' }}"
   vars: {nova_evac_package: nova-evac-compute}
-  when: not nova_evac_is_controller
+  when: nova_evac_is_compute
 
 # The unit's timer would come too late for the check.
 - name: Announce the gate
   ansible.builtin.command: systemctl start nova-evac-announce-gate.service  # noqa: command-instead-of-module
   changed_when: false
-  when: not nova_evac_is_controller
+  when: nova_evac_is_compute
 
 - name: Look at the NFS mounts
   ansible.builtin.include_tasks: nfs.yml
-  when: not nova_evac_is_controller
+  when: nova_evac_is_compute
+
+- name: Note what needs attention
+  ansible.builtin.set_fact:
+    nova_evac_warnings: >-
+      {{ nova_evac_warnings | default([]) + nova_evac_trial.notes + ([] if nova_evac_controllers == groups.hacluster else
+         ['WARNING: run this playbook again when these are back, which may have old secrets: '
+          ~ groups.hacluster | difference(nova_evac_controllers) | join(', ')]) }}
+  run_once: true
 
 - name: Run nova-evac check
   ansible.builtin.command: /usr/sbin/nova-evac check --output json

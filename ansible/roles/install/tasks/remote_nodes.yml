@@ -18,6 +18,10 @@
     quiet: true
   when: nova_evac_is_new_host
 
+- name: Try the fence devices that could not be tried at first
+  ansible.builtin.include_tasks: late_trial.yml
+  when: nova_evac_trial.lacks != ''
+
 - name: Start pacemaker_remote on a new host
   ansible.builtin.systemd: {name: pacemaker_remote, state: restarted, enabled: true}
   when: nova_evac_is_new_host
@@ -31,7 +35,8 @@
 # Pacemaker starts no resource while it has no fence device at all.
 - name: Create the controllers' fence devices
   ansible.builtin.import_tasks: fence_devices.yml
-  vars: {nova_evac_fenced: "{{ nova_evac_with_bmc | selectattr('is_controller') }}"}
+  vars: {nova_evac_step: configure, nova_evac_fenced: "{{ nova_evac_controllers }}"}
+  when: not nova_evac_cluster.has_fence_device
 
 - name: Confine the resources that exist
   ansible.builtin.import_tasks: confine.yml

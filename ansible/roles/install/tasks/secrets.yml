@@ -2,21 +2,34 @@
 - name: Create /etc/nova-evac
   ansible.builtin.file: {path: /etc/nova-evac, state: directory, owner: root, mode: "0700"}
 
+# The fence devices of a host that --limit leaves out need their passwords there too.
+- name: Give a new controller the files of the others
+  when: nova_evac_is_joining
+  no_log: true
+  block:
+    - name: Read the files
+      ansible.builtin.shell:
+        cmd: set -o pipefail; tar --create --directory /etc/nova-evac . | base64  # noqa: command-instead-of-module
+        executable: /bin/bash
+      register: nova_evac_archive
+      changed_when: false
+      delegate_to: "{{ nova_evac_leader }}"
+    - name: Write the files
+      ansible.builtin.shell:
+        cmd: set -o pipefail; base64 --decode | tar --extract --skip-old-files --directory /etc/nova-evac
+        executable: /bin/bash
+        stdin: "{{ nova_evac_archive.stdout }}"
+      changed_when: true
+
 - name: Write the password of the OpenStack user
   ansible.builtin.copy: {dest: /etc/nova-evac/password, content: "{{ nova_evac_password }}\n", mode: "0600"}
   no_log: true
   diff: false
 
-- name: Write the script that prints the BMCs' password
-  ansible.builtin.copy:
-    dest: /etc/nova-evac/ipmi-password
-    content: |
-      #!/bin/sh
-      printf '%s\n' {{ nova_evac_bmc_password | quote }}
-    mode: "0700"
-  when: nova_evac_bmc_password is defined
-  no_log: true
-  diff: false
+- name: Write the passwords of the fence devices
+  ansible.builtin.include_tasks: fence_devices.yml
+  vars: {nova_evac_step: store}
+  when: nova_evac_trial.lacks == ''
 
 - name: Write RabbitMQ's URL
   ansible.builtin.copy:

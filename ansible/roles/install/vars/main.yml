@@ -1,8 +1,13 @@
 ---
-nova_evac_with_bmc: "{{ nova_evac_machines | selectattr('bmc') | list }}"
-nova_evac_bmcs: >-
-  {{ nova_evac_with_bmc | map(attribute='bmc') | zip(nova_evac_with_bmc | map(attribute='bmc_port'))
-     | map('join', ':') | list }}
+nova_evac_agents: >-
+  {{ (nova_evac_all_fencing | map(attribute='bmc') | selectattr('ip') | list
+      + nova_evac_all_fencing | map(attribute='levels') | flatten) | map(attribute='agent') | unique | sort }}
+nova_evac_all_fencing: >-
+  {{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('nova_evac_fencing', 'defined')
+     | map(attribute='nova_evac_fencing') | list }}
+# The others found the cluster together.
+nova_evac_has_cluster: "{{ nova_evac_bare != nova_evac_controllers }}"
+nova_evac_is_joining: "{{ nova_evac_has_cluster and inventory_hostname in nova_evac_bare }}"
 nova_evac_controller_nodes: "{{ nova_evac_machines | selectattr('is_controller') | map(attribute='node') | list }}"
 nova_evac_is_new_host: "{{ not nova_evac_is_controller and nova_evac_machine.node not in nova_evac_cluster.nodes }}"
 # With the tag of Kolla's image: after an upgrade of Kolla, its role does not find an outdated one.

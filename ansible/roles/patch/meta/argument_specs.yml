@@ -9,6 +9,11 @@ argument_specs:
       nova_evac_patch_tasks:
         description: A file of your tasks, such as a package upgrade. They run in the maintenance, before the reboot.
         type: path
+      nova_evac_patch_checks:
+        description: >-
+          A file of your tasks that wait for the database and the storage. They run before and after the maintenance of
+          a compute host that is a controller.
+        type: path
       nova_evac_patch_timeout:
         description: The seconds that a reboot, or the migration of one instance, may take.
         type: int

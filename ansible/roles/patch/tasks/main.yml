@@ -3,6 +3,10 @@
 - name: Require protection
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: protected}
 
+- name: Require the other controllers to be well
+  ansible.builtin.include_tasks: controllers.yml
+  when: nova_evac_is_controller
+
 - name: Name this maintenance
   ansible.builtin.set_fact:
     nova_evac_mark: "nova-evac-patch-{{ nova_evac_machine.node }}-{{ now(utc=true, fmt='%Y%m%d%H%M%S') }}"
@@ -42,7 +46,11 @@
 
     - name: Wait for pacemaker_remote
       ansible.builtin.wait_for: {port: 3121, timeout: "{{ nova_evac_timeout }}"}
-      when: not ansible_check_mode
+      when: not ansible_check_mode and not nova_evac_is_controller
+    - name: Wait for Pacemaker
+      ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: online}
+      vars: {nova_evac_wanted: ["{{ nova_evac_machine.node }}"]}
+      when: nova_evac_is_controller
 
   # After a failure, too: nova-evac then treats the host as one that has shut down, and pages if instances are down.
   always:
@@ -69,3 +77,7 @@
 
 - name: Wait until the host and its guests are back
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: protected}
+
+- name: Wait until the controller's services are back
+  ansible.builtin.include_tasks: controllers.yml
+  when: nova_evac_is_controller

@@ -3,7 +3,10 @@
 nova_evac_engine: ""
 nova_evac_address: "{{ ansible_host | default(inventory_hostname) }}"
 nova_evac_bmc: ""
-nova_evac_bmc_port: 623
+nova_evac_bmc_agent: fence_ipmilan
+nova_evac_bmc_port: ""
+nova_evac_bmc_options: {}
+nova_evac_fence_levels: []
 nova_evac_bmc_username: fence
 nova_evac_broken_bmcs: []
 nova_evac_shared_disks: ""

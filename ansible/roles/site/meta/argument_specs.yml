@@ -11,14 +11,27 @@ argument_specs:
       nova_evac_address:
         description: The address at which the cluster reaches this machine. The default is C(ansible_host).
       nova_evac_bmc:
-        description: The address of this machine's BMC, for a new fence_ipmilan device.
+        description: The address of this machine's BMC.
+      nova_evac_bmc_agent:
+        description: The fence agent for that BMC, such as fence_ipmilan or fence_redfish.
       nova_evac_bmc_port:
-        description: The port of that BMC.
-        type: int
+        description: The port of that BMC, if it is not the agent's default.
+        type: raw
       nova_evac_bmc_username:
         description: The user of that BMC.
+      nova_evac_bmc_options:
+        description: Further parameters of that agent, such as C(cipher) or C(ssl_insecure).
+        type: dict
+        no_log: true
+      nova_evac_fence_levels:
+        description: >-
+          Further fencing levels, for when the BMC fails. Each is a list of devices that must all succeed. A device has an
+          C(agent) and that agent's parameters. Its C(password) stays out of the CIB.
+        type: list
+        elements: list
+        no_log: true
       nova_evac_broken_bmcs:
-        description: The nodes whose fence devices are known to fail. The playbooks do not wait for those.
+        description: The nodes whose fence devices are known to fail. They are not tried, changed or waited for.
         type: list
         elements: str
       nova_evac_shared_disks:

@@ -1,17 +1,30 @@
 ---
-- name: Read the machine's name and system
-  ansible.builtin.setup:
-    gather_subset: ["!all", "!min", platform, distribution]
+- name: Look at the machine
   when: nova_evac_machine is not defined
-
-# A role's defaults are not visible in hostvars.
-- name: Describe the machine to the others
-  ansible.builtin.set_fact:
-    nova_evac_machine:
-      node: "{{ nova_evac_node | default(ansible_facts.nodename) }}"
-      is_controller: "{{ nova_evac_is_controller }}"
-      address: "{{ nova_evac_address }}"
-      bmc: "{{ nova_evac_bmc }}"
-      bmc_port: "{{ nova_evac_bmc_port }}"
-      bmc_username: "{{ nova_evac_bmc_username }}"
-      shared_disks: "{{ nova_evac_shared_disks }}"
+  block:
+    # First, because the roles' own facts have the same prefix.
+    - name: Note the variables that have no effect
+      ansible.builtin.set_fact:
+        nova_evac_unknown: >-
+          {{ hostvars[inventory_hostname].keys() | list | nova_evac.ha.unknown_variables(nova_evac_known_variables) }}
+    - name: Read the machine's name and system
+      ansible.builtin.setup:
+        gather_subset: ["!all", "!min", platform, distribution]
+    - name: Look for a controller's cluster
+      ansible.builtin.stat:
+        path: >-
+          {{ '/etc/systemd/system/kolla-hacluster_pacemaker-container.service' if nova_evac_under_kolla
+             else '/var/lib/pacemaker/cib/cib.xml' }}
+        get_checksum: false
+      register: nova_evac_cib
+      when: nova_evac_is_controller
+    # A role's defaults are not visible in hostvars.
+    - name: Describe the machine to the others
+      ansible.builtin.set_fact:
+        nova_evac_machine:
+          node: "{{ nova_evac_node | default(ansible_facts.nodename) }}"
+          is_controller: "{{ nova_evac_is_controller }}"
+          is_compute: "{{ nova_evac_is_compute }}"
+          is_bare: "{{ nova_evac_is_controller and not nova_evac_cib.stat.exists }}"
+          address: "{{ nova_evac_address }}"
+          shared_disks: "{{ nova_evac_shared_disks }}"

@@ -1,12 +1,22 @@
 #!/bin/bash
 # customize.sh - add Ansible, Podman and a container image to a machine's image; image.sh runs it in that root, with
 # Debian's archive in /srv/archive. The container image is the machine's own root with the cluster's daemons. Like
-# Kolla's, it has no fence agent and no crmsh.
+# Kolla's, it has no fence agent and no crmsh. Docker and more fence agents can be installed.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 archive=(-qq -o Dir::Etc=/srv/archive/etc/apt -o Dir::State::lists=/srv/archive/var/lib/apt/lists)
 export APT_CONFIG=/srv/archive/etc/apt/apt.conf.d/90machine
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin /usr/sbin/policy-rc.d
+
+# offer PACKAGE...: add packages to the machines' own repository, with the dependencies that are not installed.
+offer() {
+    mkdir -p /tmp/offer/partial
+    apt-get "${archive[@]}" -o Dir::Cache::archives=/tmp/offer -o APT::Sandbox::User=root \
+        install -y --download-only --no-install-recommends "$@" >/dev/null
+    mv /tmp/offer/*.deb /srv/apt/
+    (cd /srv/apt && apt-ftparchive packages . >Packages && APT_CONFIG='' apt-get -qq update)
+}
+offer fence-agents-redfish fence-agents-apc-snmp snmpd
 
 mkdir /srv/container
 tar -c --one-file-system --anchored --exclude ./srv/container --exclude ./srv/archive --exclude ./src -C / . |
@@ -25,6 +35,7 @@ apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-
 tar -c -C /srv/container . |
     podman --root /srv/store --storage-driver overlay --cgroup-manager cgroupfs --events-backend none import \
         --change 'ENTRYPOINT ["dumb-init", "--single-child", "--"]' - registry.example.org/hacluster-pacemaker:1
+offer docker.io docker-cli
 rm -rf /srv/container /usr/sbin/policy-rc.d
 apt-get clean
 

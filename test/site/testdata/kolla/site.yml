@@ -1,7 +1,7 @@
 ---
 # The steps of kolla-ansible that concern nova-evac, in its order: each runs on all machines together.
 - name: Run nova-compute
-  hosts: hacluster-remote
+  hosts: hacluster-remote:compute
   gather_facts: false
   tasks:
     - name: Run its container
@@ -13,6 +13,8 @@
   gather_facts: false
   tags: hacluster
   vars:
+    engine: "{{ lookup('file', '/mnt/engine') }}"
+    enable_hacluster: "{{ enable_masakari | default(false) }}"
     kolla_image: registry.example.org/hacluster-pacemaker:1
     hacluster_pacemaker_image: registry.example.org/hacluster-pacemaker
     hacluster_extra_volumes: []
@@ -26,7 +28,7 @@
     - name: Run corosync
       ansible.builtin.command: >-
         /mnt/kolla/container.sh hacluster_corosync {{ kolla_image }} {{ setting }} 'corosync -f'
-        --cap-add SYS_NICE,IPC_LOCK,NET_ADMIN --volume /etc/kolla/corosync:/etc/corosync:ro
+        --cap-add SYS_NICE --cap-add IPC_LOCK --cap-add NET_ADMIN --volume /etc/kolla/corosync:/etc/corosync:ro
       when: is_controller
 
     # That is sooner than a new DC is elected, which gets the compute hosts fenced.
@@ -56,7 +58,7 @@
       when: not is_controller
 
     - name: Disable fencing
-      ansible.builtin.command: podman exec hacluster_pacemaker crm_attribute --name stonith-enabled --update false
+      ansible.builtin.command: "{{ engine }} exec hacluster_pacemaker crm_attribute --name stonith-enabled --update false"
       register: disabled
       until: disabled.rc == 0
       retries: 30
@@ -65,7 +67,7 @@
 
     - name: Add the remote node, or reset its monitor
       ansible.builtin.command:
-        cmd: podman exec --interactive hacluster_pacemaker cibadmin --modify --scope resources --xml-pipe
+        cmd: "{{ engine }} exec --interactive hacluster_pacemaker cibadmin --modify --scope resources --xml-pipe"
         stdin: >-
           <resources><primitive id="{{ id }}" class="ocf" provider="pacemaker" type="remote">
           <instance_attributes id="{{ id }}-instance_attributes">

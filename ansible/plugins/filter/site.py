@@ -1,0 +1,54 @@
+"""The filters of the collection's roles."""
+from __future__ import annotations
+
+import re
+from difflib import get_close_matches
+from typing import Any, Iterable
+
+from ansible.errors import AnsibleFilterError  # type: ignore
+
+PREFIX = "nova_evac_"
+NODE = re.compile(r"^[ \t]*node\s*\{[^{}]*\}[ \t]*\n", re.MULTILINE)
+
+
+def unknown_variables(names: Iterable[str], known: Iterable[str]) -> list[str]:
+    """Returns a sentence for each name with the collection's prefix that is not known."""
+    suffixes = [name[len(PREFIX):] for name in known]
+    sentences = []
+    for name in sorted(n for n in names if n.startswith(PREFIX) and n[len(PREFIX):] not in suffixes):
+        nearest, = get_close_matches(name[len(PREFIX):], suffixes, n=1, cutoff=0)
+        sentences.append(f"WARNING: the variable {name} is unknown, and has no effect. Did you mean {PREFIX}{nearest}?")
+    return sentences
+
+
+def corosync_nodes(conf: str) -> dict[str, dict[str, str]]:
+    """Returns the settings of each node in a corosync.conf that can take or lose a node while the cluster runs."""
+    nodes = [dict(re.findall(r"^\s*(\w+)\s*:\s*(\S+)", block, re.MULTILINE)) for block in NODE.findall(conf)]
+    has_fixed_votes = re.search(r"^\s*(two_node\s*:\s*1|expected_votes|device\s*\{)", conf, re.MULTILINE)
+    if has_fixed_votes or not nodes or any(set(node) != {"name", "nodeid", "ring0_addr"} for node in nodes):
+        raise AnsibleFilterError("corosync.conf has settings that the collection does not know, such as a second link "
+                                 "or special votes. Change its list of nodes yourself.")
+    return {node["name"]: node for node in nodes}
+
+
+def with_corosync_node(conf: str, name: str, address: str) -> str:
+    nodes = corosync_nodes(conf)
+    if name in nodes:
+        if nodes[name]["ring0_addr"] != address:
+            raise AnsibleFilterError(f"{name} has the address {nodes[name]['ring0_addr']} in the cluster. "
+                                     "Remove that node first, with the playbook remove.")
+        return conf
+    number = max(int(node["nodeid"]) for node in nodes.values()) + 1
+    end = list(NODE.finditer(conf))[-1].end()
+    block = f"    node {{\n        name: {name}\n        nodeid: {number}\n        ring0_addr: {address}\n    }}\n"
+    return conf[:end] + block + conf[end:]
+
+
+def without_corosync_node(conf: str, name: str) -> str:
+    return NODE.sub(lambda block: "" if name in corosync_nodes(block[0]) else block[0], conf) \
+        if name in corosync_nodes(conf) else conf
+
+
+class FilterModule:
+    def filters(self) -> dict[str, Any]:
+        return {f.__name__: f for f in (unknown_variables, corosync_nodes, with_corosync_node, without_corosync_node)}

@@ -1,0 +1,123 @@
+"""Asks fence devices for their status and their machine's UUID, without switching anything."""
+from __future__ import annotations
+
+import json
+import socket
+import subprocess
+import uuid
+from dataclasses import dataclass
+
+from ansible.module_utils.urls import open_url  # type: ignore
+
+TIMEOUT_SECONDS = 60
+IPMITOOL_OPTIONS = {"ip": "-H", "ipport": "-p", "username": "-U", "cipher": "-C", "privlvl": "-L", "target": "-t"}
+
+
+@dataclass
+class Device:
+    """A fence device for one node. secrets are the agent's parameters that must not be in the CIB."""
+    node: str
+    agent: str
+    options: dict[str, str]
+    secrets: dict[str, str]
+    # The BMC is level 1.
+    level: int = 1
+    position: int = 1
+
+    def __str__(self) -> str:
+        what = "the BMC" if self.level == 1 else f"device {self.position} of level {self.level}"
+        return f"{what} of {self.node} ({self.options.get('ip', self.agent)})"
+
+
+def run(command: list[str], stdin: str) -> subprocess.CompletedProcess[str]:
+    try:
+        return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT_SECONDS,
+                              errors="replace", check=False)
+    except subprocess.TimeoutExpired:
+        return subprocess.CompletedProcess(command, 1, "", f"no answer in {TIMEOUT_SECONDS} seconds")
+    except OSError as error:
+        return subprocess.CompletedProcess(command, 1, "", str(error))
+
+
+def is_installed(prefix: list[str], agent: str) -> bool:
+    return run([*prefix, "test", "-x", f"/usr/sbin/{agent}"], "").returncode == 0
+
+
+def failure(prefix: list[str], device: Device) -> str:
+    """Returns why the agent cannot read the power, or an empty text."""
+    parameters = {**device.options, **device.secrets, "action": "status"}
+    result = run([*prefix, f"/usr/sbin/{device.agent}"], "".join(f"{k}={v}\n" for k, v in parameters.items()))
+    if result.returncode == 0 or result.returncode == 2 and "Status: OFF" in result.stdout:
+        return ""
+    lines = [line.rpartition("ERROR: ")[2].strip() for line in result.stderr.splitlines()]
+    text = "; ".join(dict.fromkeys(filter(None, lines[-4:]))) or f"it has exited with {result.returncode}"
+    for secret in filter(None, device.secrets.values()):
+        text = text.replace(secret, "***")
+    return text
+
+
+def machine_uuid(prefix: list[str], device: Device) -> bytes | None:
+    """Returns the UUID of the machine that a BMC switches, or None if it does not tell."""
+    try:
+        if device.agent == "fence_redfish":
+            return redfish_uuid(device)
+        return ipmi_guid(prefix, device) if device.agent == "fence_ipmilan" else None
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return None
+
+
+def ipmi_guid(prefix: list[str], device: Device) -> bytes | None:
+    options = [word for name, flag in IPMITOOL_OPTIONS.items() if name in device.options
+               for word in (flag, device.options[name])]
+    interface = "lanplus" if is_true(device.options.get("lanplus", "")) else "lan"
+    get_system_guid = ["raw", "0x06", "0x37"]
+    result = run([*prefix, "ipmitool", "-I", interface, *options, "-f", "/dev/stdin", *get_system_guid],
+                 device.secrets.get("password", "") + "\n")
+    return uuid.UUID("".join(result.stdout.split())).bytes if result.returncode == 0 else None
+
+
+def redfish_uuid(device: Device) -> bytes:
+    host = device.options["ip"]
+    base = f"https://{f'[{host}]' if ':' in host else host}:{device.options.get('ipport', 443)}"
+
+    def get(path: str) -> str:
+        return str(open_url(
+            base + path, url_username=device.options.get("username"), url_password=device.secrets.get("password"),
+            force_basic_auth=True, follow_redirects="none", use_proxy=False, timeout=TIMEOUT_SECONDS,
+            validate_certs=not is_true(device.options.get("ssl_insecure", ""))).read().decode())
+
+    system = device.options.get("systems_uri", "")
+    if not system:
+        only, = json.loads(get("/redfish/v1/Systems"))["Members"]  # of several, the agent may switch another one
+        system = only["@odata.id"]
+    return uuid.UUID(json.loads(get(system))["UUID"]).bytes
+
+
+def is_true(value: str) -> bool:
+    return value.lower() in ("1", "yes", "on", "true")
+
+
+def byte_orders(value: bytes) -> set[bytes]:
+    """Vendors send a GUID as RFC 4122, SMBIOS or IPMI orders it. The kernel's order depends on the SMBIOS version."""
+    return {order for base in (value, value[::-1]) for order in (base, uuid.UUID(bytes=base).bytes_le)}
+
+
+def owners(uuids: dict[str, str]) -> dict[bytes, str]:
+    """Maps each order of the machines' UUIDs to their nodes. A value that machines share identifies none."""
+    found: dict[bytes, set[str]] = {}
+    for node, text in uuids.items():
+        try:
+            value = uuid.UUID(text.strip()).bytes
+        except ValueError:
+            continue
+        if len(set(value)) > 1:  # firmware without a UUID has all zeros, or all ones
+            for order in byte_orders(value):
+                found.setdefault(order, set()).add(node)
+    return {order: nodes.pop() for order, nodes in found.items() if len(nodes) == 1}
+
+
+def addresses(host: str) -> set[str]:
+    try:
+        return {str(entry[4][0]) for entry in socket.getaddrinfo(host, None)}
+    except (OSError, UnicodeError):
+        return {host}

@@ -1,0 +1,28 @@
+---
+# A controller that also computes has a node of the broker and of the database. The others must be able to do without it.
+- name: Read the cluster
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
+
+- name: Note the controllers
+  ansible.builtin.set_fact: {nova_evac_members: "{{ nova_evac_cluster.members }}"}
+
+- name: Wait for all controllers
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: online}
+  vars: {nova_evac_wanted: "{{ nova_evac_members }}"}
+
+- name: Wait for Nova's API, and for each node of RabbitMQ
+  ansible.builtin.command: /usr/sbin/nova-evac check --output json
+  register: nova_evac_check
+  until: >-
+    nova_evac_check.rc in [0, 1, 6] and (nova_evac_check.stdout | from_json).findings
+    | selectattr('check', 'eq', 'queues') | selectattr('severity', 'in', ['warning', 'broken']) | list | length == 0
+  retries: "{{ nova_evac_retries }}"
+  delay: 5
+  failed_when: nova_evac_check.rc not in [0, 1, 6]
+  changed_when: false
+  check_mode: false
+  delegate_to: "{{ nova_evac_leader }}"
+
+- name: Run your checks
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_checks }}"
+  when: nova_evac_patch_checks is defined

@@ -1,0 +1,112 @@
+"""The decisions of the collection's plugins."""
+import unittest
+import uuid
+from types import SimpleNamespace
+from xml.etree.ElementTree import fromstring
+
+from ansible.errors import AnsibleFilterError
+from ansible_collections.nova_evac.ha.plugins.filter import site
+from ansible_collections.nova_evac.ha.plugins.modules import fencing
+
+A, B = "4c4c4544-0032-3510-8051-b7c04f4e5a32", "30373237-3132-584d-5131-333032584b4a"
+
+
+def machine(node, ip, machine_uuid="", levels=(), **bmc):
+    return {"node": node, "uuid": machine_uuid, "levels": list(levels),
+            "bmc": {"agent": "fence_ipmilan", "ip": ip, "ipport": "", "username": "fence", "password": "pw", **bmc}}
+
+
+def site_of(*machines, confirmed=()):
+    params = {"machines": machines, "broken": [], "confirmed": confirmed, "prefix": []}
+    return fencing.Site(SimpleNamespace(params=params))
+
+
+def cluster(device="", levels="", records=""):
+    return fencing.Cluster(fromstring(f"""<cib><configuration>
+        <crm_config><cluster_property_set id="nova-evac">{records}</cluster_property_set></crm_config>
+        <resources>{device}<primitive id="hook" class="stonith" type="fence_nova_evac"/></resources>
+        <fencing-topology>{levels}</fencing-topology></configuration></cib>"""))
+
+
+def ipmi(ip, description=fencing.OWN_DEVICE, name="ip"):
+    return f"""<primitive id="ipmi-a" class="stonith" type="fence_ipmilan" description="{description}">
+        <instance_attributes id="p"><nvpair id="1" name="pcmk_host_list" value="a"/>
+        <nvpair id="2" name="{name}" value="{ip}"/><nvpair id="3" name="pcmk_delay_max" value="5"/>
+        </instance_attributes></primitive>"""
+
+
+class Proof(unittest.TestCase):
+    def test_each_byte_order(self):
+        s, value = site_of(machine("a", "192.0.2.1", A), machine("b", "192.0.2.2", B)), uuid.UUID(A)
+        for guid in (value.bytes, value.bytes_le, value.bytes[::-1]):
+            self.assertEqual(s.prove(s.devices[:1], [guid]), s.devices[:1])
+            with self.assertRaisesRegex(fencing.Failure, "BMC of b .* belongs to a"):
+                s.prove(s.devices[1:], [guid])
+
+    def test_what_proves_nothing(self):
+        for uuids, guid in [((A, A), A), ((str(uuid.UUID(int=0)), B), str(uuid.UUID(int=0))), ((A, ""), B)]:
+            s = site_of(machine("a", "192.0.2.1", uuids[0]), machine("b", "192.0.2.2", uuids[1]))
+            self.assertEqual(s.prove(s.devices, [uuid.UUID(guid).bytes, None]), [])
+            self.assertEqual(len(s.notes), 1)
+
+
+class Devices(unittest.TestCase):
+    def test_disagreements(self):
+        record = '<nvpair id="r" name="host-a.example.org" value="phase=fenced node=a"/>'
+        for cib, proven, confirmed, want in [
+            (cluster(), False, [], None),
+            (cluster(ipmi("192.0.2.1")), False, [], None),
+            (cluster(ipmi("192.0.2.2")), False, [], "nova_evac_correct_fencing=a"),
+            (cluster(ipmi("192.0.2.2")), True, [], None),
+            (cluster(ipmi("192.0.2.2")), False, ["a"], None),
+            (cluster(ipmi("192.0.2.2"), records=record), True, ["a"], "being recovered"),
+            (cluster(ipmi("192.0.2.1", "", "ipaddr")), False, [], None),
+            (cluster(ipmi("192.0.2.2", "", "ipaddr")), True, ["a"], "has not created it"),
+        ]:
+            s = site_of(machine("a", "192.0.2.1"), confirmed=confirmed)
+            found = s.disagreements(cib, s.devices[0], proven)
+            self.assertTrue(want in found[0] if want else not found, found)
+
+    def test_correction_has_no_secret_and_no_other_parameter(self):
+        device, = site_of(machine("a", "192.0.2.1", cipher=17)).devices
+        patch = fencing.correction(cluster(ipmi("192.0.2.2")).own(device), device)
+        self.assertEqual({pair.get("name"): pair.get("value") for pair in patch.iter("nvpair")}, {
+            "ip": "192.0.2.1", "ipport": "623", "lanplus": "1", "username": "fence", "cipher": "17",
+            "password_script": "/etc/nova-evac/fencing/a-1-1-password"})
+
+    def test_a_later_level_has_the_hook_from_the_start(self):
+        outlets = [{"agent": "fence_apc_snmp", "ip": pdu, "plug": 7} for pdu in ("192.0.2.8", "192.0.2.9")]
+        cib = cluster(ipmi("192.0.2.1"), '<fencing-level id="l" target="a" index="2" devices="ipmi-a,hook"/>')
+        level, = fencing.new_levels(cib, "a", site_of(machine("a", "192.0.2.1", levels=[outlets])).devices)
+        self.assertEqual((level.get("index"), level.get("devices")), ("3", "fence-a-2-1,fence-a-2-2,hook"))
+
+    def test_refusals(self):
+        for given, why in [({"password": ""}, "no nova_evac_bmc_password"), ({"password": "a\nb"}, "line break"),
+                           ({"agent": "../x"}, "needs an agent"), ({"community": "private"}, "SNMPv3"),
+                           ({"levels": [{"agent": "fence_apc"}]}, "list of lists")]:
+            with self.assertRaisesRegex(fencing.Failure, why):
+                site_of(machine("a", "192.0.2.1", **given))
+
+
+class Filters(unittest.TestCase):
+    CONF = "nodelist {\n    node {\n        name: a\n        nodeid: 4\n        ring0_addr: 192.0.2.1\n    }\n}\n"
+
+    def test_a_node_comes_and_goes(self):
+        grown = site.with_corosync_node(self.CONF, "b", "192.0.2.2")
+        self.assertEqual(site.corosync_nodes(grown)["b"], {"name": "b", "nodeid": "5", "ring0_addr": "192.0.2.2"})
+        self.assertEqual(site.with_corosync_node(grown, "b", "192.0.2.2"), grown)
+        self.assertEqual(site.without_corosync_node(grown, "b"), self.CONF)
+
+    def test_what_corosync_could_not_reload(self):
+        for conf, address in [(self.CONF, "192.0.2.9"), (self.CONF + "quorum {\n  two_node: 1\n}\n", "192.0.2.1"),
+                              (self.CONF.replace("nodeid", "ring1_addr: x\nnodeid"), "192.0.2.1")]:
+            with self.assertRaises(AnsibleFilterError):
+                site.with_corosync_node(conf, "a", address)
+
+    def test_unknown_variables(self):
+        known = ["nova_evac_bmc", "nova_evac_bmc_username", "nova_evac_parameters"]
+        found = site.unknown_variables(["nova_evac_bmc", "nova_evac_bmc_user", "nova_evac_parameter", "other"], known)
+        self.assertEqual([text.split()[-1] for text in found], ["nova_evac_bmc_username?", "nova_evac_parameters?"])
+
+
+unittest.main()

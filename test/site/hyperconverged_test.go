@@ -1,0 +1,97 @@
+package site
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// TestHyperconverged runs the playbooks on three machines that are both controllers and compute hosts.
+func TestHyperconverged(t *testing.T) {
+	runHyperconverged(t, step{"three bare machines", func(s *site) {
+		s.newCloud()
+		s.runOnAll(controllers, "apt install nova-compute; systemctl is-active nova-compute")
+		installCollectionWithPackages(s)
+		s.makeInventoryHyperconverged("hacluster-remote")
+	}, nil})
+}
+
+// TestHyperconvergedUnderKolla does the same with Docker, which is Kolla's default, and without a cluster of Kolla's.
+func TestHyperconvergedUnderKolla(t *testing.T) {
+	runHyperconverged(t, step{"three machines with Docker", func(s *site) {
+		s.installCollectionForKolla("docker")
+		s.makeInventoryHyperconverged("compute")
+		s.prepareKolla("docker", controllers)
+		s.share("globals.yml", "setting: first")
+		s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)
+	}, nil})
+}
+
+func runHyperconverged(t *testing.T, prepare step) {
+	booted := bootImage(t, lab.Options{Deploy: true})
+	booted.novaHosts = controllers
+	runStepsAt(booted, []step{
+		prepare,
+		{"install", func(s *site) {
+			s.playbook("install")
+			s.expectRecommended()
+		}, nil},
+		{"a second run", func(s *site) { s.expectNoChange("install") }, nil},
+		{"patch", patchMember, nil},
+		{"power cut", func(s *site) { s.recoverFromPowerCut("ctl2") }, []string{"ctl2"}},
+		{"uninstall", func(s *site) {
+			s.playbook("uninstall")
+			s.expectNothingInstalled()
+		}, nil},
+	})
+}
+
+// makeInventoryHyperconverged replaces the compute hosts with the controllers, in a group of this name.
+func (s *site) makeInventoryHyperconverged(group string) {
+	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-") && strings.Contains(line, "bmc") }, "")
+	s.editInventory(func(line string) bool { return line == "hacluster-remote:" }, group+":\n  children: {hacluster: }")
+}
+
+// patchMember reboots the controller that otherwise runs the playbooks' commands.
+func patchMember(s *site) {
+	const host = "ctl1"
+	said := s.run(host, "nova-evac maintenance --reason repair ctl2 ctl3; nova-evac maintenance --end ctl2 ctl3")
+	if !strings.Contains(said, "shut it down cleanly") || !strings.Contains(said, "quorum") {
+		s.Errorf("maintenance says:\n%s", said)
+	}
+	s.share("checks.yml", "- ansible.builtin.shell: echo checked >>/root/checks")
+	boots := s.bootTimes()
+	s.expectNoEvacuation(func() {
+		s.playbook("patch --limit "+host+" --extra-vars nova_evac_patch_checks=/mnt/checks.yml", s.expectDownAtMost(1))
+	})
+	s.must(s.allRun())
+	s.expectRebooted(boots, host)
+	s.run(host, "test $(wc -l </root/checks) = 2")
+}
+
+// recoverFromPowerCut requires that a host's instances run elsewhere, and that it returns to service unaided.
+func (s *site) recoverFromPowerCut(host string) {
+	s.addInstances(batchOn(host))
+	instances := slices.DeleteFunc(s.instances(), func(i instance) bool { return i.Host != host })
+	before := s.evacuationRequests()
+	s.must(s.Power(s.Context(), "off", host))
+	s.awaitWithin(5*time.Minute, "its return to service", func() error {
+		if h := s.host(host); !inService(h) || len(h.Guests) > 0 {
+			return fmt.Errorf("%+v", h)
+		}
+		return s.allRun()
+	})
+	s.awaitService(host)
+	if sent := s.evacuationRequests() - before; sent != len(instances) {
+		s.Errorf("%d evacuations for %d instances", sent, len(instances))
+	}
+}
+
+type instance = novasim.InstanceState
+
+func batchOn(host string) novasim.Batch { return novasim.Batch{Host: host, Count: 2} }
