@@ -279,7 +279,8 @@ func patchWithMigration(s *site) {
 	boots := s.bootTimes()
 	s.playbook("patch --limit "+host+" --extra-vars nova_evac_patch_migrate=true", s.expectDownAtMost(0))
 	s.expectRebooted(boots, host)
-	if h := s.host(host); len(h.Guests) > 0 || !inService(h) {
+	s.awaitService(host) // its last heartbeat may expire just before the first new one
+	if h := s.host(host); len(h.Guests) > 0 {
 		s.Errorf("the host is %+v", h)
 	}
 }

@@ -170,6 +170,8 @@ func removeByPlaybook(s *site) {
 
 func rotateWithoutController(s *site) {
 	s.expectFailure(s.manual.installWithout, "ctl3 is online")
+	_, err := s.SlowFirmware("ctl3", 24*time.Hour) // its fencing powers it on again
+	s.must(err)
 	s.must(s.Power(s.Context(), "off", "ctl3"))
 	s.must(s.WaitFenced(s.Context(), "ctl3"))
 	s.must(s.SetBMC("compute-2", lab.BMCPassword, "next-secret"))
@@ -183,11 +185,16 @@ func rotateWithoutController(s *site) {
 // replaceController makes a controller of the machine that was compute-3, and then needs it for the quorum.
 func replaceController(s *site) {
 	const machine = "compute-3"
-	s.run(machine, "apt purge nova-evac-compute nova-evac-common pacemaker-remote nova-compute; rm -rf /etc/pacemaker")
+	s.run(machine, "apt purge nova-evac-compute nova-evac-common pacemaker-remote nova-compute pacemaker+; rm -rf /etc/pacemaker")
 	s.setHostVariables(machine, "{}")
 	s.playbook(s.manual.removeController)
 	s.editInventory(func(line string) bool { return strings.Contains(line, "ctl3:") },
 		"    "+machine+": {ansible_host: "+s.Network()+".103, nova_evac_bmc: bmc, nova_evac_bmc_port: 7103}")
+	s.awaitScript("Debian's one-node cluster to run", machine, "test -e /var/lib/pacemaker/cib/cib.xml")
+	s.expectFailure("install", "If it has Debian's one-node cluster")
+	s.run(machine, "apt purge corosync pacemaker pacemaker-remote-; rm -f /var/lib/pacemaker/cib/*")
+	s.expectFailure("install", "has been a remote node")
+	s.setHostVariables(machine, "nova_evac_node: ctl4")
 	s.playbook("install")
 	s.run("ctl1", `! cibadmin --query --scope configuration | grep ctl3`)
 	s.run(machine, "systemctl is-active pacemaker; nova-evac status --wait-protected 1m")

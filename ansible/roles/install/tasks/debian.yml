@@ -37,19 +37,22 @@
     - name: Write corosync.conf
       ansible.builtin.template: {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: false}
 
-- name: Require that the controllers with a cluster have the same one
-  when: nova_evac_has_cluster and nova_evac_bare | length > 0
-  block:
-    - name: Read the cluster
-      ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
-    - name: Refuse Debian's one-node cluster
-      ansible.builtin.assert:
-        that: nova_evac_machine.node in nova_evac_cluster.members
-        fail_msg: >-
-          This controller is not a member of the cluster of {{ nova_evac_leader }}. If it has Debian's one-node cluster,
-          purge corosync and pacemaker.
-        quiet: true
-      when: nova_evac_is_controller and not nova_evac_is_joining
+- name: Read the cluster, if it runs
+  nova_evac.ha.cluster_info:
+  register: nova_evac_existing
+  failed_when: false
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
+- name: Refuse a controller that has a cluster of its own
+  ansible.builtin.assert:
+    that: nova_evac_machine.node in nova_evac_existing.members
+    fail_msg: >-
+      This controller is not in the cluster of {{ nova_evac_existing.members | join(', ') }}. If it has Debian's
+      one-node cluster, purge corosync and pacemaker, and empty /var/lib/pacemaker/cib. If it has another name there,
+      set nova_evac_node.
+    quiet: true
+  when: nova_evac_is_controller and not nova_evac_machine.is_bare and nova_evac_existing.online | default([]) | length > 0
 
 - name: Share corosync's key
   ansible.builtin.include_tasks: key.yml

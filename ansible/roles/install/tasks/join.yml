@@ -17,12 +17,23 @@
     nova_evac_online: "{{ nova_evac_cluster.members | intersect(nova_evac_cluster.online) }}"
   when: nova_evac_is_controller
   block:
+    # Each controller remembers it until it restarts, and then starts nothing on the new node (seen on Pacemaker 3.0.0).
+    - name: Look for a former remote node of that name
+      ansible.builtin.command:
+        argv: [cibadmin, --query, --no-children, --xpath, "//node_state[@remote_node][@uname='{{ nova_evac_new.node }}']"]
+      register: nova_evac_former
+      failed_when: false
+      changed_when: false
+      check_mode: false
+      when: inventory_hostname == nova_evac_leader
     - name: Require that the cluster can take it
       ansible.builtin.assert:
         that: item.holds | bool
         fail_msg: "{{ item.otherwise }}"
         quiet: true
       loop:
+        - holds: "{{ nova_evac_former.rc | default(1) != 0 }}"
+          otherwise: "{{ nova_evac_new.node }} has been a remote node. Give the controller another nova_evac_node."
         - holds: "{{ nova_evac_new.node not in nova_evac_cluster.unclean }}"
           otherwise: "The cluster has yet to fence the old {{ nova_evac_new.node }}. To see why: nova-evac status"
         - holds: >-
