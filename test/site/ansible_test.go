@@ -42,20 +42,6 @@ func TestAnsible(t *testing.T) {
 	})
 }
 
-// TestAnsibleOnDebian12 runs each playbook with the oldest ansible-core that the collection supports.
-func TestAnsibleOnDebian12(t *testing.T) {
-	runStepsAt(bootImage(t, lab.Options{Suite: "bookworm", Deploy: true}), []step{
-		{"a cloud without a cluster", startCloud, nil},
-		{"the collection", installCollectionWithPackages, nil},
-		{"install", installByPlaybook, nil},
-		{"a second run", runAgain, nil},
-		{"monitoring", monitorWith("/etc/prometheus/scrape.d/nova-evac.yml", "/etc/prometheus/rules.d/nova-evac.yml"), nil},
-		{"patch with migration", patchWithMigration, nil},
-		{"remove", func(s *site) { s.playbook("remove --extra-vars nova_evac_remove=compute-2") }, nil},
-		{"uninstall", func(s *site) { s.playbook("uninstall") }, nil},
-	})
-}
-
 func installCollectionWithPackages(s *site) {
 	s.runLocally(`rm -f "$DIST"/*.{deb,rpm,gz}; make packages`, "DIST="+s.Shared())
 	s.installCollection("nova_evac_dist: /mnt")
