@@ -79,7 +79,7 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 }
 
 func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
-	e := &evacuator{claim: &claim{s: &Supervisor{cache: newRecordCache(), Options: Options{Power: struct{ Power }{}}}}}
+	e := &evacuator{claim: &claim{s: &Supervisor{cache: newRecordCache(), backend: inCluster{}}}}
 	if !e.neverOff() {
 		t.Error("nobody has seen it off")
 	}

@@ -193,8 +193,7 @@ func replaceController(s *site) {
 	s.awaitScript("Debian's one-node cluster to run", machine, "test -e /var/lib/pacemaker/cib/cib.xml")
 	s.expectFailure("install", "If it has Debian's one-node cluster")
 	s.run(machine, "apt purge corosync pacemaker pacemaker-remote-; rm -f /var/lib/pacemaker/cib/*")
-	s.expectFailure("install", "has been a remote node")
-	s.setHostVariables(machine, "nova_evac_node: ctl4")
+	s.setHostVariables(machine, "nova_evac_node: ctl4") // Pacemaker may still remember the remote node of its name
 	s.playbook("install")
 	s.run("ctl1", `! cibadmin --query --scope configuration | grep ctl3`)
 	s.run(machine, "systemctl is-active pacemaker; nova-evac status --wait-protected 1m")

@@ -17,7 +17,7 @@
     nova_evac_online: "{{ nova_evac_cluster.members | intersect(nova_evac_cluster.online) }}"
   when: nova_evac_is_controller
   block:
-    # Each controller remembers it until it restarts, and then starts nothing on the new node (seen on Pacemaker 3.0.0).
+    # If the cluster still remembers it, it starts nothing on the new node (seen on Pacemaker 3.0.0).
     - name: Look for a former remote node of that name
       ansible.builtin.command:
         argv: [cibadmin, --query, --no-children, --xpath, "//node_state[@remote_node][@uname='{{ nova_evac_new.node }}']"]
