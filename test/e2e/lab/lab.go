@@ -86,6 +86,7 @@ type Options struct {
 	// Deploy gives those machines Ansible, Podman and a container image with Pacemaker.
 	Deploy bool
 	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
+	// With Systemd, Up refuses a lab that is up without it.
 	Keep bool
 }
 
@@ -143,6 +144,10 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	if !o.Keep {
 		args = append(args, "--owner", strconv.Itoa(os.Getpid()))
 	} else if _, err := l.Nodes(); err == nil {
+		if o.Systemd && !l.hasSystemd() {
+			return nil, fmt.Errorf("lab %s: %w; end it with test/lab/down.sh, or choose another name with NOVA_EVAC_LAB",
+				l.name, errNotASite)
+		}
 		return l, nil
 	}
 	if o.Systemd {
@@ -191,6 +196,15 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 		}
 	}
 	return l, nil
+}
+
+// errNotASite protects this machine: the tests of a site install and remove packages on the nodes.
+var errNotASite = errors.New("it is up without --systemd, so its nodes share this machine's root file system")
+
+// hasSystemd is has_systemd of cluster/lib.sh. Only then does exec.sh enter a root of the node's own.
+func (l *Lab) hasSystemd() bool {
+	_, err := os.Readlink(filepath.Join("/tmp/nova-evac-lab-"+l.name, "image"))
+	return err == nil
 }
 
 // networkAfter returns the network whose third number is one higher.
