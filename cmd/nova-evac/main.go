@@ -163,7 +163,7 @@ func commands() []*cli.Command {
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}
 	add("Services and agents (started automatically)", superviseCommand(), gateCommand(), departCommand(),
-		keepParkedCommand(),
+		keepParkedCommand(), instanceMonitorCommand(),
 		agent("ocf", "the OCF agent ocf:openstack:nova-evacuate", "ACTION"),
 		agent("gate-agent", "the OCF agent ocf:openstack:nova-evac-gate", "ACTION"),
 		agent("fence", "the fence agent fence_nova_evac", "[OPTIONS]"))

@@ -27,6 +27,9 @@ func (ck *checker) checkRules(f Facts) {
 	for _, warning := range set.Tiers.Warnings() {
 		ck.add(Warning, Instances, "instance_tiers", warning, remedy)
 	}
+	for _, warning := range set.Restarts.Warnings() {
+		ck.add(Warning, Instances, "restart_rules", warning, "correct the rule")
+	}
 	if f.Cloud == nil {
 		return
 	}

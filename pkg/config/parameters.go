@@ -460,6 +460,21 @@ func table(c *Config) []Parameter {
 				"counts as 60. With 0, no host is fenced for its health.",
 		},
 		{
+			Name: "instance_monitor", Group: Supervision, Kind: YesNo, Default: "no", dest: &c.Supervisor.InstanceMonitor,
+			Short: "ask the instance monitor of each compute host for the state of its guests",
+			Long: "Whether to ask nova-evac instance-monitor on each compute host for the state of its guests. That " +
+				"reveals crashed guests, split brain, I/O errors and a hung libvirtd. The controllers must be able to " +
+				"reach TCP port 3122 of the hosts.",
+		},
+		{
+			Name: "restart_rules", Group: Supervision, Kind: Restarts, WhenUnset: "none", Placeholder: "rules",
+			dest:  &c.Supervisor.Policy.Rules.Restarts,
+			Short: "rules that select the instances to restart after a crash",
+			Long: "Comma-separated rules that select which instances are started again if their guests crash on a " +
+				"healthy host. It needs instance_monitor. The first matching rule applies, and an instance that " +
+				"matches none stays off. Example: 'leave name:test-*, restart metadata:HA_Enabled=true'.",
+		},
+		{
 			Name: "verify_timeout", Group: Supervision, Kind: Seconds, MaxDuration: time.Hour, Default: "180",
 			Placeholder: "seconds", dest: &c.Supervisor.VerifyTimeout, zeroDisables: true,
 			Short: "seconds before an evacuated guest without a sign of life is reported",

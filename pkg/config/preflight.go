@@ -31,6 +31,12 @@ func (c Config) FileWarnings() (warnings []string) {
 		warnings = append(warnings, "fence_unhealthy_after has no effect without health_attributes")
 	}
 	switch {
+	case c.Supervisor.InstanceMonitor && c.Records != "":
+		warnings = append(warnings, "instance_monitor has no effect without a cluster")
+	case !c.Supervisor.InstanceMonitor && len(c.Supervisor.Policy.Rules.Restarts) > 0:
+		warnings = append(warnings, "restart_rules has no effect without instance_monitor")
+	}
+	switch {
 	case c.WebhookSecretFile == "":
 	case c.Webhook == "":
 		warnings = append(warnings, "webhook_secret_file has no effect without webhook")

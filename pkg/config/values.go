@@ -33,6 +33,7 @@ const (
 	Files           // file paths, separated by spaces or commas
 	Attributes      // names of node attributes, separated by spaces or commas
 	Rules           // rules that select instances, see rules.Parse
+	Restarts        // rules that select instances to restart, see rules.ParseRestarts
 	Tiers           // rules that order instances, see rules.ParseTiers
 	Command         // a program and its arguments, see pacemaker.ParseLine
 )
@@ -77,6 +78,8 @@ func (p Parameter) set(text string) error {
 		return parseInto(dest, text, p.parseSomeOf)
 	case *rules.List:
 		return p.wrap(parseInto(dest, text, rules.Parse))
+	case *rules.Restarts:
+		return p.wrap(parseInto(dest, text, rules.ParseRestarts))
 	case *rules.Tiers:
 		return p.wrap(parseInto(dest, text, rules.ParseTiers))
 	case *pacemaker.Line:

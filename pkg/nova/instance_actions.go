@@ -27,6 +27,8 @@ type Action struct {
 	// ByNova is true if the action has no user, as when Nova's power state sync stops an instance (seen on Nova
 	// 26.2).
 	ByNova bool
+	// ByUs is true if the action's user is the one as whom this client has logged in.
+	ByUs bool
 }
 
 // ActionEvent is a step of an action, performed by one of Nova's services.
@@ -273,10 +275,14 @@ func (c *Client) actionLog(ctx context.Context, id string) (ActionLog, error) {
 	if err != nil {
 		return ActionLog{}, err
 	}
+	s, err := c.login(ctx, nil)
+	if err != nil {
+		return ActionLog{}, notSent(r.op, err)
+	}
 	var actions []Action
 	for _, a := range all {
-		byNova := a.User.present && a.User.text == ""
-		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time, ByNova: byNova})
+		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time,
+			ByNova: a.User.present && a.User.text == "", ByUs: s.userID != "" && a.User.text == s.userID})
 	}
 	slices.SortStableFunc(actions, func(a, b Action) int { return b.Started.Compare(a.Started) })
 	return ActionLog{actions, func(n int) ([]ActionEvent, error) {

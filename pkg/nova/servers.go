@@ -248,6 +248,12 @@ func (c *Client) Stop(ctx context.Context, id string) error {
 	return c.act(ctx, "stop", id, "os-stop", nil, 0)
 }
 
+// Start starts an instance that Nova has as stopped. In any other state, or with a task, it causes ErrRefused. Unlike
+// Reboot, it therefore cannot hit a guest that runs.
+func (c *Client) Start(ctx context.Context, id string) error {
+	return c.act(ctx, "start", id, "os-start", nil, 0)
+}
+
 // Reboot performs a hard reboot: Nova recreates the guest with the same disks and starts it. This also starts a
 // guest that is off although Nova shows the instance as active.
 func (c *Client) Reboot(ctx context.Context, id string) error {

@@ -24,6 +24,8 @@ type session struct {
 	endpoints map[string]string
 	// halfLife is when half of the token's lifetime has passed, on the local clock. It is zero if that is unknown.
 	halfLife time.Time
+	// userID is the ID of the token's user. It is empty if Keystone's response lacks it.
+	userID string
 }
 
 // unpooled returns the session with a transport that opens a new connection for each request.
@@ -94,6 +96,9 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		return fail("Keystone's response contains no catalogue: " + err.Error())
 	}
 	s := &session{provider: provider, access: a, endpoints: map[string]string{}, halfLife: halfLife(token, requested)}
+	if user, err := token.ExtractUser(); err == nil && user != nil {
+		s.userID = user.ID
+	}
 	if c.options.ComputeEndpoint != "" {
 		s.endpoints[compute] = gophercloud.NormalizeURL(c.options.ComputeEndpoint)
 	} else if s.endpoints[compute], err = computeEndpoint(catalog, c.options.EndpointType, c.options.Region); err != nil {

@@ -33,7 +33,7 @@ const (
 	Stopped = "stopped"
 )
 
-// Set is the operator's configuration of which instances are evacuated, and in which order.
+// Set is the operator's configuration of which instances are recovered, and in which order.
 type Set struct {
 	// Instances selects the instances to evacuate. LocalDisks applies only to the selected ones.
 	Instances List
@@ -41,6 +41,8 @@ type Set struct {
 	LocalDisks string
 	// Tiers define the evacuation order.
 	Tiers Tiers
+	// Restarts selects the instances that are started again if their guests crash.
+	Restarts Restarts
 }
 
 // HostFacts is what is known about a host and its instances' images and disks, as input to the rules.

@@ -24,7 +24,7 @@ type Cloud interface {
 
 // Dangling is a rule that matches no instance, because what it names does not exist.
 type Dangling struct {
-	// Parameter is instance_rules or instance_tiers.
+	// Parameter is instance_rules, instance_tiers or restart_rules.
 	Parameter string
 	// Warning quotes the rule, and says what is missing.
 	Warning string
@@ -50,6 +50,9 @@ func (s Set) Dangling(ctx context.Context, cloud Cloud) (found []Dangling) {
 	}
 	for _, r := range s.Tiers {
 		check("instance_tiers", r.String(), r.Selector)
+	}
+	for _, r := range s.Restarts {
+		check("restart_rules", r.String(), r)
 	}
 	return found
 }

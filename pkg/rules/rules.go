@@ -15,7 +15,7 @@ type List []Rule
 
 // Rule assigns an action to the instances that match a selector, written "ACTION WHAT:NAME=VALUE".
 type Rule struct {
-	// Action is Evacuate, Leave or Stopped.
+	// Action is Evacuate, Leave, Stopped or Restart.
 	Action string
 	// What is the subject that the selector tests, such as "metadata", "tag" or "flavor".
 	What string
@@ -176,15 +176,19 @@ func parseAll[Rule any](text string, parse func(string) (Rule, error)) ([]Rule, 
 	return all, nil
 }
 
-func parse(text string) (Rule, error) {
+func parse(text string) (Rule, error) { return parseWith(text, Evacuate, Leave, Stopped) }
+
+// parseWith parses a rule that has one of the given actions, of which there are at least two.
+func parseWith(text string, actions ...string) (Rule, error) {
 	action, selector, _ := strings.Cut(text, " ")
 	what, name, _ := strings.Cut(strings.TrimSpace(selector), ":")
 	r := Rule{Action: strings.ToLower(action), What: strings.ToLower(what), Name: name}
 	subject, known := findSubject(r.What)
 	valued := func(form string) bool { return strings.Contains(form, "=") }
 	switch {
-	case !slices.Contains([]string{Evacuate, Leave, Stopped}, r.Action):
-		return r, fmt.Errorf("begin it with %s, %s or %s", Evacuate, Leave, Stopped)
+	case !slices.Contains(actions, r.Action):
+		last := len(actions) - 1
+		return r, fmt.Errorf("begin it with %s or %s", strings.Join(actions[:last], ", "), actions[last])
 	case !known:
 		return r, fmt.Errorf("give one of %s", formatForms(subjects))
 	case subject.forms == nil && name != "":

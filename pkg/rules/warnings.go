@@ -73,7 +73,7 @@ func appendWarning(warnings []string, text string, selector Rule) []string {
 // ruleStart matches the beginning of a rule or a tier rule after white space or a semicolon. Its groups are that
 // beginning and its subject.
 var ruleStart = regexp.MustCompile(`(?i)[\s;]((?:` +
-	strings.Join([]string{Evacuate, Leave, Stopped, ByTier, ByPriority}, "|") + `|\d+)\s+(\w+)[^\s;]*)`)
+	strings.Join([]string{Evacuate, Leave, Stopped, Restart, ByTier, ByPriority}, "|") + `|\d+)\s+(\w+)[^\s;]*)`)
 
 // runOn returns the first rule within the text of another one, or "". It lacks the comma before it, and so neither of
 // them matches.

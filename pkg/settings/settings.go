@@ -33,6 +33,8 @@ type Settings struct {
 	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
 	VerifyTimeout time.Duration
 	Health        Health
+	// InstanceMonitor has the supervisors ask the hosts' instance monitors.
+	InstanceMonitor bool
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string
 }

@@ -32,13 +32,15 @@ type host struct {
 
 	guests, disks map[string]bool  // running guests, and guests' disks
 	startedBy     map[string]Cause // of each guest
-	allocated     map[string]bool  // placement's allocations, by instance
-	rebuilding    int              // slots taken
-	waiting       []func()         // rebuilds that wait for a slot
-	hung          []func()
-	queue         []letter  // messages that nobody takes while nova-compute is dead
-	unread        []letter  // messages that a nova-compute got while it was stopping
-	stopped       time.Time // when nova-compute was told to stop
+	// crashed are the domains that libvirt has as shut off by a crash, and stuck those paused for an I/O error.
+	crashed, stuck map[string]bool
+	allocated      map[string]bool // placement's allocations, by instance
+	rebuilding     int             // slots taken
+	waiting        []func()        // rebuilds that wait for a slot
+	hung           []func()
+	queue          []letter  // messages that nobody takes while nova-compute is dead
+	unread         []letter  // messages that a nova-compute got while it was stopping
+	stopped        time.Time // when nova-compute was told to stop
 
 	queueDeleted     bool     // casts vanish until nova-compute starts
 	deadConnection   bool     // the broker still delivers to a nova-compute that has lost its power
@@ -272,7 +274,7 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 		for id := range h.guests {
 			c.byID[id].down = c.now
 		}
-		h.guests = map[string]bool{}
+		h.guests, h.crashed, h.stuck = map[string]bool{}, nil, nil
 	case change.Power == "on" && !h.power && !h.burnt:
 		h.power, h.poweredOn, h.noLibvirt = true, c.now, false
 		if change.Compute == "" {
@@ -454,6 +456,8 @@ func (c *Cloud) run(i *instance, h *host) {
 // addGuest has a host run a guest of an instance. If another guest of it runs elsewhere, that is a split brain.
 func (c *Cloud) addGuest(i *instance, h *host) {
 	h.guests[i.id], h.startedBy[i.id], i.causes.Started = true, c.cause, c.cause
+	delete(h.crashed, i.id)
+	delete(h.stuck, i.id)
 	on := c.guestsOf(i)
 	if i.deleted || len(on) == 1 {
 		return

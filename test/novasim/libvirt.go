@@ -13,6 +13,9 @@ const hypervisorUnavailable = "Connection to the hypervisor is broken on host"
 func (c *Cloud) setLibvirt(h *host, runs bool) {
 	changed := h.noLibvirt == runs
 	h.noLibvirt = !runs
+	if changed {
+		h.crashed = nil // libvirtd forgets the reasons
+	}
 	switch {
 	case !changed, !h.compute:
 	case runs:

@@ -1,0 +1,58 @@
+package main
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+
+	"github.com/sirupsen/logrus"
+	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/daemon"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+)
+
+func instanceMonitorCommand() *cli.Command {
+	return &cli.Command{
+		Name:  "instance-monitor",
+		Usage: "report this host's libvirt domains to the supervisors",
+		Description: "Answers on TCP port " + instancemonitor.Port + " with the ID and the state of each domain, to " +
+			"clients that have Pacemaker's key.\nIt changes nothing. The supervisors ask it if instance_monitor=yes is set.",
+		Flags: []cli.Flag{
+			&cli.StringFlag{Name: "address", Usage: "listen only at this `IP` address (default: all)"},
+			&cli.StringFlag{Name: "key-file", Usage: "`FILE` with the key of Pacemaker's remote connections",
+				Value: instancemonitor.DefaultKeyFile, EnvVars: []string{instancemonitor.KeyFileVariable}},
+			&cli.StringFlag{Name: "socket", Usage: "`PATH` of libvirt's read-only socket (default: that of libvirtd, " +
+				"or else of virtqemud)"},
+			&cli.BoolFlag{Name: "verbose", Usage: "log each refused client, and each failure of libvirt"},
+		},
+		Action: runInstanceMonitor,
+	}
+}
+
+func runInstanceMonitor(c *cli.Context) error {
+	if c.Args().Present() {
+		return misuse("instance-monitor: unexpected argument %q", c.Args().First())
+	}
+	address := c.String("address")
+	if _, err := netip.ParseAddr(address); address != "" && err != nil {
+		return misuse("instance-monitor: --address: %q is not an IP address", address)
+	}
+	config, err := instancemonitor.LoadKey(c.String("key-file"))
+	if err != nil {
+		return misuse("instance-monitor: %w", err)
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort(address, instancemonitor.Port))
+	if err != nil {
+		return fmt.Errorf("instance-monitor: %w", err)
+	}
+	logger, flush := daemon.NewLogger(c.App.ErrWriter, c.Bool("verbose"))
+	defer flush()
+	logger.Infof("the instance monitor listens at %s", listener.Addr())
+	libvirt := instancemonitor.Libvirt{Socket: c.String("socket")}
+	server := instancemonitor.Server{TLS: config, Domains: libvirt.Domains, Log: logrus.NewEntry(logger)}
+	if err := server.Serve(c.Context, listener); err != nil {
+		return fmt.Errorf("instance-monitor: %w", err)
+	}
+	return nil
+}

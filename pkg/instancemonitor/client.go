@@ -1,0 +1,68 @@
+package instancemonitor
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"sync"
+	"syscall"
+)
+
+// Client asks instance monitors for their reports. It is safe for concurrent use.
+type Client struct {
+	// KeyFile has Pacemaker's key. It is read at the first request, and at each further one until that succeeds.
+	KeyFile string
+
+	mu     sync.Mutex
+	config *tls.Config
+}
+
+// The errors of Ask, besides ErrOtherKey. Their texts name no address, so that hosts with one fault share one message.
+var (
+	// ErrRefused means that the machine is on, and its monitor does not run or a firewall rejects the connection.
+	ErrRefused = errors.New("the connection is refused")
+	// ErrSilent means that the machine is off or hangs, or that a firewall drops the connection.
+	ErrSilent = errors.New("there is no response")
+)
+
+// Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most, and
+// two if the machine is off.
+func (c *Client) Ask(ctx context.Context, address string) (Report, error) {
+	config, err := c.key()
+	if err != nil {
+		return Report{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
+	report, err := exchange(ctx, address, config)
+	var timeout net.Error
+	switch {
+	case err == nil:
+		return report, nil
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return Report{}, ErrRefused
+	case ctx.Err() != nil, errors.Is(err, syscall.EHOSTUNREACH), errors.As(err, &timeout) && timeout.Timeout():
+		return Report{}, ErrSilent
+	}
+	return Report{}, err
+}
+
+func exchange(ctx context.Context, address string, config *tls.Config) (Report, error) {
+	plain, err := (&net.Dialer{Timeout: handshakeTimeout}).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return Report{}, err
+	}
+	defer plain.Close()
+	defer context.AfterFunc(ctx, func() { plain.Close() })()
+	return readReport(tls.Client(plain, config))
+}
+
+func (c *Client) key() (config *tls.Config, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.config == nil {
+		c.config, err = LoadKey(c.KeyFile)
+	}
+	return c.config, err
+}

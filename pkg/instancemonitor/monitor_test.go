@@ -1,0 +1,193 @@
+package instancemonitor
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+)
+
+var crashed = Domain{ID: "0a1b2c3d-0000-4000-8000-00000000000f", State: ShutOff, Reason: ShutOffByCrash}
+
+func keyFile(t *testing.T, content string) string {
+	path := filepath.Join(t.TempDir(), "authkey")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func clusterKey(t *testing.T) string { return keyFile(t, strings.Repeat("\xff\xfek", 100)) }
+
+// serve runs a server with the cluster's key until the test ends, and returns its address.
+func serve(t *testing.T, domains func(context.Context) ([]Domain, error)) string {
+	config, err := LoadKey(clusterKey(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan error)
+	go func() {
+		ended <- Server{TLS: config, Domains: domains, Log: logrus.NewEntry(logrus.New())}.Serve(t.Context(), listener)
+	}()
+	t.Cleanup(func() {
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+	})
+	return listener.Addr().String()
+}
+
+func TestAClientWithTheKeyGetsTheReport(t *testing.T) {
+	for name, c := range map[string]struct {
+		domains []Domain
+		err     error
+		want    Report
+	}{
+		"a domain":      {domains: []Domain{crashed}, want: Report{Domains: []Domain{crashed}}},
+		"none":          {},
+		"libvirt fails": {err: errors.New("no socket"), want: Report{LibvirtError: "no socket"}},
+	} {
+		address := serve(t, func(context.Context) ([]Domain, error) { return c.domains, c.err })
+		got, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address)
+		if err != nil || !reflect.DeepEqual(got, c.want) {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}
+
+func TestAClientWithoutTheKeyLearnsNothing(t *testing.T) {
+	var queries atomic.Int32
+	address := serve(t, func(context.Context) ([]Domain, error) { queries.Add(1); return []Domain{crashed}, nil })
+	otherKey := keyFile(t, strings.Repeat("x", 64))
+	if _, err := (&Client{KeyFile: otherKey}).Ask(t.Context(), address); !errors.Is(err, ErrOtherKey) {
+		t.Errorf("a client of another cluster: %v", err)
+	}
+	other, _ := LoadKey(otherKey)
+	ours, _ := LoadKey(clusterKey(t))
+	// Anybody can get the certificate from the server.
+	copied := tls.Certificate{Certificate: ours.Certificates[0].Certificate, PrivateKey: other.Certificates[0].PrivateKey}
+	for name, certificates := range map[string][]tls.Certificate{
+		"no certificate": nil, "another key": other.Certificates, "the certificate without its key": {copied},
+	} {
+		conn, err := tls.Dial("tcp", address, &tls.Config{InsecureSkipVerify: true, Certificates: certificates})
+		if err != nil {
+			t.Fatalf("%s: %v", name, err) // in TLS 1.3 the client is done before the server has checked it
+		}
+		if got, err := io.ReadAll(conn); len(got) > 0 || err == nil {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+		conn.Close()
+	}
+	if n := queries.Load(); n > 0 {
+		t.Errorf("libvirt was queried %d times", n)
+	}
+}
+
+func TestIdleConnectionsDoNotLockTheSupervisorsOut(t *testing.T) {
+	t.Parallel()
+	address := serve(t, func(context.Context) ([]Domain, error) { return nil, nil })
+	for range maxConnections {
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+	}
+	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address); err != nil {
+		t.Error(err)
+	}
+}
+
+// A frozen libvirtd still has its socket, and the kernel accepts connections to it.
+func TestAFrozenLibvirtIsReported(t *testing.T) {
+	t.Parallel()
+	libvirt := Libvirt{Socket: filepath.Join(t.TempDir(), "sock")}
+	frozen, err := net.Listen("unix", libvirt.Socket)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+	got, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), serve(t, libvirt.Domains))
+	if err != nil || got.LibvirtError != "no answer within 5s" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestAMonitorThatDoesNotRunIsRefused(t *testing.T) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	// The local end of a connection keeps its port from others, and does not listen.
+	conn, err := net.Dial("tcp", listener.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer listener.Close()
+	defer conn.Close()
+	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), conn.LocalAddr().String()); err != ErrRefused {
+		t.Error(err)
+	}
+}
+
+func TestWhichReportsAreAccepted(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"domains":[{"id":"` + crashed.ID + `","state":1,"of_a_later_version":1}]}`: "",
+		`{"domains":[{"id":"../os-services","state":1}]}`:                            "no UUID",
+		`{"domains":[{"id":"` + crashed.ID + `\n","state":1}]}`:                      "no UUID",
+		`{"domains":[{"id":"` + crashed.ID + `"`:                                     "unexpected EOF",
+		``:                                                                           "EOF",
+		`{"libvirt_error":"` + strings.Repeat("x", maxReportSize) + `"}`:             "larger than",
+	} {
+		_, err := readReport(strings.NewReader(text))
+		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%.60s: got %v, want %q", text, err, want)
+		}
+	}
+	long, err := readReport(strings.NewReader(`{"libvirt_error":"` + strings.Repeat("x", 5000) + `"}`))
+	if err != nil || len(long.LibvirtError) != maxErrorLength {
+		t.Errorf("a long error has %d characters: %v", len(long.LibvirtError), err)
+	}
+}
+
+func TestWhichKeysAreRefused(t *testing.T) {
+	for path, want := range map[string]string{
+		keyFile(t, ""):         "must have between",
+		keyFile(t, "secret\n"): "must have between",
+		keyFile(t, string(bytes.Repeat([]byte{0}, maxKeySize+1))): "must have between",
+		t.TempDir():                         "not a regular file",
+		filepath.Join(t.TempDir(), "other"): "no such file",
+	} {
+		if _, err := LoadKey(path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestAKeyThatIsInstalledLaterIsRead(t *testing.T) {
+	address := serve(t, func(context.Context) ([]Domain, error) { return nil, nil })
+	client := &Client{KeyFile: filepath.Join(t.TempDir(), "authkey")}
+	if _, err := client.Ask(t.Context(), address); !errors.Is(err, os.ErrNotExist) {
+		t.Errorf("without the file: %v", err)
+	}
+	if err := os.Rename(clusterKey(t), client.KeyFile); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := client.Ask(t.Context(), address); err != nil {
+		t.Error(err)
+	}
+}

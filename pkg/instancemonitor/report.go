@@ -1,0 +1,103 @@
+// Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains. A Server runs on
+// the host. It keeps no state, reads no request, changes nothing, and runs no tool of Pacemaker, since those can crash or
+// hang the controller that holds the host's connection. A Client asks it. Package guests interprets the reports.
+package instancemonitor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+)
+
+// Report is a host's answer. Its JSON is the whole protocol: keys may be added, but never renamed.
+type Report struct {
+	// LibvirtError is why libvirt has not listed the domains. It is empty if it has.
+	LibvirtError string   `json:"libvirt_error,omitempty"`
+	Domains      []Domain `json:"domains,omitempty"`
+}
+
+// Domain is a guest that libvirt has defined, whether or not it runs.
+type Domain struct {
+	// ID is the domain's UUID. Nova gives a domain that of its instance.
+	ID    string `json:"id"`
+	State State  `json:"state"`
+	// Reason is libvirt's reason for the state. Its values differ from state to state.
+	Reason int32 `json:"reason"`
+}
+
+// State is libvirt's virDomainState.
+type State int32
+
+// The states that have a meaning for nova-evac (libvirt-domain.h).
+const (
+	Running State = 1
+	Paused  State = 3
+	ShutOff State = 5
+)
+
+// The reasons that have a meaning for nova-evac (libvirt-domain.h).
+const (
+	// PausedForIOError is VIR_DOMAIN_PAUSED_IOERROR.
+	PausedForIOError = 5
+	// ShutOffByCrash is VIR_DOMAIN_SHUTOFF_CRASHED.
+	ShutOffByCrash = 3
+)
+
+// Runs reports whether the guest executes. In a live migration, one end is paused while the other runs.
+func (d Domain) Runs() bool { return d.State == Running }
+
+// IsActive reports whether the domain has a process, which may be paused.
+func (d Domain) IsActive() bool { return d.State != ShutOff }
+
+// HasCrashed reports whether QEMU has ended without announcing it, or a watchdog has powered the guest off. libvirt keeps
+// that reason until the domain or libvirtd starts again, also after a stop by Nova (seen on libvirt 9.0).
+func (d Domain) HasCrashed() bool { return d.State == ShutOff && d.Reason == ShutOffByCrash }
+
+// HasIOError reports whether QEMU has paused the guest for an I/O error, such as a full disk.
+func (d Domain) HasIOError() bool { return d.State == Paused && d.Reason == PausedForIOError }
+
+// String describes the domain's state, as a predicate that can follow "it is".
+func (d Domain) String() string {
+	switch {
+	case d.HasCrashed():
+		return "shut off after a crash"
+	case d.HasIOError():
+		return "paused for an I/O error"
+	case d.State == Running:
+		return "running"
+	case d.State == Paused:
+		return "paused"
+	case d.State == ShutOff:
+		return "shut off"
+	}
+	return fmt.Sprintf("in libvirt's state %d", d.State)
+}
+
+const (
+	// maxReportSize is enough for more than ten thousand domains.
+	maxReportSize = 1 << 20
+	// maxErrorLength is how many characters of a host's error are kept.
+	maxErrorLength = 200
+)
+
+var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// readReport decodes a report. Its IDs end up in requests to Nova and in commands for operators, so it accepts only UUIDs.
+func readReport(from io.Reader) (Report, error) {
+	var r Report
+	limited := &io.LimitedReader{R: from, N: maxReportSize}
+	if err := json.NewDecoder(limited).Decode(&r); err != nil {
+		if limited.N == 0 {
+			return Report{}, fmt.Errorf("its report is larger than %d bytes", maxReportSize)
+		}
+		return Report{}, err
+	}
+	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return !uuid.MatchString(d.ID) }) {
+		return Report{}, errors.New("its report has an ID that is no UUID")
+	}
+	r.LibvirtError = fmt.Sprintf("%.*s", maxErrorLength, r.LibvirtError)
+	return r, nil
+}
