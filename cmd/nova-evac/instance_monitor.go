@@ -1,15 +1,20 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
 )
 
 func instanceMonitorCommand() *cli.Command {
@@ -55,4 +60,36 @@ func runInstanceMonitor(c *cli.Context) error {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}
 	return nil
+}
+
+// monitorAsker returns the value of supervisor.Options.AskMonitor. It keeps a name's addresses while the name servers fail.
+func (conn connections) monitorAsker() func(context.Context, losthosts.HostState) (instancemonitor.Report, error) {
+	client, resolver := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}, cluster.NewResolver(time.Now)
+	return func(ctx context.Context, h losthosts.HostState) (report instancemonitor.Report, err error) {
+		machine, err := conn.machineOf(ctx, h)
+		if err != nil {
+			return report, fmt.Errorf("find its address: %w", err)
+		}
+		addresses, err := resolver.Resolve(ctx, net.JoinHostPort(machine, instancemonitor.Port))
+		for _, address := range addresses {
+			if report, err = client.Ask(ctx, address); err == nil {
+				break
+			}
+		}
+		return report, err
+	}
+}
+
+// machineOf returns the name or the IP address at which the cluster reaches a remote node. For a full member it returns
+// the address of its hypervisor, which the client of Nova caches.
+func (conn connections) machineOf(ctx context.Context, h losthosts.HostState) (string, error) {
+	if h.Address != "" {
+		machine, _, err := net.SplitHostPort(h.Address)
+		return machine, err
+	}
+	if h.Service.Host == "" {
+		return h.Node, nil
+	}
+	hypervisor, err := conn.nova.Hypervisor(ctx, h.Service.Host)
+	return cmp.Or(hypervisor.Address, h.Node), err
 }

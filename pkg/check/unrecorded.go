@@ -21,7 +21,7 @@ func (ck *checker) checkUnrecordedHosts(f Facts) {
 			ck.add(Broken, Power, "", h.WaitingFor, "nova-evac status")
 			continue
 		}
-		if h.Phase != status.Unfenced &&
+		if h.Phase != status.Unfenced && h.Phase != status.Guests &&
 			(h.Phase != status.Unprotected || !slices.Contains(unprotectedCauses, h.Cause)) {
 			continue
 		}

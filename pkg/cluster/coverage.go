@@ -52,6 +52,8 @@ type Coverage struct {
 type Cover struct {
 	// Plug is the name under which the node is recorded.
 	Plug string
+	// Address is the host:port of a remote node's pacemaker_remote. It is empty for any other node.
+	Address string
 	// Hooked is true if a hook lists the node or is in one of its fencing levels. Otherwise only Nova knows whether
 	// the node is a compute host.
 	Hooked bool
@@ -93,6 +95,9 @@ func CoverageOf(c cibconfig.Config) Coverage {
 		cover.Member = slices.Contains(members, node)
 		cover.Unfenceable = unfenceable(c, failures, node)
 		cover.Connection = connectionOf(c, times, node, cover.Member)
+		if connection, _ := c.Primitive(node); connection.IsConnection() {
+			cover.Address = RemoteAddress(node, connection.Parameters)
+		}
 		if !cover.Member {
 			cover.Connection.noteResults(c.Status, results, node)
 		}

@@ -67,6 +67,10 @@ const (
 	Working Name = "working"
 	// NotVerified: evacuated instances cannot be verified. This is notified once for each cause.
 	NotVerified Name = "not_verified"
+	// GuestCrashed: an instance monitor reports that a guest has crashed, whether or not a rule restarts it.
+	GuestCrashed Name = "guest_crashed"
+	// GuestRestarted: Nova has accepted the start of a crashed guest.
+	GuestRestarted Name = "guest_restarted"
 	// Test: an operator is testing the webhook. The host is empty, and systemd's journal does not get this event.
 	Test Name = "test"
 )
@@ -96,6 +100,9 @@ const (
 	// Lost: events were dropped here, because the journal's disk was too slow.
 	Lost Name = "lost"
 )
+
+// IsOfCrash reports whether the event is about the crash of a guest, and so about no fencing.
+func (n Name) IsOfCrash() bool { return n == GuestCrashed || n == GuestRestarted }
 
 // The causes that only notifications have. Their values are stable.
 const (
@@ -169,6 +176,9 @@ type Event struct {
 	// Repeated is true if an earlier event has said the same to operators, and Resolved if the event ends a finding.
 	Repeated bool `json:"-"`
 	Resolved bool `json:"-"`
+
+	// Run tells the crashes of an instance apart, for GuestCrashed and GuestRestarted.
+	Run string `json:"-"`
 
 	// Lost is how many events were dropped, for the event Lost.
 	Lost int64 `json:"lost,omitempty"`

@@ -77,8 +77,8 @@ func (n *Notifications) Of(e Event) (Notification, bool) {
 	if e.Name == Claimed && (e.PreviousOwner != "" || e.Total > 0) {
 		n.seen[e.notificationID(Begun, "")] = e.Host // the previous owner has sent Begun
 	}
-	if !wanted {
-		return notification, false
+	if !wanted || e.Name.IsOfCrash() { // a crash is emitted once, and no deletion of a record would forget it
+		return notification, wanted && !e.Preexisting
 	}
 	_, duplicate := n.seen[notification.ID]
 	n.seen[notification.ID] = e.Host
@@ -134,6 +134,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		if e.Name == NeedsLook && e.Finding.Certain() {
 			n.Urgency = record.ActionRequired
 		}
+	case GuestCrashed, GuestRestarted:
+		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
+		n.Urgency, n.localOnly = record.NoAction, e.Name == GuestRestarted
 	case NotVerified:
 		if e.Repeated {
 			return n, false

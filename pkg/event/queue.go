@@ -34,7 +34,7 @@ func (n Notification) priority() priority {
 	switch n.Name {
 	case Fenced, Unfenced:
 		return hostFailure
-	case Failed, NeedsLook, Working, NotVerified:
+	case Failed, NeedsLook, Working, NotVerified, GuestCrashed, GuestRestarted:
 		return instanceChange
 	}
 	return hostChange

@@ -29,6 +29,8 @@ var messageIDs = map[Name]string{
 	Resolved:          "3f69a071bb2c0db31178483cadf0da98",
 	Asked:             "b291c1351e91e2b701489511d8485c5b",
 	Maintenance:       "df8abb2d460199659550f9bd1e3e71fc",
+	GuestCrashed:      "1d18b9aa10354418b63b08170b5cde0a",
+	GuestRestarted:    "f089dad03d2b46cfbace0cce56e4cee0",
 	Cleared:           "68b54abfb0bd1243dd7d1968726c6c87",
 }
 
@@ -39,7 +41,7 @@ func ToSystemd(n Notification) error {
 	}
 	priority := journal.PriNotice
 	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) ||
-		n.Name == NeedsOperator {
+		n.Name == NeedsOperator || n.Name == GuestCrashed {
 		priority = journal.PriWarning
 	}
 	if n.isPart() { // its group has alerted the reader; the part is for a search by host

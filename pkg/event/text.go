@@ -93,6 +93,10 @@ func (n Notification) sentences(quote func(string) string) string {
 		what = evacuated + " works now."
 	case NotVerified:
 		return "The instances evacuated from " + host + " cannot be verified: " + n.Reason + "."
+	case GuestCrashed:
+		what = fmt.Sprintf("The guest of instance %s has crashed on %s.", instance, host)
+	case GuestRestarted:
+		what = fmt.Sprintf("Instance %s is being restarted on %s after its crash.", instance, host)
 	case Cleared:
 		what = clearedTexts[n.ended] + ": " + host + "."
 	default:

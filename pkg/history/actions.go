@@ -45,6 +45,12 @@ var powerActions = map[string]PowerState{
 	"stop": Stopped, "pause": Paused, "suspend": Suspended,
 }
 
+// SetsPower reports whether an action requests a power state.
+func SetsPower(a nova.Action) bool {
+	_, sets := powerActions[a.Name]
+	return sets
+}
+
 // ReadPower derives the power state of an instance on a fenced host from its actions, which must be ordered newest
 // first.
 //

@@ -71,6 +71,8 @@ type Account struct {
 	Census status.Census
 	// NovaFailedAt is since when Nova has not listed its services; zero if it does.
 	NovaFailedAt time.Time
+	// Hosts are all compute hosts, ordered by node.
+	Hosts []HostState
 	// Vetoes are the objections that the cluster and Nova show, by node.
 	Vetoes map[string]permit.Vetoes
 	// AwaitedAttributes has, by node, a health attribute that must be good before the host returns to service.
@@ -120,6 +122,7 @@ func Classify(f Facts) Account {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}
+		a.Hosts = append(a.Hosts, h.state())
 		a.Vetoes[h.name] = h.vetoes
 		a.AwaitedAttributes[h.name] = h.awaitedAttribute()
 		a.Census.Hosts++

@@ -34,7 +34,7 @@ func New(version string) *Metrics {
 			Help: "State changes of hosts and instances that this supervisor has observed: " +
 				"fenced, detected, claimed, released, taken_over, held, resumed, evacuated, returning, " +
 				"gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; " +
-				"started, working, needs_look, not_verified, exempt."},
+				"started, working, needs_look, not_verified, exempt; guest_crashed, guest_restarted."},
 			[]string{"event"}),
 		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
 			Help: "Time from an instance's evacuation request until Nova shows it on another host, " +
@@ -73,6 +73,7 @@ var countedEvents = []event.Name{
 	event.Evacuated, event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt,
+	event.GuestCrashed, event.GuestRestarted,
 }
 
 // watch registers the gauges that each scrape reads from s.

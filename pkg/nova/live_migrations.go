@@ -1,11 +1,13 @@
 package nova
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -235,4 +237,16 @@ func (a ActionLog) startedOnSourceSince(m Migration) bool {
 func FindGuestAdvice(dest, instance string) string {
 	return record.Steps(fmt.Sprintf("On %s: virsh domstate %s", dest, instance),
 		"If that finds a guest, start no other: see 'Live migrations' in the manual.")
+}
+
+// findGuestStep matches the first step of FindGuestAdvice.
+var findGuestStep = regexp.MustCompile(`On (\S+): virsh domstate ([0-9a-f-]{36})`)
+
+// AnswerFindGuestAdvice replaces the first step of each FindGuestAdvice in a text with the result of answer, unless that
+// is empty. The text may come from a record, whose owner need not have the answer.
+func AnswerFindGuestAdvice(text string, answer func(host, instance string) string) string {
+	return findGuestStep.ReplaceAllStringFunc(text, func(step string) string {
+		match := findGuestStep.FindStringSubmatch(step)
+		return cmp.Or(answer(match[1], match[2]), step)
+	})
 }

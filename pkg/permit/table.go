@@ -30,6 +30,9 @@ const (
 	RestartCompute Action = "restart a host's nova-compute"
 	// StartGuests: it has rebooted without a fencing, and guests that were running are off.
 	StartGuests Action = "start a host's guests"
+	// RestartGuest: `restart_rules` selects the instance, and its guest has crashed on a healthy host. At most three times
+	// in an hour.
+	RestartGuest Action = "restart a crashed guest"
 	// Reconnect: it has left the cluster cleanly, and its pacemaker_remote answers again.
 	Reconnect Action = "reconnect a remote node"
 	// Park: it has left the cluster cleanly, and its pacemaker_remote does not answer. It is unparked when that runs
@@ -63,6 +66,10 @@ var table = map[Action]row{
 	StartGuests: {
 		vetoes:    Maintenance,
 		exception: "It switches no machine, and needs a host that is healthy and monitored.",
+	},
+	RestartGuest: {
+		vetoes:    Maintenance,
+		exception: "It switches no machine, and needs a host without a record.",
 	},
 	Reconnect: {
 		vetoes:    ClusterMaintenance | NodeMaintenance | ConnectionStopped,

@@ -21,6 +21,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 		RefenceEarly:        "x x - - x x x x -",
 		RestartCompute:      "x x - - x x x x -",
 		StartGuests:         "- x - - x x - - -",
+		RestartGuest:        "- x - - x x - - -",
 		Reconnect:           "- - - - x x x - -",
 		Park:                "- - - - - - x - -",
 	}

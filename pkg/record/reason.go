@@ -118,6 +118,12 @@ const (
 	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works, or another
 	// operation on it did not end. Only events have this reason.
 	ReasonNotVerified Reason = "not_verified"
+	// ReasonSecondGuest: an instance has a guest on a host where Nova does not have it.
+	ReasonSecondGuest Reason = "second_guest"
+	// ReasonIOError: guests are paused for an I/O error.
+	ReasonIOError Reason = "io_error"
+	// ReasonGuestCrashed: a guest has crashed on a host that has not failed.
+	ReasonGuestCrashed Reason = "guest_crashed"
 	// ReasonUnknown: the record was written by an older version, which has no reason codes.
 	ReasonUnknown Reason = "unknown"
 )

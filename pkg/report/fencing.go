@@ -63,7 +63,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 	failures := map[key]cluster.Failure{}
 	for _, e := range events {
 		switch {
-		case e.Name == event.Unfenced, e.Name == event.Unprotected: // these belong to no fencing
+		case e.Name == event.Unfenced, e.Name == event.Unprotected, e.Name.IsOfCrash(): // these belong to no fencing
 			continue
 		case e.IsVerification():
 			verifications = append(verifications, e)

@@ -46,7 +46,7 @@ func commandLines(messages []string, view Viewer) []string {
 
 // adviceStyle returns red if there is a risk of split brain.
 func adviceStyle(h Host) screen.Style {
-	if h.Phase == Unfenced || h.Phase == Held && h.Power != "off" {
+	if h.Phase == Unfenced || h.Reason == record.ReasonSecondGuest || h.Phase == Held && h.Power != "off" {
 		return screen.Red
 	}
 	return screen.Plain
@@ -69,7 +69,7 @@ var states = []struct {
 // instances renders the instances that remain on a host, if they were requested.
 func instances(h Host, view Viewer) string {
 	var b strings.Builder
-	if down, _ := h.down(); view.Instances && len(h.Instances) == 0 && down > 0 {
+	if down, _ := h.downWithHost(); view.Instances && len(h.Instances) == 0 && down > 0 {
 		noNames := "Its instances are not listed yet. Retry in a few seconds."
 		if h.Phase == Unfenced { // supervisors only count those
 			noNames = "To list its instances: openstack server list --all-projects --host " + h.Host

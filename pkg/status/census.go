@@ -22,7 +22,8 @@ type Census struct {
 	Waiting []Waiting `json:"waiting,omitempty"`
 	// Unused are the hosts that an operator has disabled in Nova while they were empty, or has had forgotten.
 	Unused []string `json:"unused,omitempty"`
-	// Unhealthy are the hosts with a bad health attribute, which evacuations avoid. They may have an entry, too.
+	// Unhealthy are the hosts that evacuations avoid: a health attribute is bad, or libvirt does not answer. They may
+	// have an entry, too.
 	Unhealthy []string `json:"unhealthy,omitempty"`
 	// NovaUnavailable is true if Nova does not list its compute services.
 	NovaUnavailable bool `json:"nova_unavailable,omitempty"`

@@ -16,7 +16,8 @@ type Host struct {
 	Node string `json:"node,omitempty"`
 	// Phase is that of the record, or one of the phases below.
 	Phase record.Phase `json:"phase"`
-	// Cause says why a host is Unfenced or Unprotected. It is also Rebooted while such a host's guests are started.
+	// Cause says why a host has the phase Unfenced, Unprotected or Guests. It is also Rebooted while the guests of such a
+	// host are started.
 	Cause Cause  `json:"cause,omitempty"`
 	Gen   int    `json:"gen"`
 	Owner string `json:"owner"`
@@ -32,6 +33,8 @@ type Host struct {
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
 	// Outage is when the guests of a host went off that has the cause Rebooted.
 	Outage record.Outage `json:"outage,omitzero"`
+	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.
+	GuestsDown int `json:"guests_down,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 	// Arrivals are the instances that have moved to other hosts.
@@ -55,6 +58,8 @@ const (
 	Disarmed record.Phase = "disarmed"
 	// Verifying: the host has no record any more, and instances that were evacuated from it are not known to work.
 	Verifying record.Phase = "verifying"
+	// Guests: the host has not failed, and the instance monitors show guests that need an operator. It has no record.
+	Guests record.Phase = "guests"
 )
 
 // Cause is why a host has no record, or would get none.
@@ -89,8 +94,17 @@ const (
 	ComputeDown Cause = "compute_down"
 	// Unhealthy: a node attribute reports a fault of the host, such as a lost storage network.
 	Unhealthy Cause = "unhealthy"
-	// NoLibvirt: the host's nova-compute has lost libvirt, and has disabled its service.
+	// NoLibvirt: the host's nova-compute has lost libvirt and has disabled its service, or libvirt does not answer its
+	// instance monitor.
 	NoLibvirt Cause = "no_libvirt"
+	// NoMonitor: the host's instance monitor does not answer.
+	NoMonitor Cause = "no_monitor"
+	// SecondGuest: the host has a guest of an instance that Nova has elsewhere.
+	SecondGuest Cause = "second_guest"
+	// IOError: guests are paused for an I/O error.
+	IOError Cause = "io_error"
+	// Crashed: a guest has crashed, and is not restarted.
+	Crashed Cause = "crashed"
 	// UnknownHost: the node matches no host in Nova, or several.
 	UnknownHost Cause = "unknown_host"
 	// NovaUnavailable: Nova does not list its compute services, or the host's cell is down.
@@ -145,10 +159,16 @@ func (h Host) inProgress() bool { return h.Phase == record.Fenced || h.Phase == 
 
 // down returns how many of the host's instances are down. counted is false if they have not been counted yet.
 func (h Host) down() (n int, counted bool) {
+	n, counted = h.downWithHost()
+	return n + h.GuestsDown, counted
+}
+
+// downWithHost is like down, without GuestsDown.
+func (h Host) downWithHost() (n int, counted bool) {
 	switch {
 	case h.Phase == Disarmed:
 		return h.Total, true
-	case h.Phase == Unprotected, h.Phase == Verifying:
+	case h.Phase == Unprotected, h.Phase == Verifying, h.Phase == Guests:
 		return 0, true
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true

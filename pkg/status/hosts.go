@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -60,6 +61,29 @@ func WithUnprotected(hosts, known []Host) []Host {
 	return hosts
 }
 
+// WithGuests adds the entries of the phase Guests among known. A host that is already listed keeps its phase and its
+// cause, and pages for its guests too.
+func WithGuests(hosts, known []Host) []Host {
+	hosts = slices.Clone(hosts)
+	for _, k := range known {
+		if k.Phase != Guests {
+			continue
+		}
+		n := slices.IndexFunc(hosts, func(h Host) bool { return len(Named([]Host{h}, k.Host, cmp.Or(k.Node, k.Host))) > 0 })
+		if n < 0 {
+			hosts = append(hosts, k)
+			continue
+		}
+		h := &hosts[n]
+		if h.WaitingFor != "" {
+			k.WaitingFor = record.Steps(k.WaitingFor, h.WaitingFor)
+		}
+		h.WaitingFor, h.Reason, h.Urgency, h.TimeoutSeconds = k.WaitingFor, k.Reason, k.Urgency, 0
+		h.GuestsDown = k.GuestsDown
+	}
+	return hosts
+}
+
 // WithDisarmed adds an entry for each maintenance window, of a host or of the whole cloud. A host that is already
 // listed keeps its own status.
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
@@ -104,7 +128,7 @@ type Unrecorded struct {
 // AddTo adds the entries to the recorded and unfenced hosts. Of several entries for a host, the most urgent one wins.
 func (u Unrecorded) AddTo(hosts []Host) []Host {
 	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census)
-	hosts = WithUnprotected(hosts, u.Known)
+	hosts = WithUnprotected(WithGuests(hosts, u.Known), u.Known)
 	return WithNewestVerifications(hosts, u.Verifications, u.Known)
 }
 

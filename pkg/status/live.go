@@ -109,7 +109,7 @@ func circumstances(h Host, now time.Time) []string {
 	switch h.Phase {
 	case Asked:
 		return []string{"lost " + ago(now, h.Since)}
-	case Unprotected:
+	case Unprotected, Guests:
 		return []string{"detected " + ago(now, h.Since)}
 	case Unfenced:
 		if h.Cause != "" && h.Cause != FencingFailed {
@@ -180,6 +180,8 @@ func gone(h Host) string {
 	switch h.Phase {
 	case Unprotected:
 		return host + ": no longer unprotected"
+	case Guests:
+		return host + ": its guests no longer need an operator"
 	case Unfenced:
 		return host + ": it has now been fenced, or is back online"
 	case Verifying:

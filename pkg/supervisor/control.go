@@ -79,7 +79,7 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 		hosts = append(hosts, h)
 	}
 	hosts = s.account().AddTo(hosts, instances)
-	return status.WithVerifications(hosts, *s.verifications.Load())
+	return s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
 }
 
 // instancesOn lists a host's instances from Nova: those that are down if the host is in service, otherwise all that

@@ -88,7 +88,9 @@ func (s *Supervisor) currentCensus(ctx context.Context) *status.Census {
 	if s.monitor == nil {
 		return nil
 	}
-	return new(s.monitor.Refresh(ctx).Census)
+	census := s.monitor.Refresh(ctx).Census
+	census.Unhealthy = s.avoidedHosts()
+	return &census
 }
 
 // Survey accounts for all compute hosts once, as a running supervisor would without its earlier observations. It

@@ -13,8 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// sharedState is what the loops in other packages see of a supervisor. It implements losthosts.State, parking.State
-// and verifier.State.
+// sharedState is what the loops in other packages see of a supervisor. It implements losthosts.State, parking.State,
+// verifier.State and guests.State.
 type sharedState struct{ s *Supervisor }
 
 func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }

@@ -15,6 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -56,6 +58,7 @@ type Observer interface {
 	// OnProgress receives an evacuation's progress after each poll of Nova.
 	OnProgress(r record.Record, p evacuate.Progress)
 	losthosts.Observer
+	guests.Observer
 	// OnVerifications receives all verifications of evacuated instances, every few seconds.
 	OnVerifications(all []verify.Verification)
 }
@@ -77,6 +80,10 @@ type Options struct {
 	// it, nothing is verified.
 	Verifications     cib.Verifications
 	VerificationCloud verify.Nova
+	// AskMonitor returns the report of a host's instance monitor, which is compared with GuestCloud. Optional; it
+	// needs all that Coverage needs.
+	AskMonitor func(context.Context, losthosts.HostState) (instancemonitor.Report, error)
+	GuestCloud guests.Nova
 	// Commands are the operator-defined commands that run before and after an evacuation.
 	Commands Commands
 	// Broker purges the RPC queues of fenced hosts. Optional.
@@ -183,6 +190,8 @@ type Supervisor struct {
 	keeper *parking.Keeper
 	// disabler keeps the hosts in maintenance disabled in Nova. It is nil without a keeper, or without Roster.
 	disabler *parking.Disabler
+	// guests watches the guests. It is nil without a monitor, or without instance_monitor.
+	guests *guests.Watcher
 	// verifications are the latest results of the verifier.
 	verifications atomic.Pointer[[]verify.Verification]
 
@@ -227,6 +236,7 @@ func New(o Options) *Supervisor {
 	s.monitor = s.role.newMonitor()
 	s.keeper = s.newKeeper()
 	s.disabler = s.newDisabler()
+	s.guests = s.newGuestWatcher()
 	s.beat()
 	return s
 }
@@ -251,6 +261,9 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 	if s.disabler != nil {
 		watching.Go(func() { s.disabler.Run(ctx) })
+	}
+	if s.guests != nil {
+		watching.Go(func() { s.guests.Run(ctx) })
 	}
 	if s.GateVersions != nil {
 		watching.Go(func() { s.watchInstalledGates(ctx) })

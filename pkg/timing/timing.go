@@ -21,6 +21,9 @@ const (
 	// ComputeShutdown is how long nova-compute may take to stop. That of Nova 33 always takes 160 seconds
 	// (nova/conf/base.py, graceful_shutdown_timeout).
 	ComputeShutdown = 3 * time.Minute
+	// StopDelay is how long after the end of a guest nova-compute stops its instance at the earliest. It is no setting
+	// (nova/virt/libvirt/host.py, _lifecycle_delay).
+	StopDelay = 15 * time.Second
 	// BrokerHeartbeat is the heartbeat interval of Nova's connections to RabbitMQ (oslo.messaging,
 	// heartbeat_timeout_threshold; RabbitMQ, heartbeat).
 	BrokerHeartbeat = time.Minute

@@ -30,7 +30,7 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "scale", "supervisors", "slow", "disaster", "cluster", "rack", "nova", "rehearsal"}
+var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "cluster", "rack", "nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -40,7 +40,7 @@ func main() {
 	update := flag.Bool("update", false, "write the results into "+page)
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine, "scale": scale,
-		"supervisors": supervisors, "slow": slowAPI, "disaster": disaster,
+		"supervisors": supervisors, "guests": watchGuests, "slow": slowAPI, "disaster": disaster,
 		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": rehearsal}
 	chosen := flag.Args()
 	if len(chosen) == 0 {

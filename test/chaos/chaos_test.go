@@ -145,6 +145,9 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		if missing == "" && patient {
 			missing = w.endVerifications()
 		}
+		if missing == "" && patient {
+			w.checkCrashes()
+		}
 		w.stall.abandoned.Wait()
 		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(patient)
 		o.violations, o.crashes = w.env.violations()

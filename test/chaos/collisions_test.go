@@ -72,7 +72,7 @@ func (s *surroundings) hasCollided(instance string, earlier, ours novasim.Cause)
 // are those of the instance's last split brain.
 func (w *world) noteUnnamedGuests() {
 	for _, i := range w.cloud.State().Instances {
-		if len(i.GuestsOn) < 2 || i.Deleted || w.statusNames(i) {
+		if len(i.GuestsOn) < 2 || i.Deleted || w.statusNames(i) || w.hasMonitors() && w.monitorsName(i.ID) {
 			continue
 		}
 		h := harm{instance: i.ID, cause: unexplained}
@@ -81,7 +81,7 @@ func (w *world) noteUnnamedGuests() {
 				h = w.env.diagnose(b.Kind, i.ID, "", b.Causes...)
 			}
 		}
-		h.afterKnownLimit = exemptionOf(h) != nil
+		h.afterKnownLimit = exemptionOf(h) != nil && !w.hasMonitors()
 		h.kind, h.what = leftTwoGuests, fmt.Sprint("it has guests on ", i.GuestsOn, ", and status does not say so")
 		w.noteHarm(h)
 	}

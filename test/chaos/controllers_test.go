@@ -144,6 +144,7 @@ func (w *world) start(n *node) {
 		o.Fencings, o.Coverage = p.Fencings, p.Coverage
 		p.recoverWith(&o)
 	}
+	p.monitorWith(&o)
 	s := supervisor.New(o)
 	w.mu.Lock()
 	p.notify, p.supervisor = s.OnClusterEvent, s

@@ -75,6 +75,11 @@ type guards struct {
 	noMaintenance         bool // a supervisor does not see maintenance mode
 	noCellFallback        bool // a list of migrations fails while any cell is down
 	noARP                 bool // a supervisor takes its host's own ARP frames for a guest's traffic
+	noOtherDomains        bool // a supervisor does not see the domains on other hosts than that of a crashed guest
+	noSilence             bool // a supervisor takes a silent monitor for one without domains
+	noStopper             bool // a supervisor takes a user's stop for Nova's
+	noRestartLimit        bool // a supervisor does not recognize earlier restarts
+	noVictims             bool // a supervisor does not look at the restarts of a crashed guest's neighbours
 
 	config      string // no guard: the settings that this run has, as -config takes them
 	extraFaults string // no guard: a kind of ordinary faults that this run has, whatever -ordinary says
@@ -85,6 +90,16 @@ func (g guards) requiredFaults() string {
 	switch {
 	case g.noQueuedRPCCheck, g.noPurgeProof, g.noRelease:
 		return "users"
+	case g.noOtherDomains:
+		return crashBesideGuest
+	case g.noSilence:
+		return crashBesideSilent
+	case g.noStopper:
+		return crashAndStop
+	case g.noRestartLimit:
+		return crashLoop
+	case g.noVictims:
+		return outOfMemory
 	case g.noCellFallback:
 		return "cell"
 	case g.noConfirmation:
@@ -214,6 +229,11 @@ func TestItFindsTheBreachWhenAGuardIsOff(t *testing.T) {
 		{"the note of an executed restart", guards{noRestartNote: true, config: "off,broker,gate"}, "twice for one request", 1},
 		{"the release of the gate", guards{noRelease: true, config: "reboot,gate,norefence,nopurge"}, "by a user's queued request", 37},
 		{"the lists of migrations beside a dead cell", guards{noCellFallback: true}, "not finished", 1},
+		{"the other hosts' domains before a restart", guards{noOtherDomains: true}, "split_brain", 1},
+		{"a silent monitor before a restart", guards{noSilence: true}, "split_brain", 1},
+		{"who has stopped a crashed guest", guards{noStopper: true}, "which its user has stopped", 1},
+		{"the limit of restarts", guards{noRestartLimit: true}, "for the fourth time", 1},
+		{"the look for a restart's victim", guards{noVictims: true}, "each kills a neighbour", 1},
 		{"the proof of lists that may lack something", guards{noListProof: true}, "is said to be evacuated", 5},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -70,7 +70,7 @@ type harm struct {
 	executedAfter computeStart
 	// loggedAsShelved: the instance is shelved, and a supervisor has logged how to repair it.
 	loggedAsShelved bool
-	// afterKnownLimit: an exemption covers the split brain that has left two guests.
+	// afterKnownLimit: an exemption covers the split brain that has left two guests, and the site has no instance monitors.
 	afterKnownLimit bool
 }
 

@@ -85,7 +85,7 @@ func (w *world) status() (hosts []status.Host, headline string) {
 		known, view = all[0].Status(), status.Viewer{Now: all[0].Now()}
 	}
 	stored, _ := w.records.Query(context.Background())
-	hosts = slices.DeleteFunc(status.Newest(stored, known), func(h status.Host) bool { return h.Phase == status.Verifying })
+	hosts = slices.DeleteFunc(status.WithGuests(status.Newest(stored, known), known), func(h status.Host) bool { return h.Phase == status.Verifying })
 	for n := range hosts {
 		hosts[n].Arrivals = status.Arrivals{}
 		if w.guards.noOverdue {

@@ -35,6 +35,7 @@ var ordinaryFaults = []struct {
 	{"drains", (*world).operatorsDrain},
 	{"maintenance", (*world).operatorsMaintain},
 	{"libvirt", (*world).firstLosesLibvirt},
+	{"monitors", (*world).guestsCrash},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes
 	{"nova", func(*world, injector) {}},     // it has worlds of its own: see restoresNova

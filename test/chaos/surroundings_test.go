@@ -43,13 +43,15 @@ type surroundings struct {
 	ledger      ledger
 	unusual     unusualInstances
 	arrivals    arrivals
+	monitors    monitors
 }
 
 // addSurroundings puts a world into its surroundings. Each of them is there by chance.
 func (w *world) addSurroundings(cfg *novasim.Config) {
 	w.env = &surroundings{first: w, upgrading: w.chance("upgrading") < 0.3, counts: map[string]int{},
 		sends: map[string][]time.Time{}, lists: map[string][]time.Time{},
-		ledger: newLedger(),
+		ledger:   newLedger(),
+		monitors: monitors{silentUntil: map[string]time.Time{}, restarts: map[string][]time.Time{}, crashedAt: map[string]time.Time{}},
 		arrivals: arrivals{defects: map[string]novasim.Defect{}, repairedAt: map[string]time.Time{}, disturbed: map[string]bool{},
 			verifiedAs: map[string][]string{}}}
 	if w.hasClockSkew() {

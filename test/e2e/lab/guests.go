@@ -105,6 +105,12 @@ func (l *Lab) OnHypervisor(ctx context.Context, host string, args ...string) (st
 	return l.guests(ctx, "host.sh", append([]string{"exec", host}, args...)...)
 }
 
+// InstanceMonitor returns the command line that runs the instance monitor on a host with real guests.
+func (l *Lab) InstanceMonitor() string {
+	state := "/tmp/nova-evac-lab-" + l.name
+	return state + "/agents/sbin/nova-evac instance-monitor --key-file " + state + "/authkey"
+}
+
 // Running lists the instances whose guests libvirt runs on a host.
 func (l *Lab) Running(ctx context.Context, host string) ([]string, error) {
 	out, err := l.OnHypervisor(ctx, host, "virsh", "list", "--uuid")

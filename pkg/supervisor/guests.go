@@ -1,0 +1,71 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// This file connects a supervisor to the guests.Watcher, which asks the hosts' instance monitors.
+
+// newGuestWatcher returns nil unless instance_monitor is set, and the supervisor has a cluster.
+func (s *Supervisor) newGuestWatcher() *guests.Watcher {
+	if !s.InstanceMonitor || s.AskMonitor == nil || s.monitor == nil {
+		return nil
+	}
+	return guests.New(guests.Options{
+		State: sharedState{s}, Ask: s.AskMonitor, Nova: s.GuestCloud, Rules: s.Policy.Rules.Restarts,
+		Observer: s.Observer, Now: s.Now, Log: s.Log,
+	})
+}
+
+func (st sharedState) Hosts() []losthosts.HostState { return st.s.account().Hosts }
+
+func (st sharedState) MayRestart(ctx context.Context, h losthosts.HostState) (bool, error) {
+	s := st.s
+	view, err := s.viewNow(ctx)
+	if err != nil || !view.Quorum || st.Rank(view) > 0 {
+		return false, err
+	}
+	vetoes, err := s.readVetoes(ctx, record.Record{Host: s.account().Plugs[h.Node], Node: h.Node}, h.Service.Host)
+	return err == nil && (vetoes | permit.OfView(view, h.Node)).Allow(permit.RestartGuest), err
+}
+
+// guestFindings returns the watcher's latest result, which is empty if there is no watcher.
+func (s *Supervisor) guestFindings() *guests.Findings {
+	if s.guests == nil {
+		return &guests.Findings{}
+	}
+	return s.guests.Findings()
+}
+
+// avoidedHosts returns Nova's names of the hosts that get an instance only if no other host takes it.
+func (s *Supervisor) avoidedHosts() []string {
+	hosts := slices.Concat(s.account().Census.Unhealthy, s.guestFindings().Avoided)
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// withGuestFindings adds what the instance monitors show to the entries of status. The entries that page stay apart,
+// since only the reader has all others: see status.WithGuests.
+func (s *Supervisor) withGuestFindings(hosts []status.Host) []status.Host {
+	found := s.guestFindings()
+	for n, h := range hosts {
+		hosts[n].WaitingFor, hosts[n].Instances = found.Answer(h.WaitingFor), slices.Clone(h.Instances)
+		for k, i := range h.Instances {
+			hosts[n].Instances[k].Why = found.Answer(i.Why)
+		}
+	}
+	hosts = status.WithUnprotected(hosts, found.Entries)
+	for _, e := range found.Entries {
+		if e.Phase == status.Guests {
+			hosts = append(hosts, e)
+		}
+	}
+	return hosts
+}

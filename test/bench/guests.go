@@ -1,0 +1,145 @@
+package main
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+const guestsPerHost = 200
+
+// watchGuests measures a supervisor's rounds against instance monitors on loopback. Both ends are in this process, and
+// libvirt is left out. The baseline only fetches the reports.
+func watchGuests(ctx context.Context) error {
+	dir, err := os.MkdirTemp("", "nova-evac-bench")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	key := filepath.Join(dir, "authkey")
+	if err := os.WriteFile(key, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
+		return err
+	}
+	return errors.Join(watchHosts(ctx, key, 100), watchHosts(ctx, key, 1000))
+}
+
+// monitoredCloud has the instances that its monitors report. Any request but the list of a host's instances panics.
+type monitoredCloud struct {
+	guests.Nova
+	guests.State
+	hosts    []losthosts.HostState
+	ids      map[string][]string
+	requests atomic.Int64
+}
+
+func (c *monitoredCloud) Hosts() []losthosts.HostState { return c.hosts }
+func (c *monitoredCloud) Skew() nova.Skew              { return nova.Skew{} }
+
+func (c *monitoredCloud) InstanceIDsOn(_ context.Context, host string) ([]string, error) {
+	c.requests.Add(1)
+	return c.ids[host], nil
+}
+
+// addHost starts a monitor, which ends with ctx.
+func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Server, running *sync.WaitGroup) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	number := len(c.hosts)
+	name := fmt.Sprintf("compute-%04d", number)
+	var domains []instancemonitor.Domain
+	for n := range guestsPerHost {
+		id := fmt.Sprintf("%08x-0000-4000-8000-%012x", number, n)
+		domains = append(domains, instancemonitor.Domain{ID: id, State: instancemonitor.Running, Reason: 1})
+		c.ids[name] = append(c.ids[name], id)
+	}
+	c.hosts = append(c.hosts,
+		losthosts.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name}, Connected: true})
+	server.Domains = func(context.Context) ([]instancemonitor.Domain, error) { return domains, nil }
+	running.Go(func() { _ = server.Serve(ctx, listener) }) // a monitor that fails shows as a failed request
+	return nil
+}
+
+func watchHosts(ctx context.Context, key string, hosts int) error {
+	config, err := instancemonitor.LoadKey(key)
+	if err != nil {
+		return err
+	}
+	var running sync.WaitGroup
+	defer running.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	log, cloud := logrus.NewEntry(logrus.New()), &monitoredCloud{ids: map[string][]string{}}
+	for range hosts {
+		if err := cloud.addHost(ctx, instancemonitor.Server{TLS: config, Log: log}, &running); err != nil {
+			return err
+		}
+	}
+	client := &instancemonitor.Client{KeyFile: key}
+	var failures atomic.Int64
+	ask := func(ctx context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+		report, err := client.Ask(ctx, h.Address)
+		if err != nil || len(report.Domains) != guestsPerHost {
+			failures.Add(1)
+		}
+		return report, err
+	}
+	baseline := cpuPerCall(func() {
+		for _, h := range cloud.hosts {
+			_, _ = ask(ctx, h)
+		}
+	})
+	before := liveHeap()
+	watcher := guests.New(guests.Options{State: cloud, Ask: ask, Nova: cloud, Now: time.Now, Log: log})
+	watcher.Round(ctx)
+	first := cloud.requests.Swap(0)
+	round := cpuPerCall(func() { watcher.Round(ctx) })
+	memory := liveHeap() - before
+	if n := failures.Load(); n > 0 || len(watcher.Findings().Entries) > 0 {
+		return fmt.Errorf("%d requests to monitors have failed; the findings are %v", n, watcher.Findings().Entries)
+	}
+	tell("guests", fmt.Sprintf("a round without news, %d hosts with %d guests each", hosts, guestsPerHost),
+		fmt.Sprintf("%.0f ms of CPU at both ends (fetching alone: %.0f ms), %.1f MB; %d requests to Nova (first round: %d)",
+			ms(round), ms(baseline), memory/(1<<20), cloud.requests.Load(), first), "no request")
+	return nil
+}
+
+// cpuPerCall returns the mean CPU time of this process during some calls.
+func cpuPerCall(call func()) time.Duration {
+	const calls = 5
+	used := func() time.Duration {
+		var usage syscall.Rusage
+		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for bad arguments
+		return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	before := used()
+	for range calls {
+		call()
+	}
+	return (used() - before) / calls
+}
+
+// liveHeap returns the size of the reachable objects, in bytes.
+func liveHeap() float64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc)
+}

@@ -1,0 +1,282 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- instance monitors, and guests that crash
+
+// monitors is the state of the hosts' instance monitors, and of the guests that have crashed.
+type monitors struct {
+	mu sync.Mutex
+	// silentUntil is by host.
+	silentUntil map[string]time.Time
+	// restarts has when Nova accepted each of our starts, and crashedAt when a guest last crashed, by instance.
+	restarts  map[string][]time.Time
+	crashedAt map[string]time.Time
+}
+
+// The scenarios of the guards against a harmful restart.
+const (
+	crashBesideGuest  = "crash beside a second guest"
+	crashBesideSilent = "crash beside a silent host"
+	crashAndStop      = "crash and a user's stop"
+	crashLoop         = "crash loop"
+	outOfMemory       = "out of memory"
+)
+
+var crashScenarios = map[string]func(*world){
+	crashBesideGuest:  func(w *world) { w.crashBesideSecondGuest(false) },
+	crashBesideSilent: func(w *world) { w.crashBesideSecondGuest(true) },
+	crashAndStop:      (*world).crashAndStop,
+	crashLoop:         func(w *world) { w.crashAfterEachRestart(w.runningOn(w.hosts[0])[:1]) },
+	outOfMemory:       (*world).runOutOfMemory,
+}
+
+// hasMonitors reports whether the sites have instance_monitor=yes, and restart all instances.
+func (w *world) hasMonitors() bool {
+	w = w.first()
+	return crashScenarios[w.guards.requiredFaults()] != nil ||
+		w.guards == guards{} && w.hasOrdinaryFault("monitors") && w.hasOrdinaryFault("devices") && w.chance("monitors") < 0.4
+}
+
+func (p *process) monitorWith(o *supervisor.Options) {
+	if p.w.hasMonitors() {
+		o.InstanceMonitor, o.AskMonitor, o.GuestCloud = true, p.askMonitor, guestCloud{p}
+		o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
+	}
+}
+
+func (p *process) askMonitor(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+	w, host := p.w, p.w.hostOfNode(h.Node)
+	w.pause(w.nth(p.id+" monitor "+host), time.Millisecond, 50*time.Millisecond)
+	if err := p.awaitRunnable(); err != nil {
+		return instancemonitor.Report{}, err
+	}
+	switch isSilent := w.isMonitorSilent(host); {
+	case isSilent && w.guards.noSilence, w.guards.noOtherDomains && host != w.hosts[0]:
+		return instancemonitor.Report{}, nil
+	case isSilent:
+		return instancemonitor.Report{}, instancemonitor.ErrSilent
+	}
+	return w.cloud.Monitor(host)
+}
+
+func (w *world) isMonitorSilent(host string) bool {
+	m := &w.env.monitors
+	m.mu.Lock()
+	until := m.silentUntil[host]
+	m.mu.Unlock()
+	return time.Now().Before(until) || w.env.clusterOf(host).isCutOff(host)
+}
+
+func (w *world) silenceMonitor(host string, duration time.Duration) {
+	w.count("a monitor that falls silent")
+	w.log("the monitor of %s is silent for %v", host, duration)
+	m := &w.env.monitors
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.silentUntil[host] = time.Now().Add(duration)
+}
+
+// guestCloud is Nova as a supervisor's watcher of guests reaches it.
+type guestCloud struct{ *process }
+
+func (c guestCloud) InstanceIDsOn(ctx context.Context, host string) (ids []string, err error) {
+	err = c.request(ctx, "servers", "ids of "+host, func() (err error) { ids, err = c.direct().InstanceIDsOn(ctx, host); return err })
+	return ids, err
+}
+
+func (c guestCloud) Servers(ctx context.Context, host string) (servers []nova.Server, err error) {
+	if c.w.guards.noVictims {
+		return nil, nil
+	}
+	// process.Servers would count this list among those on which evacuations rest.
+	err = c.request(ctx, "servers", "guests of "+host, func() (err error) { servers, err = c.direct().Servers(ctx, host); return err })
+	return servers, err
+}
+
+func (c guestCloud) Actions(ctx context.Context, id string) ([]nova.Action, error) {
+	actions, err := c.process.Actions(ctx, id)
+	for n, a := range actions {
+		actions[n].ByNova = a.ByNova || c.w.guards.noStopper && a.Name == "stop"
+		actions[n].ByUs = a.ByUs && !c.w.guards.noRestartLimit
+	}
+	return actions, err
+}
+
+func (c guestCloud) Start(ctx context.Context, id string) error {
+	return c.request(ctx, "start", id, func() error {
+		err := c.direct().Start(ctx, id)
+		c.w.log("%s restarts %s: %v", c.id, id[:8], err)
+		if err == nil {
+			c.w.checkRestart(c.id, id)
+		}
+		return err
+	})
+}
+
+// checkRestart notes a violation if a start that Nova has accepted breaks a promise. The cloud reports split brain.
+func (w *world) checkRestart(by, id string) {
+	m := &w.env.monitors
+	m.mu.Lock()
+	m.restarts[id] = append(m.restarts[id], time.Now())
+	times, crashedAt := m.restarts[id], m.crashedAt[id]
+	m.mu.Unlock()
+	w.count("a restart of a crashed guest")
+	switch {
+	case crashedAt.IsZero():
+		w.violate("%s restarts %s, whose guest has not crashed", by, id[:8])
+	case w.env.ledger.userEnded(id):
+		w.violate("%s restarts %s, which its user has stopped", by, id[:8])
+	case len(times) > 3 && time.Since(times[len(times)-4]) < time.Hour:
+		w.violate("%s restarts %s for the fourth time in an hour", by, id[:8])
+	}
+}
+
+func (w *world) restartsOf(id string) int {
+	m := &w.env.monitors
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.restarts[id])
+}
+
+// runningOn returns the instances that run undisturbed on some hosts.
+func (w *world) runningOn(hosts ...string) (ids []string) {
+	for _, i := range w.cloud.State().Instances {
+		if slices.Contains(hosts, i.Host) && i.Condition == "running" && i.VMState == "active" && i.TaskState == "" && !i.Deleted {
+			ids = append(ids, i.ID)
+		}
+	}
+	return ids
+}
+
+func (w *world) crashGuest(id string) {
+	if w.cloud.Crash(id) != nil {
+		return
+	}
+	w.count("a guest that crashes")
+	w.log("the guest of %s crashes", id[:8])
+	w.env.arrivals.update(func() { w.env.arrivals.disturbed[id] = true })
+	m := &w.env.monitors
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.crashedAt[id] = time.Now()
+}
+
+// guestsCrash kills guests, some of them again and again, and silences monitors.
+func (w *world) guestsCrash(some injector) {
+	if !w.hasMonitors() {
+		return
+	}
+	some("crash", 0.8, 1, 4, func(about string) {
+		ids := w.runningOn(w.hosts...)
+		if len(ids) == 0 {
+			return
+		}
+		n := int(w.chance("whose "+about) * float64(len(ids)))
+		if w.chance("again "+about) < 0.2 {
+			w.crashAfterEachRestart(ids[n : n+1])
+		} else {
+			w.crashGuest(ids[n])
+		}
+	})
+	some("silence", 0.5, 1, 3, func(about string) {
+		host := w.hosts[int(w.chance("whose "+about)*float64(len(w.hosts)))]
+		w.silenceMonitor(host, time.Duration(w.chance("how long "+about)*float64(chaosTime/2)))
+	})
+}
+
+// crashAfterEachRestart kills the guests in turn, each as soon as the one before has been restarted.
+func (w *world) crashAfterEachRestart(ids []string) {
+	for n := 0; time.Since(w.began) < chaosTime; n++ {
+		id := ids[n%len(ids)]
+		before := w.restartsOf(id)
+		w.crashGuest(id)
+		for w.restartsOf(id) == before && time.Since(w.began) < chaosTime {
+			time.Sleep(time.Second + 59*time.Nanosecond)
+		}
+		time.Sleep(2 * time.Second)
+	}
+}
+
+func (w *world) runOutOfMemory() {
+	ids := w.runningOn(w.hosts[0])[:2]
+	w.crashAfterEachRestart(ids)
+	if restarts := w.restartsOf(ids[0]) + w.restartsOf(ids[1]); restarts != 1 {
+		w.violate("%d restarts, although each kills a neighbour", restarts)
+	}
+}
+
+// crashAndStop has a user stop an instance before Nova notices that its guest has crashed.
+func (w *world) crashAndStop() {
+	id := w.runningOn(w.hosts[0])[0]
+	w.crashGuest(id)
+	time.Sleep(2 * time.Second)
+	w.env.ledger.update(func(l *ledger) { l.userRequests[id] = append(l.userRequests[id], "stop") })
+	w.log("a user stops %s: %v", id[:8], w.cloud.Stop(id, "req-user-stop"))
+}
+
+// crashBesideSecondGuest has a guest start on another host just after the instance's own has crashed, and removes it later.
+func (w *world) crashBesideSecondGuest(unseen bool) {
+	id, other := w.runningOn(w.hosts[0])[0], w.hosts[1]
+	if unseen {
+		w.silenceMonitor(other, chaosTime)
+	}
+	w.crashGuest(id)
+	w.cloud.StartBehindNova(id, other)
+	time.Sleep(chaosTime / 2)
+	w.cloud.Undefine(id, other)
+}
+
+// monitorsName reports whether status pages for the guests of an instance, on the first controller of some cluster.
+func (w *world) monitorsName(id string) bool {
+	for _, cluster := range []*world{w.env.first, w.env.second} {
+		if cluster == nil {
+			continue
+		}
+		hosts, _ := cluster.status()
+		if slices.ContainsFunc(hosts, func(h status.Host) bool {
+			return h.NeedsOperator(time.Now()) && strings.Contains(h.WaitingFor, "("+id+")")
+		}) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkCrashes gives the supervisors the time that the manual states. Then each guest that libvirt still reports as crashed
+// must be named, unless its user has stopped it.
+func (w *world) checkCrashes() {
+	if !w.hasMonitors() {
+		return
+	}
+	time.Sleep(3*time.Minute + 61*time.Nanosecond)
+	for _, i := range w.cloud.State().Instances {
+		if w.isOffByCrash(i) && !w.env.ledger.userEnded(i.ID) && !w.monitorsName(i.ID) {
+			w.violate("the guest of %s has crashed, is %s, and status does not say so", i.ID[:8], fmt.Sprint(i.VMState, " ", i.TaskState))
+		}
+	}
+}
+
+// isOffByCrash reports whether libvirt on an instance's host reports its guest as crashed.
+func (w *world) isOffByCrash(i novasim.InstanceState) bool {
+	if i.Deleted || !w.hasMonitors() {
+		return false
+	}
+	report, _ := w.cloud.Monitor(i.Host)
+	return slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool { return d.ID == i.ID && d.HasCrashed() })
+}
