@@ -49,7 +49,7 @@ for node in ctl1 ctl2; do
     wait_for "the supervisor of $node" test -S "$dir/$node/supervisor.sock"
 done
 
-say "03:00. compute-1 fails, and its $n instances go down. Pacemaker fences it and notifies nova-evac."
+say "compute-1 fails, and its $n instances go down. Pacemaker fences it and notifies nova-evac."
 http POST hosts/compute-1 '{"power":"off"}' >/dev/null
 printf 'action=off\nplug=compute-1\nrecords=%s\nauth_url=%s\nusername=admin\npassword=secret\ntenant_name=admin\n' "$dir/records" "$OS_AUTH_URL" |
     bin/nova-evac fence || fail "the fence agent failed"

@@ -215,7 +215,7 @@ func TestTheViewOfASupervisorsWorkIsLeftWithoutStoppingIt(t *testing.T) {
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin"}
 	startSupervisor(t, env, store, filepath.Join(dir, "ctl1"), "ctl1")
 	awaitRecord(t, store, func(r record.Record) bool { return r.Owner == "ctl1" })
-	atWork := func(printed string) bool { return strings.Contains(printed, "(compute-2 4)") }
+	atWork := func(printed string) bool { return strings.Contains(printed, "(4 on compute-2)") }
 	code, printed := onTerminal(t, 100, env, atWork, "nova-evac", "host", "--records", store.Path, "--state-dir",
 		filepath.Join(dir, "ctl1"), "compute-1")
 	if code != exitNotYet || !atWork(printed) || !strings.Contains(printed, "interrupted; the supervisors continue the evacuation") {

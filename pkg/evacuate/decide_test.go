@@ -307,7 +307,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b"), server("c")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
-			want: "a:rebuilding b:waiting c:waiting", send: "b", wait: "Instances: 2 starting on other hosts (d1 1), 1 queued (2 at a time).",
+			want: "a:rebuilding b:waiting c:waiting", send: "b", wait: "Instances: 2 starting on other hosts (1 on d1), 1 queued (2 at a time).",
 		},
 		{
 			name: "no task is not completion while the record is open",
@@ -315,7 +315,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
-			want: "a:rebuilding", wait: "Instances: 1 starting on other hosts (d1 1).",
+			want: "a:rebuilding", wait: "Instances: 1 starting on other hosts (1 on d1).",
 		},
 		{
 			name: "a record that is done does not count while Nova has the instance on the host",
@@ -672,7 +672,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "completed", "d1")}
 			}),
-			want: "a:rebuilding", wait: "Instances: 1 starting on other hosts (d1 1).",
+			want: "a:rebuilding", wait: "Instances: 1 starting on other hosts (1 on d1).",
 		},
 		{
 			name: "nor is it over in the moment when the task has gone and the host has not changed",
@@ -775,7 +775,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a"), rebuilding("b"), server("c"), paused}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "pre-migrating", "d1"), evacuation(2, "c", "failed", "d1")}
 			}),
-			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "One of them: vm-a may already be starting elsewhere: the controller that was evacuating it failed. That will be known at 03:01:01Z.",
+			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "One of them: vm-a may have an evacuation request from the controller that failed. Unless Nova shows that it is starting, nova-evac sends a new request at 03:01:01Z.",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -176,7 +176,7 @@ func progressMessage(plan Plan) record.Message {
 	}
 	var on, parts []string
 	for _, host := range slices.Sorted(maps.Keys(where)) {
-		on = append(on, fmt.Sprintf("%s %d", host, where[host]))
+		on = append(on, fmt.Sprintf("%d on %s", where[host], host))
 	}
 	if n := plan.Count(Rebuilding, Sent) + len(plan.Send); n > 0 {
 		text := fmt.Sprintf("%d starting on other hosts", n)
@@ -314,13 +314,14 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case AnswerLost:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
 			fmt.Sprintf("Nova's response to the request for %s was lost.", name),
-			fmt.Sprintf("nova-evac repeats the request %s, unless Nova shows that it is starting.",
+			fmt.Sprintf("Unless Nova shows that it is starting, nova-evac repeats the request %s.",
 				windowEnd(s.Attempts[i.ID].Lost, s.Now)),
 		)
 	case MayBeInFlight:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
-			fmt.Sprintf("%s may already be starting elsewhere: the controller that was evacuating it failed.", name),
-			fmt.Sprintf("That will be known %s.", windowEnd(s.InFlight, s.Now)),
+			fmt.Sprintf("%s may have an evacuation request from the controller that failed.", name),
+			fmt.Sprintf("Unless Nova shows that it is starting, nova-evac sends a new request %s.",
+				windowEnd(s.InFlight, s.Now)),
 		)
 	case StaleRequest:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
@@ -340,7 +341,7 @@ func mayHaveMigrated(name, dest string) string {
 // windowEnd returns a phrase for when an in-flight window closes.
 func windowEnd(window history.InFlightWindow, now time.Time) string {
 	if !window.Until.After(now) {
-		return "some time after Nova's database accepts a write"
+		return "once the old one has expired"
 	}
 	return "at " + formatClock(window.Until)
 }

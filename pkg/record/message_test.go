@@ -112,3 +112,17 @@ func TestUsersTextChangesNeitherUrgencyNorAdvice(t *testing.T) {
 		}
 	}
 }
+
+func TestDisplayText(t *testing.T) {
+	boots := NoActionNeeded(ReasonBooting, "It boots.", "")
+	for want, m := range map[string]Message{
+		"It boots.": boots,
+		"It boots. If that takes more than 15 minutes: check it.": boots.Unless(15*time.Minute, "check it."),
+		"It boots. If you want to see it: nova-evac status":       boots.WithCommand("see it", "nova-evac status"),
+		"It boots. Check it.": boots.Requiring("Check it."),
+	} {
+		if got := DisplayText(Join(m).String()); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

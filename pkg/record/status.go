@@ -117,6 +117,26 @@ func OverdueText(text string, timeout, limit time.Duration) string {
 	return sentences(text, overdue+".")
 }
 
+// DisplayText rewords the text of a Status for a screen, whose first line already says whether an operator has to act.
+// The record keeps "Nothing to do", because older versions parse it.
+func DisplayText(text string) string {
+	at := strings.LastIndex(text, nothingToDo)
+	if at < 0 {
+		return text
+	}
+	description, advice := text[:at], text[at+len(nothingToDo):]
+	if advice == "." {
+		return strings.TrimSpace(description)
+	}
+	if condition, found := strings.CutPrefix(advice, ", unless "); found {
+		return description + "If " + condition
+	}
+	if option, found := strings.CutPrefix(advice, "; to "); found {
+		return description + "If you want to " + option
+	}
+	return text
+}
+
 // A record names at most maxRefused instances, each by the first shortID characters of its id.
 const maxRefused, shortID = 64, 8
 

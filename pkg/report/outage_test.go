@@ -44,7 +44,7 @@ func TestOutage(t *testing.T) {
 			`{"min_seconds":22,"max_seconds":29,"from":"failure","to":"guest_start",` + known + `8}`, "Boot time is unknown for 1 instance"},
 		{"the failure is unknown", written, func(f *Facts) { f.Fencing.Failure = cluster.Failure{} },
 			`{"min_seconds":28,"max_seconds":42,"from":"fencing","to":"first_write","queue_seconds":5,"rebuild_seconds":8,"boot_seconds":22}`,
-			"Downtime from the fencing to the first sign of life: >35 s ±7."},
+			"Downtime from the fencing to the first sign of life: 35 s ±7."},
 		{"the launch time is overwritten", verify.Result{State: verify.Working}, server(func(s *nova.Server) { s.Launched = after(900) }),
 			`{"min_seconds":14,"max_seconds":31,"from":"failure","to":"guest_start",` + known + `10}`, ">23 s ±9"},
 		{"Nova's clock is ahead", written, func(f *Facts) {

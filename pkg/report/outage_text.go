@@ -15,9 +15,12 @@ var startLabels = map[OutageStart]string{
 
 // String formats the outage as "75 s ±9", rounded so that it encloses both limits. ">" marks an outage of which a part is
 // unknown.
-func (o Outage) String() string {
+func (o Outage) String() string { return o.between(FromFailure, ToFirstWrite) }
+
+// between is String for a sentence that names both ends. ">" marks an outage of which only less is known.
+func (o Outage) between(from OutageStart, to OutageEnd) string {
 	text := plusMinus(time.Duration(o.Min), time.Duration(o.Max))
-	if o.From != FromFailure || o.To != ToFirstWrite {
+	if o.From != from || o.To != to {
 		return ">" + text
 	}
 	return text
@@ -41,15 +44,17 @@ func (r Report) outageSummary() string {
 	if len(all) == 0 {
 		return ""
 	}
-	longest, end := all[0], "the first sign of life"
+	longest, median := all[0], all[len(all)/2]
+	from, to, end := longest.Outage.From, ToFirstWrite, "the first sign of life"
 	if !slices.ContainsFunc(all, func(i Instance) bool { return i.Outage.To == ToFirstWrite }) {
-		end = "the guest's start"
+		to, end = ToGuestStart, "the guest's start"
 	}
-	text := fmt.Sprintf("Downtime from %s to %s: ", startLabels[longest.Outage.From], end)
+	text := fmt.Sprintf("Downtime from %s to %s: ", startLabels[from], end)
 	if len(all) == 1 {
-		return text + longest.Outage.String() + "."
+		return text + longest.Outage.between(from, to) + "."
 	}
-	return text + fmt.Sprintf("median %s, longest %s (%s).", all[len(all)/2].Outage, longest.Outage, longest.displayName())
+	return text + fmt.Sprintf("median %s, longest %s (%s).",
+		median.Outage.between(from, to), longest.Outage.between(from, to), longest.displayName())
 }
 
 // outageRows returns the parts of each outage as a table with a header, or nil if there is no outage.
@@ -70,6 +75,11 @@ func (r Report) outageRows() [][]string {
 		}
 		rows = append(rows, append(row, o.String()))
 	}
+	if all[0].Outage.From != FromFailure { // no instance has a time for detection or fencing
+		for n, row := range rows {
+			rows[n] = slices.Delete(row, 1, 3)
+		}
+	}
 	return rows
 }
 
@@ -77,8 +87,8 @@ func (r Report) outageRows() [][]string {
 func (r Report) outageNotes() (notes []string) {
 	all := r.byOutage()
 	if len(all) > 0 && all[0].Outage.From != FromFailure {
-		notes = append(notes, "Detection and fencing times are unknown: the cluster has no time for the host's failure. "+
-			"Downtime counts from "+startLabels[all[0].Outage.From]+".")
+		notes = append(notes, "Downtime counts from "+startLabels[all[0].Outage.From]+
+			", because the time of the host's failure is unknown.")
 	}
 	if n := count(all, func(i Instance) bool { return i.Outage.To != ToFirstWrite }); n > 0 {
 		notes = append(notes, fmt.Sprintf("Boot time is unknown for %s: no supervisor has recorded a first disk write. "+

@@ -119,12 +119,19 @@ func (r Report) summary() string {
 
 // incidents counts failures, retries and takeovers. It returns "" if there were none.
 func (r Report) incidents() string {
-	c := r.Counts
-	if c.Failures+c.Retries+c.Takeovers == 0 {
+	var parts []string
+	add := func(n int, one, many string) {
+		if n > 0 {
+			parts = append(parts, plural(n, one, many))
+		}
+	}
+	add(r.Counts.Failures, "failure", "failures")
+	add(r.Counts.Retries, "retry", "retries")
+	add(r.Counts.Takeovers, "takeover", "takeovers")
+	if len(parts) == 0 {
 		return ""
 	}
-	return "Incidents: " + strings.Join([]string{plural(c.Failures, "failure", "failures"),
-		plural(c.Retries, "retry", "retries"), plural(c.Takeovers, "takeover", "takeovers")}, ", ") + "."
+	return "Incidents: " + strings.Join(parts, ", ") + "."
 }
 
 func plural(n int, one, many string) string {
