@@ -165,7 +165,7 @@ func (ck *checker) checkHostQueues(q RPCQueues) {
 				"queue by deleting it, and the host receives no request",
 			"check that nova-compute is running there, and has a transport_url of transport_url_file. If so, stop it, "+
 				"delete the host's queues while all nodes of RabbitMQ are up, and start it "+
-				`(docs/reference/broker.md, "A queue that 0.3.0 has harmed")`)
+				`(docs/upgrading.md, "A queue that 0.3.0 has harmed")`)
 	}
 	if len(ambiguous) > 0 {
 		ck.add(Warning, Queues, soleName(ambiguous),

@@ -10,7 +10,7 @@ import (
 // inManual has each veto's name in the manual, and what it is.
 var inManual = map[Vetoes][2]string{
 	Held:               {"hold", "`nova-evac hold HOST`, for a fenced host that is not back in service"},
-	Disarmed:           {"disarm", "`nova-evac maintenance HOST`, `nova-evac disarm HOST`, or `disarm` for all hosts"},
+	Disarmed:           {"disarm", "`nova-evac disarm`, for this host or for all. `nova-evac maintenance` disarms the host too"},
 	ShutDown:           {"clean shutdown", "the host had left cleanly before it was fenced, or has not come back from a cold start"},
 	KeepOff:            {"`power_on=never`", "the parameter of that name"},
 	ClusterMaintenance: {"maintenance mode", "Pacemaker's property `maintenance-mode`"},
@@ -47,7 +47,7 @@ func TestTheReferenceHasTheTable(t *testing.T) {
 	}
 	golden.Table(t, page, "vetoes", vetoes)
 
-	actions := [][]string{{"action", "when", "prevented by"}}
+	actions := [][]string{{"action", "when", "vetoes that stop it"}}
 	for _, action := range golden.Constants(t, "table.go", "The actions.") {
 		row, known := table[Action(action.Value)]
 		if !known {
@@ -55,7 +55,7 @@ func TestTheReferenceHasTheTable(t *testing.T) {
 		}
 		prevented := names(row.vetoes)
 		if row.exception != "" {
-			prevented = "only " + prevented + ". " + row.exception
+			prevented = "only " + prevented
 		}
 		actions = append(actions, []string{action.Value, action.About, prevented})
 	}

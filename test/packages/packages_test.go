@@ -406,6 +406,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/reasons.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/storage.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/security.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/upgrading.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/verification.md",
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evacuate.7.gz",
 		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_evac.8.gz",
