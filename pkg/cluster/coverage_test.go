@@ -53,6 +53,7 @@ func TestCoverageOfARemoteNode(t *testing.T) {
 		{"a watchdog, and no hook would take the node", other, []string{"watchdog"}, Cover{Plug: "compute-1", Gap: true, Level: 1}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
+			c.want.Address = "compute-1:3121"
 			c.want.CutsPower = c.levels != nil && !strings.Contains(fmt.Sprint(c.levels), "watchdog")
 			got := CoverageOf(coveredCluster(c.hostMap, c.levels...)).Nodes
 			if diff := cmp.Diff(map[string]Cover{"compute-1": c.want}, got); diff != "" {

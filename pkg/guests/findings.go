@@ -27,8 +27,8 @@ type Findings struct {
 	domains map[string]map[string]instancemonitor.Domain
 }
 
-// Answer returns the text of a status, in which each advice to look for a guest with virsh is replaced by the report of
-// that host's monitor. The advice remains if the monitor has not answered.
+// Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
+// host's monitor, if it has answered.
 func (f *Findings) Answer(text string) string {
 	return nova.AnswerFindGuestAdvice(text, func(host, id string) string {
 		domains, answered := f.domains[host]

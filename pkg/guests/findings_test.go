@@ -187,7 +187,7 @@ func TestTheAdviceToUseVirshIsAnswered(t *testing.T) {
 		s.silence("c")
 		s.watch(roundInterval)
 		for host, want := range map[string]string{
-			"a": "monitor of a reports a guest of it, which is running. | ", "b": "monitor of b reports no guest", "c": "On c: virsh domstate",
+			"a": "monitor of a reports a guest of it, which is running. On a: virsh", "b": "monitor of b reports no guest", "c": "On c: virsh domstate",
 		} {
 			if got := s.watcher.Findings().Answer(nova.FindGuestAdvice(host, s.ids[0])); !strings.Contains(got, want) {
 				t.Errorf("%s: got %q", host, got)

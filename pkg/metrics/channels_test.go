@@ -132,6 +132,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			event: event.Asked},
 		"disarmed": {entry: listed(status.Disarmed, "", says(record.ReasonMaintenance, record.Deferred)),
 			event: event.Maintenance},
+		"guests": {entry: listed(status.Guests, status.SecondGuest, says(record.ReasonSecondGuest, record.ActionRequired)),
+			event: event.NeedsOperator},
 		"verifying": {finding: results(1, verify.Starting, ""), event: event.Waiting},
 	})
 	for _, hold := range constants[record.Hold](t) {
@@ -339,7 +341,8 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 	if _, resolved := find(sent, event.Resolved); resolved != mustAct {
 		t.Errorf("an operator had to act: %t, and the webhook gets resolved: %t", mustAct, resolved)
 	}
-	if _, cleared := find(sent, event.Cleared); cleared != (s.entry.Host != "" || s.event == event.Maintenance) {
+	hasOwnEvent := s.entry.Host != "" && s.entry.Phase != status.Guests // that phase always pages
+	if _, cleared := find(sent, event.Cleared); cleared != (hasOwnEvent || s.event == event.Maintenance) {
 		t.Errorf("the webhook gets cleared: %t", cleared)
 	}
 }

@@ -1,7 +1,6 @@
 package nova
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -242,11 +241,11 @@ func FindGuestAdvice(dest, instance string) string {
 // findGuestStep matches the first step of FindGuestAdvice.
 var findGuestStep = regexp.MustCompile(`On (\S+): virsh domstate ([0-9a-f-]{36})`)
 
-// AnswerFindGuestAdvice replaces the first step of each FindGuestAdvice in a text with the result of answer, unless that
-// is empty. The text may come from a record, whose owner need not have the answer.
+// AnswerFindGuestAdvice puts the sentence that answer returns, if any, before each FindGuestAdvice in a text. The text
+// may come from a record, whose owner need not have the answer. The command stays, because the later steps refer to it.
 func AnswerFindGuestAdvice(text string, answer func(host, instance string) string) string {
 	return findGuestStep.ReplaceAllStringFunc(text, func(step string) string {
 		match := findGuestStep.FindStringSubmatch(step)
-		return cmp.Or(answer(match[1], match[2]), step)
+		return strings.TrimSpace(answer(match[1], match[2]) + " " + step)
 	})
 }
