@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -91,5 +90,8 @@ func (conn connections) machineOf(ctx context.Context, h losthosts.HostState) (s
 		return h.Node, nil
 	}
 	hypervisor, err := conn.nova.Hypervisor(ctx, h.Service.Host)
-	return cmp.Or(hypervisor.Address, h.Node), err
+	if ip, invalid := netip.ParseAddr(hypervisor.Address); invalid != nil || ip.IsLoopback() || ip.IsUnspecified() {
+		return h.Node, err // at such an address a controller would find its own monitor
+	}
+	return hypervisor.Address, err
 }
