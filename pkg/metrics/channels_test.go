@@ -355,7 +355,7 @@ func checkPage(t *testing.T, page string, shown status.Snapshot, degraded string
 	for _, h := range shown.Hosts {
 		want = append(want, h.Host, string(h.Phase), h.Arrivals.String())
 		if c := h.ConditionAt(now); !c.OfArrivals {
-			want = append(want, record.Lines(c.Text)...)
+			want = append(want, record.Lines(record.DisplayText(c.Text))...)
 		}
 	}
 	for _, text := range want {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -21,7 +22,12 @@ func advice(h Host, view Viewer) string {
 
 // advice splits the host's status text into lines.
 func (h Host) advice(view Viewer) []string {
-	return commandLines(record.Lines(h.textAt(view.Now)), view)
+	return commandLines(h.displayLines(view.Now), view)
+}
+
+// displayLines returns the messages and steps of the host's status, worded for a screen.
+func (h Host) displayLines(now time.Time) []string {
+	return record.Lines(record.DisplayText(h.textAt(now)))
 }
 
 // commandLines splits messages into lines. Each command ends a line, and gets a line of its own if it does not fit beside

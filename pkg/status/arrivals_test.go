@@ -59,11 +59,11 @@ func TestArrivalsInTheHeadline(t *testing.T) {
 		reason  record.Reason
 	}{
 		{"all work", evacuatedHost(), []verify.Result{working}, "Nothing to do. No instances are down.", ""},
-		{"one is booting", evacuatedHost(), []verify.Result{working, starting}, "Nothing to do. Started, with no sign of life yet: 1 instance.", ""},
+		{"one is booting", evacuatedHost(), []verify.Result{working, starting}, "Nothing to do. No sign of life yet from 1 instance.", ""},
 		{"returned, and nothing is open", nil, []verify.Result{working, unknown}, nobody, ""},
-		{"returned, and one is booting", nil, []verify.Result{starting}, "Nothing to do. Started, with no sign of life yet: 1 instance.", record.ReasonVerifying},
-		{"a suspicion", nil, []verify.Result{suspect}, "CHECK THE INSTANCES BELOW. Evacuated, and in need of a look: 1 instance.", record.ReasonInstanceSuspect},
-		{"a certain finding", nil, []verify.Result{suspect, broken}, "YOU HAVE TO ACT for compute-1. Evacuated, and in need of a look: 2 instances.", record.ReasonInstanceBroken},
+		{"returned, and one is booting", nil, []verify.Result{starting}, "Nothing to do. No sign of life yet from 1 instance.", record.ReasonVerifying},
+		{"a suspicion", nil, []verify.Result{suspect}, "CHECK THE INSTANCES BELOW. Problems were found with 1 instance after the evacuation.", record.ReasonInstanceSuspect},
+		{"a certain finding", nil, []verify.Result{suspect, broken}, "YOU HAVE TO ACT for compute-1. Problems were found with 2 instances after the evacuation.", record.ReasonInstanceBroken},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			hosts := WithVerifications(c.hosts, verified(c.results...))

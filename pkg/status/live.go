@@ -166,7 +166,7 @@ func line(h Host) string {
 		text += fmt.Sprintf(", %d remain", h.Skipped)
 	}
 	if h.WaitingFor != "" {
-		text += ". " + h.WaitingFor
+		text += ". " + record.DisplayText(h.WaitingFor)
 	}
 	if !h.Arrivals.IsZero() {
 		text += " | " + h.Arrivals.String()

@@ -196,7 +196,7 @@ func (h Host) card(now time.Time) card {
 	c := card{
 		Name: h.displayName(), Anchor: anchor(h.Host), Phase: phase(h), Tone: h.tone(now), Verdict: h.verdict(now),
 		Facts:  capitalized(strings.Join(circumstances(h, now), ", ")),
-		Advice: record.Lines(h.textAt(now)),
+		Advice: h.displayLines(now),
 	}
 	progress := Pace{}.progress(h, now)
 	switch {

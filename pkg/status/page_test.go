@@ -55,7 +55,7 @@ func evacuating(name string) Host {
 		Counts: record.Counts{Total: 40, Done: 26}, Since: now.Add(-78 * time.Second), Updated: now.Add(-2 * time.Second),
 		Arrivals: Arrivals{Working: 22, Starting: 4},
 	}.WithStatus(record.Join(record.NoActionNeeded(record.ReasonInProgress,
-		"Instances: 14 starting on other hosts (compute-1 5, compute-5 5, compute-9 4).", "")))
+		"Instances: 14 starting on other hosts (5 on compute-1, 5 on compute-5, 4 on compute-9).", "")))
 }
 
 func paused(name string) Host {

@@ -22,7 +22,7 @@ func hosts() []Host {
 			Counts: record.Counts{Total: 60, Done: 22, Failed: 1},
 			Since:  since(133), Updated: since(3),
 			WaitingFor: "db-4 could not be started on compute-3 (No valid host was found). nova-evac tries again by " +
-				"itself. Instances: 14 starting on other hosts (compute-2 7, compute-3 7), 22 queued (16 at a " +
+				"itself. Instances: 14 starting on other hosts (7 on compute-2, 7 on compute-3), 22 queued (16 at a " +
 				"time). Nothing to do.",
 			Instances: []Instance{
 				{ID: "8d7e1a9e-6f0c-4c5b-9a50-3a2f7e0d1c11", Name: "db-4", State: "failed",

@@ -112,10 +112,10 @@ func (s sum) String() string {
 		text = "Waiting, as configured."
 	}
 	if s.needLook > 0 {
-		text += fmt.Sprintf(" Evacuated, and in need of a look: %s.", instancesOf(s.needLook))
+		text += fmt.Sprintf(" Problems were found with %s after the evacuation.", instancesOf(s.needLook))
 	}
 	if s.starting > 0 {
-		text += fmt.Sprintf(" Started, with no sign of life yet: %s.", instancesOf(s.starting))
+		text += fmt.Sprintf(" No sign of life yet from %s.", instancesOf(s.starting))
 	}
 	if len(s.spared) > 0 {
 		text += fmt.Sprintf(" Unreachable, and probed before fencing: %s; instances there may still run.", some(s.spared))

@@ -126,7 +126,8 @@ func Table(hosts []Host, view Viewer) string {
 			if h.overdue(view.Now) > 0 {
 				text = h.textAt(view.Now)
 			}
-			cells = append(cells, screen.Cell{Text: cmp.Or(screen.OneLine(text), "-"), Style: adviceStyle(h)})
+			text = screen.OneLine(record.DisplayText(text))
+			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
 		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))

@@ -82,7 +82,7 @@ func TestTheThingToDoComesFirst(t *testing.T) {
 		"table": Table(hosts, view), "live view": live.Picture(view),
 		"page": strings.Join(textsOf(render(t, pageOf(2, hosts...)), `(?s)<p>(.*?)</p>`), "\n"),
 	} {
-		if at := strings.Index(shown, "Broken: "); at < 0 || strings.Index(shown, "Nothing to do") < at {
+		if at := strings.Index(shown, "Broken: "); at < 0 || strings.Index(shown, "It boots.") < at {
 			t.Errorf("%s:\n%s", name, shown)
 		}
 	}
