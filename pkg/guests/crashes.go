@@ -73,8 +73,8 @@ func (h *host) openCrashes() (open []*crash) {
 	return open
 }
 
-// noteFacts takes Nova's answers about a crash on a host. It reports whether they show a crash that is news. A guest may
-// start and crash again between two rounds.
+// noteFacts takes Nova's answers about a crash on a host. It reports whether they show a crash that is news. A guest
+// may start and crash again between two rounds.
 func (c *crash) noteFacts(f facts, h *host, now time.Time) (isNews bool) {
 	isFirst, run := c.facts == nil, lastRun(f.actions)
 	c.facts = &f
@@ -104,7 +104,8 @@ func lastRun(actions []nova.Action) string {
 }
 
 func withoutLocks(actions []nova.Action) []nova.Action {
-	return slices.DeleteFunc(slices.Clone(actions), func(a nova.Action) bool { return a.Name == "lock" || a.Name == "unlock" })
+	isLock := func(a nova.Action) bool { return a.Name == "lock" || a.Name == "unlock" }
+	return slices.DeleteFunc(slices.Clone(actions), isLock)
 }
 
 func isStopByNova(a nova.Action) bool { return a.Name == "stop" && a.ByNova }

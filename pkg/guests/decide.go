@@ -17,8 +17,8 @@ const (
 	limitWindow = time.Hour
 	// maxPerInstance and maxPerHost limit the restarts in limitWindow.
 	maxPerInstance, maxPerHost = 3, 10
-	// victimWindow is how long after a restart the crash of a neighbour is attributed to it. A guest claims its memory as it
-	// boots and starts its services.
+	// victimWindow is how long after a restart the crash of a neighbour is attributed to it. A guest claims its memory
+	// as it boots and starts its services.
 	victimWindow = timing.NormalBoot
 )
 
@@ -210,8 +210,8 @@ func (m *memory) checkHost(h *host, c *crash) verdict {
 	return because(ready)
 }
 
-// culpritOf returns the quoted name of another instance whose recent restart a crash has followed, or "". On a host that
-// is short of memory, each restart has the kernel kill a neighbour.
+// culpritOf returns the quoted name of another instance whose recent restart a crash has followed, or "". On a host
+// that is short of memory, each restart has the kernel kill a neighbour.
 func (m *memory) culpritOf(h *host, c *crash) (name string) {
 	if c.facts == nil || c.facts.isOver(h) {
 		return ""

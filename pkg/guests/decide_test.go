@@ -25,6 +25,16 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.watch(4 * time.Minute)
 		}
 	}
+	// afterStop has something happen between Nova's stop and our start.
+	afterStop := func(happen func(*site, string)) func(*site, string) {
+		return func(s *site, id string) {
+			s.isSecond = true
+			crash(s, id)
+			s.watch(20 * time.Second)
+			happen(s, id)
+			s.isSecond = false
+		}
+	}
 	const starts, isSilent = "starts", ""
 	for name, c := range map[string]struct {
 		batch  novasim.Batch
@@ -87,6 +97,29 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.Undefine(id, "b")
 			s.must(s.ResetState(id, "active", ""))
 			s.StartBehindNova(id, "a")
+		})},
+		"its user shelves it": {want: isSilent, happen: afterStop(func(s *site, id string) { s.must(s.Shelve(id, "req-user")) })},
+		"Nova fails later":    {want: "(no route)", happen: afterStop(func(s *site, _ string) { s.novaErr = errors.New("no route") })},
+		"a task is stuck": {want: "has not ended", happen: afterStop(func(s *site, id string) {
+			s.must(s.Migrate(id, "b", "req-user"))
+			s.must(s.ChangeHost("a", novasim.HostChange{Compute: "kill"}))
+		})},
+		"a resize was reverted": {want: "another operation has followed", happen: afterStop(func(s *site, id string) {
+			s.must(s.Resize(id, "b", "req-user"))
+			time.Sleep(5 * time.Minute)
+			s.must(s.RevertResize(id, "req-user"))
+		})},
+		"its host fails before Nova's stop": {want: isSilent, happen: func(s *site, id string) {
+			crash(s, id)
+			s.watch(10 * time.Second)
+			s.must(s.ChangeHost("a", novasim.HostChange{Power: "off"}))
+			s.hosts["a"].Off, s.hosts["a"].Connected = true, false
+		}},
+		"an operator has it run elsewhere": {want: isSilent, happen: afterStop(func(s *site, id string) {
+			s.evacuate(id, novasim.HostChange{Power: "off"})
+			s.hosts["a"].Off, s.hosts["a"].Connected = true, false
+			time.Sleep(2 * time.Minute)
+			s.must(s.ResetState(id, "active", ""))
 		})},
 		"its host falls silent": {want: "the guests of a are unknown", happen: func(s *site, id string) {
 			crash(s, id)

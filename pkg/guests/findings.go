@@ -90,7 +90,8 @@ func (m *memory) secondGuestPages() map[*host][]page {
 	return pages
 }
 
-// hostsWithIOErrors returns all hosts with guests that are paused for an I/O error, once that has lasted on any of them.
+// hostsWithIOErrors returns all hosts with guests that are paused for an I/O error, once that has lasted on any of
+// them.
 func (m *memory) hostsWithIOErrors() []*host {
 	hosts := m.hostsWhere(func(h *host) bool { return len(m.pausedOn(h)) > 0 })
 	if !slices.ContainsFunc(hosts, func(h *host) bool { return m.now.Sub(h.ioErrorSince) >= grace }) {
@@ -116,7 +117,8 @@ func entryOf(h *host, pages []page) status.Host {
 		lines, e.GuestsDown = append(lines, p.message.String()), e.GuestsDown+p.down
 	}
 	if len(lines) > maxLines {
-		lines = append(lines[:maxLines], fmt.Sprintf("%d more findings follow when these are resolved.", len(lines)-maxLines))
+		rest := fmt.Sprintf("%d more findings follow when these are resolved.", len(lines)-maxLines)
+		lines = append(lines[:maxLines], rest)
 	}
 	e.WaitingFor, e.Reason, e.Urgency = record.Steps(lines...), pages[0].message.Reason, record.ActionRequired
 	return e

@@ -5,10 +5,13 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
+
+const seeManual = "See 'Second guests' in the manual."
 
 func some(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
@@ -34,7 +37,7 @@ func (m *memory) secondGuestMessage(id string, stray *host) record.Message {
 		Reason:  record.ReasonSecondGuest,
 		Problem: fmt.Sprintf("Instance %s is %s.", nameOf(id, s.server), strings.Join(guests, " and ")),
 		Next:    "Nova has it on " + s.server.Host + ".",
-		Action:  "nova-evac cannot tell which guest has the current data, and changes nothing. See 'Second guests' in the manual.",
+		Action:  "nova-evac cannot tell which guest has the current data, and changes nothing. " + seeManual,
 	}
 	switch {
 	case s.server.ID == "":
@@ -45,7 +48,7 @@ func (m *memory) secondGuestMessage(id string, stray *host) record.Message {
 		message.Next = fmt.Sprintf("Nova has evacuated it from %s, so keep the guest on %s.", stray.name, s.server.Host)
 		message.Action = fmt.Sprintf("On %s: virsh destroy %s", stray.name, id)
 	case len(guests) == 1:
-		message.Action = "That guest may be serving its users, so start no other. See 'Second guests' in the manual."
+		message.Action = "That guest may be serving its users, so start no other. " + seeManual
 	}
 	return message
 }
@@ -64,7 +67,8 @@ func monitorMessage(hosts []string, err string) record.Message {
 		Reason:  record.ReasonUnprotected,
 		Problem: fmt.Sprintf("The instance monitor does not answer on %s (%s).", some(hosts), record.Foreign(err)),
 		Next:    "Crashed guests and second guests go unnoticed there. A host that fails is still evacuated.",
-		Action:  "Check that the firewall lets the controllers reach TCP port 3122, and on the host: systemctl status nova-evac-instance-monitor",
+		Action: "Check that the controllers can reach TCP port " + instancemonitor.Port +
+			", and on the host: systemctl status nova-evac-instance-monitor",
 	}
 }
 
@@ -134,7 +138,8 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 	case hostLimit:
 		why, action = fmt.Sprintf("the host has had %d restarts within an hour", maxPerHost), withMemory
 	case victim:
-		why = "it crashed soon after the restart of " + subjects + ". The host may be short of memory, so its restarts have stopped"
+		why = "it crashed soon after the restart of " + subjects +
+			". The host may be short of memory, so its restarts have stopped"
 		action = withMemory
 	case hostHasVictim:
 		why, action = "the host's restarts have stopped after the crash of "+subjects, withMemory
@@ -150,11 +155,12 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 		why = "its watchdog may have powered it off, which looks like a crash"
 	case crashLoop:
 		why = fmt.Sprintf("it has been restarted %d times within an hour", maxPerInstance)
-		action = "Look for the cause in the host's kernel log, and in libvirt's log of the domain. Then: openstack server start "
+		action = "Look for the cause in the logs of the host's kernel and of libvirt. Then: openstack server start "
 	}
 	return record.Message{
 		Reason:  record.ReasonGuestCrashed,
-		Problem: fmt.Sprintf("The guest of %s has crashed on %s. It is still off, because %s.", nameOf(c.id, server), h.name, why),
+		Problem: fmt.Sprintf("The guest of %s has crashed on %s.", nameOf(c.id, server), h.name),
+		Next:    "It is still off, because " + why + ".",
 		Action:  action + c.id,
 	}
 }

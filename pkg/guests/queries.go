@@ -60,7 +60,8 @@ func (w *Watcher) querySuspects(ctx context.Context) error {
 			m.suspectAll(h)
 		}
 	}
-	due := slices.DeleteFunc(slices.Sorted(maps.Keys(m.suspects)), func(id string) bool { return !m.suspects[id].isDue(m.now) })
+	due := slices.Sorted(maps.Keys(m.suspects))
+	due = slices.DeleteFunc(due, func(id string) bool { return !m.suspects[id].isDue(m.now) })
 	slices.SortStableFunc(due, func(a, b string) int { return m.suspects[a].askedAt.Compare(m.suspects[b].askedAt) })
 	each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, id string) {
 		s := m.suspects[id]

@@ -138,8 +138,8 @@ func (m *memory) looksWrong(id string, strays []*host) bool {
 	return len(running) > 1 || isAtRest && hasStray
 }
 
-// isAbandoned reports whether a stray guest is certainly the one to remove: Nova has evacuated the instance away from it,
-// which has moved its ports and volumes, and the new guest runs.
+// isAbandoned reports whether a stray guest is certainly the one to remove: Nova has evacuated the instance away from
+// it, which has moved its ports and volumes, and the new guest runs.
 func (m *memory) isAbandoned(id string, stray *host) bool {
 	s := m.suspects[id]
 	return m.runsAtHome(s.server) && s.server.Settled() && stray.is(s.evacuatedFrom) && len(m.strayHosts(id)) == 1

@@ -177,7 +177,9 @@ func (w *Watcher) logAbout(h *host, c *crash) *logrus.Entry {
 }
 
 func describe(h *host, c *crash) Crash {
-	return Crash{Host: h.name, Node: h.Node, Instance: c.id, Name: c.facts.server.Name, Run: c.run, Preexisting: c.preexisting}
+	return Crash{
+		Host: h.name, Node: h.Node, Instance: c.id, Name: c.facts.server.Name, Run: c.run, Preexisting: c.preexisting,
+	}
 }
 
 // publish logs the entries that are new, and makes f the latest result.

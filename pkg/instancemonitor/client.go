@@ -26,8 +26,8 @@ var (
 	ErrSilent = errors.New("there is no response")
 )
 
-// Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most, and
-// two if the machine is off.
+// Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most,
+// and two if the machine is off.
 func (c *Client) Ask(ctx context.Context, address string) (Report, error) {
 	config, err := c.key()
 	if err != nil {

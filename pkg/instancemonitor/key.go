@@ -32,8 +32,8 @@ var ErrOtherKey = errors.New("it has another key")
 // KeyFile returns the path of Pacemaker's key, according to this process's environment.
 func KeyFile() string { return cmp.Or(os.Getenv(KeyFileVariable), DefaultKeyFile) }
 
-// LoadKey returns the TLS configuration with which a Server and a Client prove to each other that they have the key in a
-// file. The key itself is never sent, and cannot be recovered from the derived one.
+// LoadKey returns the TLS configuration with which a Server and a Client prove to each other that they have the key in
+// a file. The key itself is never sent, and cannot be recovered from the derived one.
 func LoadKey(path string) (*tls.Config, error) {
 	secret, err := readKey(path)
 	if err != nil {

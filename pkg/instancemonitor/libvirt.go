@@ -14,7 +14,8 @@ import (
 // readOnlySockets are those of libvirtd, and of the daemon that replaces it where libvirt is split into modules.
 var readOnlySockets = []string{"/run/libvirt/libvirt-sock-ro", "/run/libvirt/virtqemud-sock-ro"}
 
-// Libvirt lists the domains of this machine. It connects anew for each list, so a restart of libvirtd needs no handling.
+// Libvirt lists the domains of this machine. It connects anew for each list, so a restart of libvirtd needs no
+// handling.
 type Libvirt struct {
 	// Socket is the path of libvirt's read-only socket. If it is empty, the first usual one that exists is taken.
 	Socket string

@@ -1,6 +1,6 @@
 // Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains. A Server runs on
-// the host. It keeps no state, reads no request, changes nothing, and runs no tool of Pacemaker, since those can crash or
-// hang the controller that holds the host's connection. A Client asks it. Package guests interprets the reports.
+// the host. It keeps no state, reads no request, changes nothing, and runs no tool of Pacemaker, since those can crash
+// or hang the controller that holds the host's connection. A Client asks it. Package guests interprets the reports.
 package instancemonitor
 
 import (
@@ -52,8 +52,8 @@ func (d Domain) Runs() bool { return d.State == Running }
 // IsActive reports whether the domain has a process, which may be paused.
 func (d Domain) IsActive() bool { return d.State != ShutOff }
 
-// HasCrashed reports whether QEMU has ended without announcing it, or a watchdog has powered the guest off. libvirt keeps
-// that reason until the domain or libvirtd starts again, also after a stop by Nova (seen on libvirt 9.0).
+// HasCrashed reports whether QEMU has ended without announcing it, or a watchdog has powered the guest off. libvirt
+// keeps that reason until the domain or libvirtd starts again, also after a stop by Nova (seen on libvirt 9.0).
 func (d Domain) HasCrashed() bool { return d.State == ShutOff && d.Reason == ShutOffByCrash }
 
 // HasIOError reports whether QEMU has paused the guest for an I/O error, such as a full disk.
@@ -85,7 +85,8 @@ const (
 
 var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// readReport decodes a report. Its IDs end up in requests to Nova and in commands for operators, so it accepts only UUIDs.
+// readReport decodes a report. Its IDs end up in requests to Nova and in commands for operators, so it accepts only
+// UUIDs.
 func readReport(from io.Reader) (Report, error) {
 	var r Report
 	limited := &io.LimitedReader{R: from, N: maxReportSize}
