@@ -35,10 +35,11 @@ func (c *cluster) hypervisorShell(host, script string, args ...any) string {
 	return strings.TrimSpace(out)
 }
 
-// startInstanceMonitor stands in for systemd. The monitor ends with its host's power.
+// startInstanceMonitor stands in for systemctl enable --now.
 func (c *cluster) startInstanceMonitor(host string) {
 	c.Helper()
-	c.hypervisorShell(host, `setsid %s </dev/null >/run/monitor.log 2>&1 & echo $! >/run/monitor.pid`, c.InstanceMonitor())
+	c.hypervisorShell(host, `echo 'setsid %s </dev/null >/run/monitor.log 2>&1 & echo $! >/run/monitor.pid' >/etc/lab-services
+		sh /etc/lab-services`, c.InstanceMonitor())
 }
 
 func (c *cluster) killGuest(host string, g guest) {
@@ -93,7 +94,6 @@ func movesPageNobody(c *cluster) {
 	c.act(api, guests[1], `{"resize": {"flavorRef": "larger"}}`)
 	c.awaitGuestStatus(api, guests[1], "VERIFY_RESIZE", to)
 	c.awaitReturnOnNova("compute-1") // the resize stays unconfirmed for several rounds
-	c.startInstanceMonitor("compute-1")
 	c.requireRunningAgain(evacuated, from, to)
 	c.act(api, guests[1], `{"confirmResize": null}`)
 	c.awaitGuestStatus(api, guests[1], "ACTIVE", to)
