@@ -146,15 +146,13 @@ func (h *fakePower) Probe(_ context.Context, node string) (cluster.ProbeResult, 
 	if told && says != cluster.Unreachable {
 		return says, nil
 	}
-	for _, host := range h.w.cloud.State().Hosts {
-		if host.Name == node && !told && host.Power == "on" {
-			h.mu.Lock()
-			defer h.mu.Unlock()
-			if h.booting {
-				return cluster.Reachable, nil
-			}
-			return cluster.Connectable, nil
+	if !told && h.w.cloud.Host(node).Power == "on" {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		if h.booting {
+			return cluster.Reachable, nil
 		}
+		return cluster.Connectable, nil
 	}
 	time.Sleep(silence)
 	return cluster.Unreachable, nil

@@ -60,7 +60,7 @@ func (r recovery) Reconnect(ctx context.Context) error {
 
 func (r recovery) PowerStatus(_ context.Context, node string) (status cluster.PowerStatus, _ error) {
 	status = cluster.ReportedOff
-	if slices.ContainsFunc(r.s.cloud.State().Hosts, func(h novasim.HostState) bool { return h.Name == node && h.Power == "on" }) {
+	if r.s.cloud.Host(node).Power == "on" {
 		status = cluster.ReportedOn
 	}
 	r.s.set(func() {
