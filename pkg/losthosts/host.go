@@ -62,18 +62,29 @@ func (f Facts) hosts() []host {
 	return hosts
 }
 
-// nodes returns all nodes that may be compute hosts, ordered by name.
+// nodeNames returns the names of all nodes that may be compute hosts, in order.
+func (f Facts) nodeNames() []string {
+	names := make([]string, 0, len(f.Coverage.Nodes)+len(f.Coverage.OtherMembers))
+	names = slices.AppendSeq(names, maps.Keys(f.Coverage.Nodes))
+	names = slices.AppendSeq(names, maps.Keys(f.Coverage.OtherMembers))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// nodes returns all that is known about each of nodeNames.
 func (f Facts) nodes() []host {
-	covers := map[string]cluster.Cover{}
-	maps.Copy(covers, f.Coverage.OtherMembers)
-	maps.Copy(covers, f.Coverage.Nodes)
+	names := f.nodeNames()
 	byHost := f.Cloud.ByHost(f.Records)
 	controllerLost := !f.View.Quorum || f.View.HasLostMember()
-	var all []host
-	for _, node := range slices.Sorted(maps.Keys(covers)) {
+	all := make([]host, 0, len(names))
+	for _, node := range names {
+		cover, found := f.Coverage.Nodes[node]
+		if !found {
+			cover = f.Coverage.OtherMembers[node]
+		}
 		h := host{
-			Memory: cmp.Or(f.Memory[node], &Memory{}), name: node, node: f.View.Nodes[node], cover: covers[node],
-			nova: f.Cloud.Named(covers[node].Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
+			Memory: f.memoryOf(node), name: node, node: f.View.Nodes[node], cover: cover,
+			nova: f.Cloud.Named(cover.Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff,
 			controllerLost: controllerLost, acts: f.Acts, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
@@ -89,6 +100,14 @@ func (f Facts) nodes() []host {
 		all = append(all, h)
 	}
 	return all
+}
+
+// memoryOf returns a node's Memory, or a new one that is not stored yet.
+func (f Facts) memoryOf(node string) *Memory {
+	if memory := f.Memory[node]; memory != nil {
+		return memory
+	}
+	return &Memory{}
 }
 
 func isDisarmed(windows []record.Disarmed, plug, node, novaName string) bool {

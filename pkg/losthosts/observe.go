@@ -196,8 +196,8 @@ func (m *Monitor) list(ctx context.Context) listing {
 // forgetRemovedNodes gives each node of the configuration a Memory, and drops all others.
 func (m *Monitor) forgetRemovedNodes() {
 	known := map[string]*Memory{}
-	for _, h := range m.facts.nodes() {
-		known[h.name] = h.Memory
+	for _, node := range m.facts.nodeNames() {
+		known[node] = m.facts.memoryOf(node)
 	}
 	maps.DeleteFunc(m.facts.Memory, func(node string, _ *Memory) bool { return known[node] == nil })
 	maps.Copy(m.facts.Memory, known)

@@ -56,6 +56,9 @@ func (h host) isUnfenceable() bool {
 // unfenceableControllers returns those that are online, and no compute hosts. If one failed, every recovery would wait for
 // its fencing.
 func (f Facts) unfenceableControllers() []host {
+	if !f.hasFailingDevices() {
+		return nil
+	}
 	return slices.DeleteFunc(f.nodes(), func(h host) bool {
 		return !h.cover.Member || h.isComputeHost() || !h.node.Online || !h.isUnfenceable()
 	})
@@ -74,7 +77,7 @@ func allUnfenceable(hosts []host) []host {
 
 // hasFailingDevices reports whether the CIB has to be watched. A monitor's alert reaches only one controller.
 func (f Facts) hasFailingDevices() bool {
-	return slices.ContainsFunc(f.nodes(), func(h host) bool { return h.devicesFail })
+	return slices.ContainsFunc(f.nodeNames(), func(node string) bool { return f.memoryOf(node).devicesFail })
 }
 
 // explainDevices gets the agents' errors that the messages quote, once for each failure. Hosts that share a message share
