@@ -103,20 +103,25 @@ fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of
 # the runs of ./pkg/supervisor, also where nothing of ours is wrong.
-race=(env CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
-plain=(go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
-units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance ./test/collection) || exit 1
+roomy=(env GOGC=400)  # by default, the compiler, the linters and the simulations collect small heaps all the time
+race=("${roomy[@]}" CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
+plain=("${roomy[@]}" go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
+units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance ./test/collection ./test/e2e/lab) || exit 1
 units=$(grep -v '/pkg/broker$' <<<"$units")  # it has a part of its own
-meet='/pkg/(cib|control|nova|supervisor)$'  # goroutines do; the supervisor's tests run the engine, too
-# These would take half of the race detector's time. Only `all` runs them with it.
-long='^Test(NoOrderOfCommandsLosesAnInstance|MonitorSucceedsWhileAHundredHostsAreClaimed'
-long+='|ProgressWritesLeaveTimeToTheScheduler|AnOperatorsResumeEndsWhenTheHostBootsOnceMore)$'
+# Where goroutines meet. The supervisor's tests run the engine and the other loops, too. Its other files and its long
+# tests simulate hours of the same loops. They run without the race detector, except in `all`.
+meet='/pkg/(cib|control|instancemonitor|nova)$'
+meetings=$(sed -nE 's/^func ((Test|Fuzz|Example)\w*)\(.*/\1/p' pkg/{cib,control,instancemonitor,nova}/*_test.go \
+    pkg/supervisor/{census,commands,control,dead_destinations,fencing,gate,guard,guests,host_power,lost_hosts}_test.go \
+    pkg/supervisor/{lost_requests,maintenance,names,notifications,owner,power,probes,queues,record_cache}_test.go \
+    pkg/supervisor/{remaining_instances,returning,shared_query,supervisor,sweep,watch}_test.go) || exit 1
+long='^Test(ANightWithoutQuorumIsAFewLinesOfLog|AnOperatorsResumeEndsWhenTheHostBootsOnceMore)$'
 
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy ansible-lint ${all:+spin}
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
 # Go commands that start together do not wait for each other: each would compile the same packages.
-part "compile" tended go list -export -test -f '{{""}}' ./...
+part "compile" tended "${roomy[@]}" go list -export -test -f '{{""}}' ./...
 # Before all else: beside the other tests, its RabbitMQ does not start within five minutes.
 if [ -n "$all" ] && command -v gcc >/dev/null; then broker=("${race[@]}"); else broker=("${plain[@]}"); fi
 part "the purge of queues on a real RabbitMQ cluster" tended "${broker[@]}" ./pkg/broker
@@ -131,26 +136,28 @@ if ! command -v gcc >/dev/null; then leave "the race detector: there is no gcc";
 if [ -n "$all" ]; then begin units "${race[@]}" $units
 else
     begin units "${plain[@]}" $(grep -vE "$meet" <<<"$units")
-    begin meet "${race[@]}" -skip "$long" $(grep -E "$meet" <<<"$units")
+    begin meet "${race[@]}" -run "^(${meetings//$'\n'/|})\$" -skip "$long" $(grep -E "$meet" <<<"$units") ./pkg/supervisor
 fi
 part "gofmt" formatted
 part "go.mod is tidy" tended go mod tidy -diff
-part "go vet" tended go vet ./...
-# `go tool` would ignore -trimpath. With the default GOGC, a third of the time goes to the collector.
-part "staticcheck" tended env GOGC=400 go run honnef.co/go/tools/cmd/staticcheck ./...
+part "go vet" tended "${roomy[@]}" go vet ./...
+# `go tool` would ignore -trimpath.
+part "staticcheck" tended "${roomy[@]}" go run honnef.co/go/tools/cmd/staticcheck ./...
 if command -v shellcheck flake8 mypy ansible-lint | wc -l | grep -qx 4; then part "shell, Python and Ansible files" tended test/lint.sh
 else leave "the shell, Python and Ansible files: there is no shellcheck, flake8, mypy or ansible-lint"; fi
 if command -v readelf >/dev/null; then part "one static binary" static
 else leave "whether the binary is static: there is no readelf"; fi
-short=-short; [ -z "$all" ] || short=  # only `all` turns each guard off
-part "simulation" tended "${plain[@]}" $short ./test/chaos -seeds 100 -skip TestASeedReplaysExactly
+# Only `all` tests the simulation itself: that it finds the harm when a guard is off, and that it replays. The seed of
+# each guard runs here too, with the guard on, and adds to the random schedules.
+schedules=(-short -seeds 25 -skip 'Replays?Exactly|Finds?TheViolation')
+[ -z "$all" ] || schedules=(-seeds 100 -skip TestASeedReplaysExactly)
+part "simulation" tended "${plain[@]}" ./test/chaos "${schedules[@]}"
 [ -z "$all" ] || part "schedules replay exactly" tended "${plain[@]}" ./test/chaos -seeds 50 -run TestASeedReplaysExactly
 part "demo" tended make --no-print-directory demo
 part "unit tests" outcome units
 
 if [ -z "$all" ]; then
     part "unit tests where goroutines meet, with the race detector" outcome meet
-    part "the long ones of them, without it" tended "${plain[@]}" -run "$long" $(grep -E "$meet" <<<"$units")
     if [ -n "$root" ]; then
         part "the main job with real guests" outcome libvirt
         part "the agents and a takeover with the real Pacemaker and the real Nova" outcome main
