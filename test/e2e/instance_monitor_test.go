@@ -19,6 +19,7 @@ func TestInstanceMonitor(t *testing.T) {
 	for _, host := range lab.Hypervisors {
 		c.startInstanceMonitor(host)
 	}
+	c.setParameter("metrics", "127.0.0.1:9817")
 	c.setParameter("restart_rules", "leave name:no-rule, restart all")
 	c.setParameter("instance_monitor", "yes")
 	c.scenario("moves page nobody", movesPageNobody)
