@@ -93,6 +93,15 @@ printf '[Service]\nExecStart=/bin/true\n' >/etc/systemd/system/nova-compute.serv
 systemd-analyze verify nova-compute.service 2>"$tmp/verify" || { cat "$tmp/verify"; fail "systemd does not take the drop-in"; }
 ! grep -q nova-evac "$tmp/verify" || fail "$(cat "$tmp/verify")"
 
+echo "== the instance monitor is left to the operator"
+monitor=nova-evac-instance-monitor.service
+[ "$(systemctl is-enabled $monitor)" = disabled ] || fail "the package has enabled $monitor"
+systemd-analyze verify --man=no $monitor >"$tmp/verify" 2>&1 || fail "$(cat "$tmp/verify")"
+! grep -q $monitor "$tmp/verify" || fail "$(cat "$tmp/verify")"
+systemctl enable $monitor 2>/dev/null
+dpkg --install "$packages"/nova-evac-compute_*.deb >/dev/null
+[ "$(systemctl is-enabled $monitor)" = enabled ] || fail "an upgrade has disabled $monitor"
+
 echo "== the gate makes no ordering cycle if Pacemaker starts nova-compute"
 printf '[Unit]\nWants=pacemaker.service pacemaker_remote.service libvirt-guests.service\n' >>/etc/systemd/system/nova-compute.service
 for unit in pacemaker_remote libvirt-guests; do printf '[Service]\nExecStart=/bin/true\n' >/etc/systemd/system/$unit.service; done

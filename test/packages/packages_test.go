@@ -416,6 +416,7 @@ var (
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evac-gate -> ../../../../sbin/nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-instance-monitor.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/pacemaker_remote.service.d/nova-evac-depart.conf",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer -> " +
 			"../nova-evac-announce-gate.timer",

@@ -12,7 +12,7 @@ description: |-
   evacuate the instances of fenced OpenStack compute hosts: the gate
   Keeps nova-compute on a fenced host from starting until its instances have
   moved, and keeps Pacemaker from fencing a host that reboots or shuts down.
-  Contains systemd drop-ins and the resource agent
+  Contains systemd drop-ins, the instance monitor's unit and the resource agent
   ocf:openstack:nova-evac-gate. Install it on all compute hosts.
 umask: 0o022
 contents:
@@ -24,6 +24,7 @@ contents:
   - {src: nova-evac-announce-gate.service, dst: /usr/lib/systemd/system/nova-evac-announce-gate.service, file_info: {mode: 0o644}}
   - {src: nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/nova-evac-announce-gate.timer, file_info: {mode: 0o644}}
   - {src: ../nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer, type: symlink, file_info: {mode: 0o777}}
+  - {src: nova-evac-instance-monitor.service, dst: /usr/lib/systemd/system/nova-evac-instance-monitor.service, file_info: {mode: 0o644}}
   - {src: nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-evac-restart@.service, file_info: {mode: 0o644}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-compute.service.wants/nova-evac-restart@nova-compute.service, type: symlink, packager: deb, file_info: {mode: 0o777}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/openstack-nova-compute.service.wants/nova-evac-restart@openstack-nova-compute.service, type: symlink, packager: rpm, file_info: {mode: 0o777}}
