@@ -90,8 +90,8 @@ func (conn connections) machineOf(ctx context.Context, h losthosts.HostState) (s
 		return h.Node, nil
 	}
 	hypervisor, err := conn.nova.Hypervisor(ctx, h.Service.Host)
-	if ip, invalid := netip.ParseAddr(hypervisor.Address); invalid != nil || ip.IsLoopback() || ip.IsUnspecified() {
-		return h.Node, err // at such an address a controller would find its own monitor
+	if !hypervisor.HasOwnAddress() {
+		return h.Node, err
 	}
 	return hypervisor.Address, err
 }

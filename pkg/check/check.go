@@ -125,6 +125,10 @@ const (
 	// Health: a name in health_attributes that no node has, or that no resource sets; a [probe](../health.md) that is
 	// paused or failing, or can get its host fenced.
 	Health Topic = "health"
+	// Monitors: with instance_monitor, a connected host whose instance monitor does not run, cannot be reached, has
+	// another key, or gets no answer from libvirt; restart_rules without instance_monitor. The check asks each monitor
+	// from this machine.
+	Monitors Topic = "instance-monitor"
 	// Resources: an address or a service of the controllers that may also run on compute hosts.
 	Resources Topic = "resources"
 	// Heartbeats: nova-compute services without a recent heartbeat.
@@ -159,7 +163,7 @@ const (
 var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Stonith, Quorum, CIB, Hook, Level, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect, Patching, Masakari,
-	Disarmed, Unmanaged, Resources, Health,
+	Disarmed, Unmanaged, Resources, Health, Monitors,
 	Names, Hosts, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
 }
 
@@ -182,6 +186,8 @@ type Facts struct {
 	Cluster *Cluster
 	Cloud   *Cloud
 	Queues  *RPCQueues
+	// Monitors is nil unless instance_monitor is set, and the cluster has responded.
+	Monitors *InstanceMonitors
 	// CIBErr is why the cluster or the records could not be read, or nil.
 	CIBErr  error
 	Records []cib.Stored
@@ -300,6 +306,7 @@ func Findings(f Facts) []Finding {
 	ck.checkUnrecordedHosts(f)
 	ck.checkServices(f)
 	ck.checkQueues(f)
+	ck.checkMonitors(f)
 	ck.checkMasakari(f, h)
 	ck.checkRules(f)
 	ck.checkInstances(f)

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -236,6 +237,9 @@ func TestFindings(t *testing.T) {
 			nil, []string{"hint patching "}},
 		{"the supervisors have no access to RabbitMQ", nil, func(f *Facts) { f.Queues = &RPCQueues{} },
 			[]string{"hint queues "}},
+		{"an instance monitor does not run", nil, func(f *Facts) {
+			f.Monitors = &InstanceMonitors{Errs: map[string]error{"compute-1": instancemonitor.ErrRefused}}
+		}, []string{"warning instance-monitor compute-1"}},
 		// The death of a controller.
 		{"one supervisor of this version does not outlive its controller", nil, func(f *Facts) {
 			f.Cluster.Versions["ctl1"], f.Cluster.Versions["ctl2"] = "0.1.0", "0.1.0"

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -75,6 +76,9 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	facts.Cloud = &cloud
 	hypervisors := nova.WithoutIronic(cloud.Services.Value, cloud.Placement.Value.Hypervisors)
 	facts.Queues = new(InspectQueues(ctx, c.Config.TransportURLFiles, hypervisors))
+	if facts.Supervisor.InstanceMonitor && facts.Cluster != nil {
+		facts.Monitors = new(askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(facts)))
+	}
 	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
 }

@@ -3,6 +3,7 @@ package nova
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -22,6 +23,13 @@ type Hypervisor struct {
 	Type string
 	// Address is the host's IP address: my_ip in its nova.conf.
 	Address string
+}
+
+// HasOwnAddress reports whether Address leads to this host from another machine. A loopback address would lead to the
+// machine that connects.
+func (h Hypervisor) HasOwnAddress() bool {
+	ip, err := netip.ParseAddr(h.Address)
+	return err == nil && !ip.IsLoopback() && !ip.IsUnspecified()
 }
 
 // SupportsEvacuation reports whether the hypervisor's driver can evacuate instances (supports_evacuate of each
