@@ -1,12 +1,18 @@
 #!/bin/bash
-# customize.sh - add Ansible, Podman and a container image to a machine's image; image.sh runs it in that root, with
-# Debian's archive in /srv/archive. The container image is the machine's own root with the cluster's daemons. Like
+# customize.sh - add Ansible, libvirt, Podman and a container image to a machine's image; image.sh runs it in that root,
+# with Debian's archive in /srv/archive. The container image is the machine's own root with the cluster's daemons. Like
 # Kolla's, it has no fence agent and no crmsh. Docker and more fence agents can be installed.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
 archive=(-qq -o Dir::Etc=/srv/archive/etc/apt -o Dir::State::lists=/srv/archive/var/lib/apt/lists)
 export APT_CONFIG=/srv/archive/etc/apt/apt.conf.d/90machine
 printf '#!/bin/sh\nexit 101\n' | install /dev/stdin /usr/sbin/policy-rc.d
+
+# The instance monitors need a libvirtd. It has no guests, and its sockets start it only on the machines that are asked.
+install_libvirt() {
+    apt-get "${archive[@]}" install -y --no-install-recommends libvirt-daemon-system >/dev/null
+    rm /etc/systemd/system/multi-user.target.wants/{libvirtd,libvirt-guests}.service
+}
 
 # offer PACKAGE...: add packages to the machines' own repository, with the dependencies that are not installed.
 offer() {
@@ -35,6 +41,7 @@ apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-
 tar -c -C /srv/container . |
     podman --root /srv/store --storage-driver overlay --cgroup-manager cgroupfs --events-backend none import \
         --change 'ENTRYPOINT ["dumb-init", "--single-child", "--"]' - registry.example.org/hacluster-pacemaker:1
+install_libvirt
 offer docker.io docker-cli
 rm -rf /srv/container /usr/sbin/policy-rc.d
 apt-get clean
