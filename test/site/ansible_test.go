@@ -31,6 +31,9 @@ func TestAnsible(t *testing.T) {
 		{"a dry run on bare machines", dryRunOnBareMachines, nil},
 		{"install", installByPlaybook, nil},
 		{"a second run", runAgain, nil},
+		{"faults of the instance monitors", breakMonitors("/etc/pacemaker/authkey"), nil},
+		{"the package and the instance monitor", reinstallMonitor, nil},
+		{"the instance monitors follow their parameter", switchMonitors, nil},
 		{"monitoring", monitorWith("/etc/prometheus/scrape.d/nova-evac.yml", "/etc/prometheus/rules.d/nova-evac.yml"), nil},
 		{"power cut", powerCut, []string{"compute-2"}},
 		{"patch", patchAll, nil},
@@ -161,6 +164,7 @@ func installByPlaybook(s *site) {
 	_, findings, _ := strings.Cut(s.playbook("install"), "Show its warnings")
 	s.Log(findings)
 	s.expectRecommended()
+	s.expectMonitorsOn()
 }
 
 // expectRecommended checks the parts of the recommended configuration.
@@ -310,6 +314,7 @@ func uninstallByPlaybook(s *site) {
 }
 
 func (s *site) expectNothingInstalled() {
+	s.expectNoMonitor(s.novaHosts...)
 	s.run("ctl1", `! cibadmin --query --scope configuration | grep -E 'fence[-_]nova|nova-evacuate|nova-evac-alert|stonith-action'`)
 	for _, node := range slices.Concat(controllers, computes, []string{deployer}) {
 		if out := s.run(node, `find /etc /usr /opt /var/lib/grafana -name '*nova[-_]evac*' -not -type d 2>/dev/null || :`); out != "" {
@@ -341,6 +346,8 @@ func upgradePackages(s *site) {
 	if after := cluster(); after != before {
 		s.Errorf("the cluster was\n%s\nand is now\n%s", before, after)
 	}
+	s.expectNoMonitor(computes...)
+	s.awaitMonitorFindings()
 	s.follow(s.manual.exposeMetrics) // the old supervisors would refuse that
 	s.expectRecommended()
 }

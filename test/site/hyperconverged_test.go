@@ -40,6 +40,7 @@ func runHyperconverged(t *testing.T, prepare step) {
 		{"install", func(s *site) {
 			s.playbook("install")
 			s.expectRecommended()
+			s.expectMonitorsOn()
 		}, nil},
 		{"a second run", func(s *site) { s.expectNoChange("install") }, nil},
 		{"patch", patchMember, nil},

@@ -30,6 +30,7 @@ func TestAnsibleUnderKolla(t *testing.T) {
 		{"a cloud with Kolla's cluster", deployKolla, nil},
 		{"install", installByPlaybook, nil},
 		{"a second run", runAgain, nil},
+		{"faults of the instance monitors", breakMonitors("/etc/kolla/hacluster-pacemaker-remote/authkey"), nil},
 		{"monitoring", monitorWith("/etc/kolla/config/prometheus/prometheus.yml.d/nova-evac.yml",
 			"/etc/kolla/config/prometheus/nova-evac.rules"), nil},
 		{"power cut", powerCut, []string{"compute-2"}},
@@ -62,10 +63,13 @@ func (s *site) prepareKolla(engine string, machines []string) {
 		s.runOnAll(machines, "kolla/install-docker.sh")
 	}
 	s.share("corosync.sh", strings.Split(s.adapt(s.manual.configureCluster), "\ncorosync-keygen")[0])
-	s.runOnAll(machines, `mkdir -p /etc/kolla/{corosync,pacemaker}
+	s.runOnAll(machines, `mkdir -p /etc/kolla/corosync
 		sed s,/etc/corosync,/etc/kolla/corosync, corosync.sh | sh
-		seq 300 | tee /etc/kolla/corosync/authkey >/etc/kolla/pacemaker/authkey
-		chmod 400 /etc/kolla/corosync/authkey`)
+		seq 300 | install -m 0400 /dev/stdin /etc/kolla/corosync/authkey
+		case $(hostname) in
+		ctl*) seq 300 | install -D -m 0644 /dev/stdin /etc/kolla/hacluster-pacemaker/authkey;;
+		*) seq 300 | install -D -m 0600 /dev/stdin /etc/kolla/hacluster-pacemaker-remote/authkey;;
+		esac`)
 	s.runOnAll(controllers, `for tool in attrd_updater cibadmin crm_attribute crm_mon crm_resource stonith_admin; do
 			printf '#!/bin/sh\n[ -z "$SSH_CONNECTION" ] && exec `+engine+` exec hacluster_pacemaker %s "$@"\n' $tool |
 				install /dev/stdin /usr/sbin/$tool
@@ -215,8 +219,11 @@ func upgradeProgram(s *site) {
 	s.runOnAll(slices.Concat(controllers, computes), "install old-nova-evac /opt/nova-evac/nova-evac")
 	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone")
 	s.awaitOldSupervisors()
-	before := s.containerOf("ctl1", "hacluster_pacemaker")
+	before, monitor := s.containerOf("ctl1", "hacluster_pacemaker"), s.monitorPID("compute-1")
 	s.playbook("install")
+	if s.monitorPID("compute-1") == monitor {
+		s.Error("the upgrade has not restarted the instance monitor")
+	}
 	if s.containerOf("ctl1", "hacluster_pacemaker") != before {
 		s.Error("the upgrade has restarted Pacemaker")
 	}

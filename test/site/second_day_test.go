@@ -161,6 +161,7 @@ func removeByPlaybook(s *site) {
 	s.expectFailure(remove("ctl2"), "The controller ctl2 is online")
 	s.migrateAll("compute-3", "compute-2")
 	s.playbook(remove("compute-3"))
+	s.expectNoMonitor("compute-3")
 	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-3:") }, "")
 	s.run("ctl1", `! cibadmin --query --scope configuration | grep compute-3
 		! grep -r redfish-secret /etc/nova-evac

@@ -37,6 +37,8 @@ remove_node: {description: The commands that remove I(node)., type: list, return
 remove_node_devices: {description: Those that delete its levels and our devices for it., type: list, returned: success}
 versions: {description: The versions of the supervisors., type: list, returned: success}
 clones: {description: The supervisors' resources., type: list, returned: success}
+has_supervisor: {description: Whether any resource evacuates hosts., type: bool, returned: success}
+instance_monitor: {description: Whether the supervisors ask the instance monitors., type: bool, returned: success}
 resources: {description: All resources of nova-evac., type: list, returned: success}
 remove_devices: {description: Those that delete the collection's fence devices., type: list, returned: success}
 unhook: {description: The commands that take nova-evac out of the fencing., type: list, returned: success}
@@ -49,6 +51,7 @@ remove: {description: Those that delete its stopped resources., type: list, retu
 
 OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience")
 NO_SUCH_ATTRIBUTE = 78
+YES = ("1", "yes", "on", "true")  # as in pkg/config/values.go
 # These may run on compute hosts: the probes that pkg/cibconfig/probes.go knows, and our own, which setup places.
 UNCONFINED = ("ping", "pingd", "ethmonitor", "storage-mon", "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART",
               "nova-evacuate", "nova-evac-gate", "NovaEvacuate")
@@ -75,6 +78,16 @@ def resources_of(config: ElementTree.Element, agents: tuple[str, ...]) -> list[s
     """Returns the primitives of these agents, or their clones. A group may have other members, and is left out."""
     return [top.attrib["id"] for top in config.iterfind("resources/*")
             if any(p.get("type") in agents for p in [top, *(top.findall("primitive") if top.tag == "clone" else [])])]
+
+
+def supervisors(config: ElementTree.Element) -> list[ElementTree.Element]:
+    """Returns their primitives, also in a group or under the name of the older agent."""
+    return [p for p in config.iter("primitive") if p.get("type") in ("nova-evacuate", "NovaEvacuate")]
+
+
+def asks_instance_monitors(config: ElementTree.Element) -> bool:
+    return any(pair.get("value", "").strip().lower() in YES for p in supervisors(config)
+               for pair in p.iterfind("instance_attributes/nvpair[@name='instance_monitor']"))
 
 
 def ban_from_remote_nodes(resource: str) -> ElementTree.Element:
@@ -185,6 +198,8 @@ def main() -> None:
         remove_node_devices=remove_node_devices(config, node, devices),
         versions=sorted(set(re.findall(r'value="([^"]+)"', versions)) - {"(null)"}),
         clones=resources_of(config, ("nova-evacuate",)),
+        has_supervisor=bool(supervisors(config)),
+        instance_monitor=asks_instance_monitors(config),
         resources=resources,
         confine=confine(config),
         unhook=unhook(config),

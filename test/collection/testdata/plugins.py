@@ -6,7 +6,7 @@ from xml.etree.ElementTree import fromstring
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.nova_evac.ha.plugins.filter import site
-from ansible_collections.nova_evac.ha.plugins.modules import fencing
+from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing
 
 A, B = "4c4c4544-0032-3510-8051-b7c04f4e5a32", "30373237-3132-584d-5131-333032584b4a"
 
@@ -107,6 +107,24 @@ class Filters(unittest.TestCase):
         known = ["nova_evac_bmc", "nova_evac_bmc_username", "nova_evac_parameters"]
         found = site.unknown_variables(["nova_evac_bmc", "nova_evac_bmc_user", "nova_evac_parameter", "other"], known)
         self.assertEqual([text.split()[-1] for text in found], ["nova_evac_bmc_username?", "nova_evac_parameters?"])
+
+
+class Supervisors(unittest.TestCase):
+    def test_whether_the_site_exists_and_asks_the_monitors(self):
+        def primitive(agent, name="instance_monitor", value="yes"):
+            return (f'<primitive type="{agent}"><instance_attributes><nvpair name="{name}" value="{value}"/>'
+                    '</instance_attributes></primitive>')
+
+        for resources, exists, asks in [
+            (primitive("remote"), False, False),
+            (primitive("nova-evacuate", "refence"), True, False),
+            (primitive("nova-evacuate", value="False"), True, False),
+            (f'<clone>{primitive("nova-evacuate", value="True")}</clone>', True, True),
+            (f'<clone><group>{primitive("NovaEvacuate", value="1")}</group></clone>', True, True),
+        ]:
+            config = fromstring(f"<configuration><resources>{resources}</resources></configuration>")
+            self.assertEqual((bool(cluster_info.supervisors(config)), cluster_info.asks_instance_monitors(config)),
+                             (exists, asks), resources)
 
 
 unittest.main()

@@ -43,7 +43,7 @@
              + (['--transport-url-file=/etc/nova-evac/transport.conf'] if nova_evac_transport_url is defined else []) }}
         nova_evac_set: >-
           {{ ({'log_file': '/var/log/kolla/hacluster/nova-evac.log'} if nova_evac_under_kolla else {})
-             | combine(nova_evac_parameters) }}
+             | combine({} if nova_evac_cluster.has_supervisor else {'instance_monitor': 'yes'}, nova_evac_parameters) }}
   rescue:
     - name: Say what the failure means
       ansible.builtin.fail:

@@ -44,6 +44,9 @@
   changed_when: false
   when: nova_evac_is_compute
 
+- name: Have the instance monitors follow their parameter
+  ansible.builtin.import_tasks: instance_monitor.yml
+
 - name: Look at the NFS mounts
   ansible.builtin.include_tasks: nfs.yml
   when: nova_evac_is_compute

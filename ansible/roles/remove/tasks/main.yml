@@ -81,6 +81,10 @@
        else ['nova-compute', 'pacemaker_remote'] }}
   when: nova_evac_machine.node == nova_evac_remove and not nova_evac_is_controller
 
+- name: Stop its instance monitor for good
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: no_instance_monitor}
+  when: nova_evac_machine.node == nova_evac_remove and not nova_evac_is_controller
+
 # setup keeps the fencing of a host that Nova still has.
 - name: Delete its service in Nova
   nova_evac.ha.nova: {login: "{{ nova_evac_login }}", delete: "{{ nova_evac_remove }}"}

@@ -23,6 +23,9 @@
   become: false
   run_once: true
 
+- name: Disable the instance monitor
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: no_instance_monitor}
+
 - name: Stop the units
   ansible.builtin.command: systemctl stop nova-evac-*  # noqa: command-instead-of-module
   changed_when: false

@@ -46,7 +46,7 @@
     - name: Run Pacemaker
       ansible.builtin.command: >-
         /mnt/kolla/container.sh hacluster_pacemaker {{ hacluster_pacemaker_image }}:1 {{ setting }} 'pacemakerd -f'
-        --env PCMK_logfile=/var/log/kolla/hacluster/pacemaker.log --volume /etc/kolla/pacemaker:/etc/pacemaker:ro
+        --env PCMK_logfile=/var/log/kolla/hacluster/pacemaker.log --volume /etc/kolla/hacluster-pacemaker:/etc/pacemaker:ro
         --volume hacluster_pacemaker:/var/lib/pacemaker
         {{ hacluster_pacemaker_extra_volumes | map('regex_replace', '^', '--volume ') | join(' ') }}
       when: is_controller
@@ -54,7 +54,8 @@
     - name: Run pacemaker_remote
       ansible.builtin.command: >-
         /mnt/kolla/container.sh hacluster_pacemaker_remote {{ kolla_image }} {{ setting }}
-        'pacemaker-remoted -l /var/log/kolla/hacluster/pacemaker-remoted.log' --volume /etc/kolla/pacemaker:/etc/pacemaker:ro
+        'pacemaker-remoted -l /var/log/kolla/hacluster/pacemaker-remoted.log'
+        --volume /etc/kolla/hacluster-pacemaker-remote:/etc/pacemaker:ro
       when: not is_controller
 
     - name: Disable fencing
