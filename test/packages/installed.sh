@@ -145,7 +145,7 @@ open   openstack-nova-compute active     enabled   2
 open   openstack-nova-compute inactive   disabled  1
 closed openstack-nova-compute inactive   disabled  2
 END
-rmdir /run/systemd/system
+rm -r /run/systemd/system
 
 echo "== removed"
 systemctl enable nova-evac-check.timer 2>/dev/null

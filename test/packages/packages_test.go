@@ -375,6 +375,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/health.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/how-it-works.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/installing.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/instance-monitor.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/limits.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/monitoring.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/monitoring/nova-evac-dashboard.json",
