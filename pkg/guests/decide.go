@@ -54,6 +54,7 @@ const (
 	operationFollowed
 	tooOld
 	wasPaused
+	wasToStop
 	watchdog
 	hadSecondGuest
 	mayHaveGuest
@@ -116,8 +117,16 @@ func (f facts) isOver(h *host) bool {
 	case f.server.VMState != "stopped":
 		return false
 	}
-	n := slices.IndexFunc(f.actions, history.SetsPower)
+	// A rebuild leaves a stopped instance stopped, which its user need not have meant.
+	n := slices.IndexFunc(f.actions, func(a nova.Action) bool { return history.SetsPower(a) && a.Name != "rebuild" })
 	return n >= 0 && !isStopByNova(f.actions[n]) && !isRestart(f.actions, n)
+}
+
+// endsWithUsersStop reports whether the last request for a power state is a user's stop. The guest may have run all the
+// same: the request can be lost with its host, and an evacuation then starts the instance.
+func endsWithUsersStop(actions []nova.Action) bool {
+	n := slices.IndexFunc(actions, history.SetsPower)
+	return n >= 0 && actions[n].Name == "stop" && !actions[n].ByNova
 }
 
 // checkInstance requires that Nova has stopped the instance because of the crash, and that nothing has happened since.
@@ -135,6 +144,8 @@ func (m *memory) checkInstance(h *host, c *crash) verdict {
 		return because(operationFollowed)
 	case history.ReadPower(f.actions[1:], history.FencingTime{}).Wanted == history.Paused:
 		return because(wasPaused)
+	case endsWithUsersStop(f.actions[1:]):
+		return because(wasToStop)
 	case f.watchdogPowersOff:
 		return because(watchdog)
 	case len(restartsSince(f.actions, stoppedAt.Add(-limitWindow))) >= maxPerInstance:

@@ -99,7 +99,14 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.StartBehindNova(id, "a")
 		})},
 		"its user shelves it": {want: isSilent, happen: afterStop(func(s *site, id string) { s.must(s.Shelve(id, "req-user")) })},
-		"Nova fails later":    {want: "(no route)", happen: afterStop(func(s *site, _ string) { s.novaErr = errors.New("no route") })},
+		"its user rebuilds it": {want: "another operation has followed", happen: afterStop(func(s *site, id string) {
+			s.must(s.Rebuild(id, "req-user"))
+		})},
+		"its user's stop was lost": {want: "had asked to stop it", happen: after(func(s *site, id string) {
+			s.must(s.Stop(id, "req-user"))
+			s.must(s.ResetState(id, "active", ""))
+		})},
+		"Nova fails later": {want: "(no route)", happen: afterStop(func(s *site, _ string) { s.novaErr = errors.New("no route") })},
 		"a task is stuck": {want: "has not ended", happen: afterStop(func(s *site, id string) {
 			s.must(s.Migrate(id, "b", "req-user"))
 			s.must(s.ChangeHost("a", novasim.HostChange{Compute: "kill"}))

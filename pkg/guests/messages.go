@@ -113,7 +113,7 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 	case startFailed:
 		why, action = "its start has failed", showIt
 	case requestFailed:
-		why = "Nova has not carried out its start"
+		why = "the request to start it has not taken effect"
 		if c.requestErr != nil {
 			why += " (" + record.Foreign(c.requestErr.Error()) + ")"
 		}
@@ -151,6 +151,8 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 		why = "the crash was more than an hour ago"
 	case wasPaused:
 		why = "its user had paused it"
+	case wasToStop:
+		why = "its user had asked to stop it"
 	case watchdog:
 		why = "its watchdog may have powered it off, which looks like a crash"
 	case crashLoop:
