@@ -22,14 +22,13 @@ func instanceMonitorCommand() *cli.Command {
 		Usage: "report this host's libvirt domains to the supervisors",
 		Description: "Answers on TCP port " + instancemonitor.Port + " with the ID and the state of each domain, to " +
 			"clients that have Pacemaker's key.\nIt changes nothing. The supervisors ask it if instance_monitor=yes is set.",
-		Flags: []cli.Flag{
+		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "address", Usage: "listen only at this `IP` address (default: all)"},
 			&cli.StringFlag{Name: "key-file", Usage: "`FILE` with the key of Pacemaker's remote connections",
 				Value: instancemonitor.DefaultKeyFile, EnvVars: []string{instancemonitor.KeyFileVariable}},
 			&cli.StringFlag{Name: "socket", Usage: "`PATH` of libvirt's read-only socket (default: that of libvirtd, " +
 				"or else of virtqemud)"},
-			&cli.BoolFlag{Name: "verbose", Usage: "log each refused client, and each failure of libvirt"},
-		},
+		}, parameterFlags("verbose")...),
 		Action: runInstanceMonitor,
 	}
 }

@@ -386,7 +386,8 @@ func TestBadParametersAreErrConfigured(t *testing.T) {
 	values := map[string]string{"auth_url": "", "state_dir": "here", "log_file": "log"}
 	wrong := map[config.Kind]string{config.YesNo: "perhaps", config.Number: "0", config.Seconds: "soon",
 		config.OneOf: "sideways", config.SomeOf: "sideways", config.Attributes: "storage=0",
-		config.Address: "0.0.0.0:80", config.URL: "here", config.Rules: "leave", config.Tiers: "here", config.Command: "here"}
+		config.Address: "0.0.0.0:80", config.URL: "here", config.Rules: "leave", config.Tiers: "here", config.Command: "here",
+		config.Restarts: "evacuate all"}
 	for _, p := range agents.Supervisor.Parameters {
 		value, can := wrong[p.Kind]
 		switch {

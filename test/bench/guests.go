@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/guests"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
@@ -102,9 +103,12 @@ func watchHosts(ctx context.Context, key string, hosts int) error {
 		return report, err
 	}
 	baseline := cpuPerCall(func() {
+		var group errgroup.Group
+		group.SetLimit(64) // as the watcher does
 		for _, h := range cloud.hosts {
-			_, _ = ask(ctx, h)
+			group.Go(func() error { _, err := ask(ctx, h); return err })
 		}
+		_ = group.Wait() // ask counts the failures
 	})
 	before := liveHeap()
 	watcher := guests.New(guests.Options{State: cloud, Ask: ask, Nova: cloud, Now: time.Now, Log: log})
