@@ -8,6 +8,7 @@
       - nova-evac*
       - pacemaker*
       - corosync
+      - crmsh
       - fence-agents*
       - ipmitool
   register: nova_evac_dpkg
