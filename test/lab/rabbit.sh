@@ -1,9 +1,15 @@
 #!/bin/bash
 # rabbit.sh - one RabbitMQ node beside novasim, at rabbit://guest:guest@cloud:5672/. It ends with the lab.
+# rabbit.sh ctl ARGUMENT... - rabbitmqctl on that node.
 # shellcheck source=test/lab/cluster/lib.sh
 . "$(dirname "$0")/cluster/lib.sh"
 need ""
 d=$DIR/rabbit
+if [ "${1:-}" = ctl ]; then
+    in_cloud env HOME="$d" RABBITMQ_CONF_ENV_FILE=/dev/null LC_ALL=C.UTF-8 \
+        /usr/lib/rabbitmq/bin/rabbitmqctl --node site@localhost --silent "${@:2}"
+    exit
+fi
 listens() { in_cloud bash -c ": </dev/tcp/$CLOUD_IP/5672" 2>/dev/null || { nap 1; false; }; }
 listens && exit
 mkdir -p "$d"

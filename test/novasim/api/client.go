@@ -92,6 +92,11 @@ func (c Client) RemoveFault(ctx context.Context, id int) error {
 // RevokeTokens invalidates every token that was given out so far.
 func (c Client) RevokeTokens(ctx context.Context) error { return c.post(ctx, "tokens/revoke", nil) }
 
+// ChangePassword changes the users' password, and invalidates their tokens.
+func (c Client) ChangePassword(ctx context.Context, password string) error {
+	return c.post(ctx, "password", object{"password": password})
+}
+
 func (c Client) post(ctx context.Context, path string, body any) error {
 	_, err := call[object](ctx, c, http.MethodPost, path, body)
 	return err

@@ -76,6 +76,12 @@ func (s *Server) controlRoutes() {
 		"POST /control/services/{host}": reading(func(r *http.Request, change nova.ServiceChange) (any, error) {
 			return object{}, s.cloud.SetService(r.PathValue("host"), change)
 		}),
+		// As Keystone does, it revokes the tokens too.
+		"POST /control/password": reading(func(_ *http.Request, change struct{ Password string }) (any, error) {
+			s.SetPassword(change.Password)
+			s.RevokeTokens()
+			return object{}, nil
+		}),
 		"POST /control/outage": reading(func(_ *http.Request, o novasim.Outage) (any, error) {
 			s.cloud.SetOutage(o)
 			return object{}, nil

@@ -14,6 +14,14 @@ install_libvirt() {
     rm /etc/systemd/system/multi-user.target.wants/{libvirtd,libvirt-guests}.service
 }
 
+# Debian 12 is here for its ansible-core, and runs no containers.
+if grep -q '^VERSION_ID="12"' /etc/os-release; then
+    apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-apt >/dev/null
+    install_libvirt
+    rm /usr/sbin/policy-rc.d
+    exec apt-get clean
+fi
+
 # offer PACKAGE...: add packages to the machines' own repository, with the dependencies that are not installed.
 offer() {
     mkdir -p /tmp/offer/partial
