@@ -184,9 +184,10 @@ func holdContainer(s *site) {
 	}
 	s.run("ctl1", "nova-evac setup --apply --yes --set refence=no; nova-evac status --wait-protected 5m")
 	hangRebuilds(true)
-	s.run("ctl1", "stonith_admin --fence "+host)
+	// After an operator's fencing, Pacemaker would fence it once more, and perhaps only when it is on again.
+	s.must(s.Power(s.Context(), "off", host))
 	s.awaitRecord(host, "to be evacuating", func(h status.Host) bool { return h.Phase == record.Evacuating })
-	s.run("ctl1", "crm_resource --wait --timeout 5min") // Pacemaker fences it once more
+	s.run("ctl1", "crm_resource --wait --timeout 5min")
 	s.must(s.Power(s.Context(), "on", host))
 	s.awaitWithin(5*time.Minute, "the gate to read the record", func() error {
 		_, err := s.try(host, "journalctl --boot --unit "+computeUnit+" | grep 'nova-evac admit "+host+"'")
