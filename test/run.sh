@@ -196,6 +196,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab ansible env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ans" "${site[@]}" -run '^TestAnsible$'
     lab kolla env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_kolla" "${site[@]}" -run '^TestAnsibleUnderKolla$'
     lab kolla-docker env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_dock" "${site[@]}" -run '^TestAnsibleUnderKolla$' -engine docker
+    lab ansible-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_a12" "${site[@]}" -run '^TestAnsibleOnDebian12$'
     lab second-day env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_day2" "${site[@]}" -run '^TestAnsibleOnTheSecondDay$'
     lab three env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_three" "${site[@]}" -run '^TestHyperconverged'
     lab boots env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_boots" "${site[@]}" -run '^TestBoots$'
@@ -218,6 +219,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: the Ansible collection on packages" outcome ansible
     part "Debian 13: the Ansible collection on containers of Kolla's shape" outcome kolla
     part "Debian 13: the same under Docker" outcome kolla-docker
+    part "Debian 12: the Ansible collection with ansible-core 2.14" outcome ansible-12
     part "Debian 13: other fence devices, mistakes, and replaced machines" outcome second-day
     part "Debian 13: three hyperconverged machines" outcome three
     part "Debian 13: an upgrade, and boots without an uptime" outcome boots

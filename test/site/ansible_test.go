@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -45,6 +46,33 @@ func TestAnsible(t *testing.T) {
 	})
 }
 
+// TestAnsibleOnDebian12 runs each playbook with the oldest ansible-core that the collection supports. Two of the
+// controllers also compute, beside the plain compute hosts.
+func TestAnsibleOnDebian12(t *testing.T) {
+	booted := bootImage(t, lab.Options{Suite: "bookworm", Deploy: true})
+	booted.novaHosts = slices.Concat(computes, controllers[:2])
+	runStepsAt(booted, []step{
+		{"a cloud without a cluster", startCloud, nil},
+		{"the collection", installCollectionForMixedSite, nil},
+		{"install", installByPlaybook, nil},
+		{"a second run", runAgain, nil},
+		{"passwords are rotated", rotateLogins, nil},
+		{"they are rotated while a controller is dead", rotateLoginsWithoutController, []string{"ctl3", "compute-1"}},
+		{"the controller is replaced under its name", replaceUnderItsName("ctl3"), nil},
+		{"patch stops at a host that stays away", patchSlowHost, nil},
+		{"patch is interrupted", interruptPatch, nil},
+		{"patch both kinds of host", patchBothKinds, nil},
+		{"a controller that computes is replaced", replaceComputingController, []string{"ctl2"}},
+		{"monitoring", monitorWith("/etc/prometheus/scrape.d/nova-evac.yml", "/etc/prometheus/rules.d/nova-evac.yml"), nil},
+		{"patch with migration", patchWithMigration, nil},
+		{"remove", removeEmptyHost, nil},
+		{"uninstall", func(s *site) {
+			s.playbook("uninstall")
+			s.expectNothingInstalled()
+		}, nil},
+	})
+}
+
 func installCollectionWithPackages(s *site) {
 	s.runLocally(`rm -f "$DIST"/*.{deb,rpm,gz}; make packages`, "DIST="+s.Shared())
 	s.installCollection("nova_evac_dist: /mnt")
@@ -67,11 +95,11 @@ func (s *site) editInventory(matches func(line string) bool, replacement string)
 // installCollection installs the archive in /mnt on the deployer, and writes the manual's inventory
 // there. variables replace its nova_evac_dist.
 func (s *site) installCollection(variables ...string) {
-	s.must(s.StartRabbit(s.Context()))
+	s.startBroker()
 	inventory := strings.NewReplacer(
 		"nova_evac_dist: /usr/src/nova-evac/dist", strings.Join(variables, "\n    "),
 		`"{{ vault_openstack_password }}"`, lab.Password, `"{{ vault_bmc_password }}"`, lab.Password,
-		`"{{ vault_transport_url }}"`, lab.RabbitURL, "prometheus-1", deployer,
+		`"{{ vault_transport_url }}"`, transportURL(lab.Password), "prometheus-1", deployer,
 	).Replace(s.adapt(s.manual.inventory))
 	for _, node := range slices.Concat(controllers, computes) {
 		bmc := strings.Replace(forNode(node, "ip=ipmi-compute-1.example.org"), "ip=bmc ipport=", "bmc, nova_evac_bmc_port: ", 1)
@@ -142,7 +170,7 @@ func (s *site) expectFailure(playbook, why string) string {
 
 var (
 	changes = regexp.MustCompile(`changed=[1-9]`)
-	secrets = regexp.MustCompile(`\b` + lab.Password + `\b|guest:guest|mistyped`)
+	secrets = regexp.MustCompile(`\b` + lab.Password + `\b|mistyped`)
 )
 
 func (s *site) expectNoChange(playbook string) {
@@ -175,9 +203,9 @@ func (s *site) expectRecommended() {
 		crm configure show nova-evacuate >/dev/null
 		crm_resource --resource nova-evacuate --get-parameter transport_url_file
 		version=$(nova-evac version | cut -d ' ' -f 2)
-		for attribute in nova-evac-version nova-evac-gate-version; do
-			test "$(attrd_updater --name $attribute --all --query | grep --count --fixed-strings "\"$version\"")" = 3
-		done`)
+		count() { attrd_updater --name $1 --all --query | grep --count --fixed-strings "\"$version\""; }
+		test "$(count nova-evac-version)" = 3
+		test "$(count nova-evac-gate-version)" = `+strconv.Itoa(len(s.novaHosts)))
 	s.addInstances(novasim.Batch{Host: s.novaHosts[2], FromImage: true})
 	if plan := s.run("ctl1", "nova-evac plan "+s.novaHosts[2]); !strings.Contains(plan, "a host that shares its disk") {
 		s.Errorf("the instance with a local disk would not stay in its aggregate:\n%s", plan)

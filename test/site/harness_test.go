@@ -47,6 +47,8 @@ type site struct {
 	cutsBefore map[string]int
 	// novaHosts are the compute hosts with which the cloud begins.
 	novaHosts []string
+	// dead is the controller that this step has destroyed.
+	dead string
 	// packagesOf is the source tree whose packages this step builds, if not the working tree.
 	packagesOf string
 }
@@ -192,7 +194,8 @@ func (s *site) awaitScript(what, node, script string) {
 // awaitIdle waits until these hosts are online, and Pacemaker has nothing left to do.
 func (s *site) awaitIdle(hosts ...string) {
 	s.Helper()
-	s.must(s.WaitOnline(s.Context(), slices.Concat(controllers, hosts)...))
+	nodes := slices.DeleteFunc(slices.Concat(controllers, hosts), func(node string) bool { return node == s.dead })
+	s.must(s.WaitOnline(s.Context(), nodes...))
 	s.run("ctl1", "crm_resource --wait --timeout 5min")
 }
 

@@ -14,8 +14,7 @@ import (
 // TestHyperconverged runs the playbooks on three machines that are both controllers and compute hosts.
 func TestHyperconverged(t *testing.T) {
 	runHyperconverged(t, step{"three bare machines", func(s *site) {
-		s.newCloud()
-		s.runOnAll(controllers, "apt install nova-compute; systemctl is-active nova-compute")
+		startCloud(s)
 		installCollectionWithPackages(s)
 		s.makeInventoryHyperconverged("hacluster-remote")
 	}, nil})
@@ -56,6 +55,19 @@ func runHyperconverged(t *testing.T, prepare step) {
 func (s *site) makeInventoryHyperconverged(group string) {
 	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-") && strings.Contains(line, "bmc") }, "")
 	s.editInventory(func(line string) bool { return line == "hacluster-remote:" }, group+":\n  children: {hacluster: }")
+}
+
+// installCollectionForMixedSite puts the controllers that compute in both groups.
+func installCollectionForMixedSite(s *site) {
+	installCollectionWithPackages(s)
+	s.editInventory(func(line string) bool { return line == "monitoring:" }, "    ctl1:\n    ctl2:\nmonitoring:")
+}
+
+func patchBothKinds(s *site) {
+	boots := s.bootTimes()
+	s.expectNoEvacuation(func() { s.playbook("patch --limit ctl1,compute-2", s.expectDownAtMost(1)) })
+	s.must(s.allRun())
+	s.expectRebooted(boots, "ctl1", "compute-2")
 }
 
 // patchMember reboots the controller that otherwise runs the playbooks' commands.

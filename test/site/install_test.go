@@ -12,7 +12,7 @@ import (
 
 func startCloud(s *site) {
 	s.newCloud()
-	s.runOnAll(computes, "apt install nova-compute; systemctl is-active nova-compute")
+	s.runOnAll(s.novaHosts, "apt install nova-compute; systemctl is-active nova-compute")
 }
 
 func buildCluster(s *site) {

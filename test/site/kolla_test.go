@@ -33,6 +33,7 @@ func TestAnsibleUnderKolla(t *testing.T) {
 		{"faults of the instance monitors", breakMonitors("/etc/kolla/hacluster-pacemaker-remote/authkey"), nil},
 		{"monitoring", monitorWith("/etc/kolla/config/prometheus/prometheus.yml.d/nova-evac.yml",
 			"/etc/kolla/config/prometheus/nova-evac.rules"), nil},
+		{"passwords are rotated", rotateLogins, nil},
 		{"power cut", powerCut, []string{"compute-2"}},
 		{"a plain run of kolla-ansible", runKollaPlainly, nil},
 		{"reconfigure", reconfigure, nil},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // TestAnsibleOnTheSecondDay gives each compute host another kind of fencing, makes an operator's mistakes, and replaces
@@ -169,12 +170,65 @@ func removeByPlaybook(s *site) {
 	s.expectNothingToSetUp()
 }
 
+func removeEmptyHost(s *site) {
+	const host = "compute-2"
+	s.playbook(strings.Replace(s.manual.removeHost, "compute-3", host, 1))
+	s.editInventory(func(line string) bool { return strings.Contains(line, host+":") }, "")
+	s.run("ctl1", "! cibadmin --query --scope configuration | grep "+host)
+	s.run(host, "apt purge nova-evac-compute nova-evac-common")
+	s.expectNothingToSetUp()
+}
+
+// destroy cuts the power of a machine, which then never boots again, and waits until the cluster has fenced it.
+func (s *site) destroy(node string) {
+	s.Helper()
+	_, err := s.SlowFirmware(node, 24*time.Hour) // its fencing powers it on again
+	s.must(err)
+	s.must(s.Power(s.Context(), "off", node))
+	s.must(s.WaitFenced(s.Context(), node))
+	s.dead = node
+}
+
+// replaceUnderItsName follows the manual: for a new machine with the same name and address, just run install.
+func replaceUnderItsName(node string) func(*site) {
+	const keys = "cksum /etc/corosync/{authkey,corosync.conf} /etc/pacemaker/authkey"
+	const files = keys + "; find /etc/nova-evac -type f -exec cksum {} + | sort"
+	return func(s *site) {
+		before := s.run("ctl1", files)
+		s.runLocally("test/lab/systemd/replace.sh " + node)
+		s.dead = ""
+		s.awaitBoot(node)
+		s.run(node, "test ! -e /etc/corosync -a ! -e /etc/nova-evac")
+		if slices.Contains(s.novaHosts, node) {
+			// The lab tells novasim of a controller's power only while that has nova-compute.
+			s.must(s.cloud.ChangeHost(s.Context(), node, novasim.HostChange{Power: "on", Compute: "held"}))
+			s.run(node, "apt install nova-compute; systemctl is-active nova-compute")
+		}
+		s.playbook("install")
+		for _, controller := range controllers {
+			if after := s.run(controller, files); after != before {
+				s.Errorf("the keys and secrets were\n%s\nand %s has\n%s", before, controller, after)
+			}
+		}
+		s.run(node, "systemctl is-enabled corosync pacemaker; corosync-quorumtool | grep -x 'Total votes: *3'")
+		s.expectRecommended()
+	}
+}
+
+func replaceComputingController(s *site) {
+	const host = "ctl2"
+	s.addInstances(batchOn(host))
+	s.destroy(host)
+	s.awaitWithin(5*time.Minute, "its instances to run elsewhere", s.allRun)
+	s.awaitHost(host, "to be powered on in vain", func(h novasim.HostState) bool { return h.Power == "on" })
+	replaceUnderItsName(host)(s)
+	s.awaitService(host)
+	s.awaitInstances()
+}
+
 func rotateWithoutController(s *site) {
 	s.expectFailure(s.manual.installWithout, "ctl3 is online")
-	_, err := s.SlowFirmware("ctl3", 24*time.Hour) // its fencing powers it on again
-	s.must(err)
-	s.must(s.Power(s.Context(), "off", "ctl3"))
-	s.must(s.WaitFenced(s.Context(), "ctl3"))
+	s.destroy("ctl3")
 	s.must(s.SetBMC("compute-2", lab.BMCPassword, "next-secret"))
 	s.setHostVariables("compute-2", "nova_evac_bmc_password: next-secret")
 	if out := s.playbook(s.manual.installWithout); !strings.Contains(out, "may have old secrets: ctl3") {

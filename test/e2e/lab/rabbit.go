@@ -8,9 +8,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// RabbitURL is the transport_url of the broker that [Lab.StartRabbit] starts.
-const RabbitURL = "rabbit://guest:guest@cloud:5672/"
-
 // StartRabbit starts a RabbitMQ beside novasim, unless one runs. novasim does not use it.
 func (l *Lab) StartRabbit(ctx context.Context) error {
 	_, err := l.run(ctx, longTimeout, unix.SIGKILL, "rabbit.sh")
