@@ -33,7 +33,7 @@ type crash struct {
 // shows has its action.
 type facts struct {
 	server nova.Server
-	// actions are newest first, without locks: a backup script may lock an instance every night.
+	// actions are newest first, without locks.
 	actions []nova.Action
 	// isGone is true if Nova has no such instance.
 	isGone bool
@@ -104,8 +104,7 @@ func lastRun(actions []nova.Action) string {
 }
 
 func withoutLocks(actions []nova.Action) []nova.Action {
-	isLock := func(a nova.Action) bool { return a.Name == "lock" || a.Name == "unlock" }
-	return slices.DeleteFunc(slices.Clone(actions), isLock)
+	return slices.DeleteFunc(slices.Clone(actions), nova.Action.IsLock)
 }
 
 func isStopByNova(a nova.Action) bool { return a.Name == "stop" && a.ByNova }

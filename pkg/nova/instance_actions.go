@@ -156,9 +156,9 @@ var toHost = []string{
 	"migrate", "resize", "revertResize", "detach_volume",
 }
 
-// apiOnly lists the actions that never reach a nova-compute, so that their events show nothing about its queue. A backup
-// script may lock an instance every night (nova/compute/api.py, lock and unlock).
-var apiOnly = []string{"lock", "unlock"}
+// IsLock reports whether the action locks or unlocks its instance, as a backup script may do every night. It never
+// reaches a nova-compute, so it shows nothing about the guest or a queue (nova/compute/api.py, lock and unlock).
+func (a Action) IsLock() bool { return a.Name == "lock" || a.Name == "unlock" }
 
 // relayed lists the actions that the source and the destination pass to each other, with one message for each step.
 // The event of the last step begins with lastStepPrefix (nova/compute/manager.py, finish_resize and
@@ -215,7 +215,7 @@ func pendingAction(one Action, events []ActionEvent) PendingAction {
 func (a ActionLog) PendingActions(host string) ([]PendingAction, error) {
 	var pending []PendingAction
 	for n, one := range a.Actions {
-		if slices.Contains(apiOnly, one.Name) {
+		if one.IsLock() {
 			continue
 		}
 		events, err := a.Events(n)

@@ -43,9 +43,7 @@ const resetState = "resetState"
 
 // readTrail reads the operations of instance i, newest first. returned is the host that has returned from outage.
 func readTrail(operations []nova.Operation, i nova.Server, returned string, outage history.FencingTime) trail {
-	operations = slices.DeleteFunc(slices.Clone(operations), func(o nova.Operation) bool {
-		return o.Name == "lock" || o.Name == "unlock"
-	})
+	operations = slices.DeleteFunc(slices.Clone(operations), nova.Operation.IsLock)
 	r := trailReader{operations: operations, server: i, returned: returned, outage: outage}
 	r.findArrival()
 	r.readStaleSteps()
