@@ -75,6 +75,22 @@ func TestOnlyAReportEndsThePageForASecondGuest(t *testing.T) {
 	}
 }
 
+func TestAnOldAnswerOfNovaClearsNoGuest(t *testing.T) {
+	onSite(t, novasim.Batch{}, func(s *site) {
+		id := s.ids[0]
+		s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.Paused})
+		s.watchQuietly(roundInterval)
+		s.novaErr = errors.New("no route")
+		s.evacuate(id, novasim.HostChange{Compute: "kill"})
+		s.silence("b")
+		s.hosts["b"].Off, s.hosts["b"].Connected = true, false
+		s.watchQuietly(time.Minute)
+		s.novaErr = nil
+		s.watch(2 * roundInterval)
+		s.entry("a", status.SecondGuest, "Nova has it on b")
+	})
+}
+
 func TestWhatPagesNobody(t *testing.T) {
 	for name, happen := range map[string]func(s *site, id string){
 		"a live migration": func(s *site, id string) { s.must(s.LiveMigrate(id, "b", "req-user")) },

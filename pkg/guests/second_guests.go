@@ -122,7 +122,8 @@ func (m *memory) judgeSuspects() {
 // clear drops a suspect. Nova's answer is kept only if it follows the last change of a domain, and there still is one.
 func (m *memory) clear(id, novaHost string) {
 	s := m.suspects[id]
-	if !s.askedAt.Before(s.changedAt) && slices.ContainsFunc(m.hosts, func(h *host) bool { return h.isActive(id) }) {
+	isAnswered := !s.askedAt.Before(s.changedAt) && (s.err == nil || errors.Is(s.err, nova.ErrNotFound))
+	if isAnswered && slices.ContainsFunc(m.hosts, func(h *host) bool { return h.isActive(id) }) {
 		m.placed[id] = novaHost
 	}
 	delete(m.suspects, id)
