@@ -182,7 +182,7 @@ func (m *memory) mayHideDomain(h *host, actions []nova.Action) bool {
 	// A move creates its domain some time after its request.
 	unseenSince := m.clock.Time(h.answeredAt).Add(-limitWindow)
 	hasMovedUnseen := slices.ContainsFunc(actions, func(a nova.Action) bool {
-		return isMove(a) && history.Stamp(a.Started).After(unseenSince)
+		return history.IsMove(a) && history.Stamp(a.Started).After(unseenSince)
 	})
 	return hasMovedUnseen || m.now.Sub(m.began) < limitWindow
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -155,7 +156,7 @@ func (m *memory) runsAtHome(server nova.Server) bool {
 
 // lastEvacuationSource returns the value of suspect.evacuatedFrom. actions and evacuations are ordered newest first.
 func lastEvacuationSource(server nova.Server, actions []nova.Action, evacuations []nova.Migration) string {
-	n := slices.IndexFunc(actions, isMove)
+	n := slices.IndexFunc(actions, history.IsMove)
 	if n < 0 || actions[n].Name != "evacuate" || len(evacuations) == 0 {
 		return ""
 	}
@@ -164,9 +165,4 @@ func lastEvacuationSource(server nova.Server, actions []nova.Action, evacuations
 		return ""
 	}
 	return last.Source
-}
-
-// isMove reports whether an action can create a domain on another host.
-func isMove(a nova.Action) bool {
-	return slices.Contains([]string{"evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}, a.Name)
 }

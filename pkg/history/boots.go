@@ -18,6 +18,9 @@ const RecentBoot = time.Hour
 // arrivals are the instance actions that bring an instance to a host.
 var arrivals = []string{"create", "evacuate", "live-migration", "migrate", "resize", "revertResize", "unshelve"}
 
+// IsMove reports whether an action can create a domain on another host than the one on which its instance was created.
+func IsMove(a nova.Action) bool { return a.Name != "create" && slices.Contains(arrivals, a.Name) }
+
 // MovedSince reports whether an instance has certainly been created or moved on request since an outage.
 func MovedSince(actions []nova.Action, outage FencingTime) bool {
 	return slices.ContainsFunc(actions, func(a nova.Action) bool {
