@@ -136,10 +136,11 @@ func (s *site) changeHost(host string, change novasim.HostChange) {
 	s.must(s.cloud.ChangeHost(host, change))
 }
 
-// shutDown has a remote node leave cleanly and go off.
+// shutDown has a remote node leave cleanly and go off. Its port closes first: pacemaker_remote stops listening when it
+// asks the cluster to disconnect (execd_stop_tls_server).
 func (s *site) shutDown(host string) {
-	s.setNode(host, cluster.Node{Remote: true})
 	s.changeHost(host, novasim.HostChange{Power: "off"})
+	s.setNode(host, cluster.Node{Remote: true})
 }
 
 // reboot has a remote node leave cleanly, boot after a while, and be connected again.
