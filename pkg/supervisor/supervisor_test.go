@@ -404,6 +404,7 @@ func (w *world) awaitOwner() string {
 }
 
 // awaitEvacuated waits until compute-1 is evacuated. It fails unless all n instances have moved, and no harm was done.
+// The record may have an owner again, which powers the host on.
 func (w *world) awaitEvacuated(n int) record.Record {
 	w.Helper()
 	r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
@@ -411,7 +412,7 @@ func (w *world) awaitEvacuated(n int) record.Record {
 	for _, b := range report.Breaches {
 		w.Errorf("%s: %s: %s", b.Kind, b.Instance, b.What)
 	}
-	if r.Done != n || r.Total != n || r.Owner != "" || report.Evacuated != n || report.MostAccepted > 1 {
+	if r.Done != n || r.Total != n || report.Evacuated != n || report.MostAccepted > 1 {
 		w.Errorf("record %+v, cloud %+v", r, report)
 	}
 	return r
@@ -426,8 +427,8 @@ func TestOneOfThreeCarriesAHostAndWritesLittle(t *testing.T) {
 		began := time.Now()
 		r := w.awaitEvacuated(20)
 		took := time.Since(began)
-		if r.Gen != 1 {
-			w.Errorf("generation %d", r.Gen)
+		if r.Gen != 1 || r.Owner != "" {
+			w.Errorf("generation %d, owner %q", r.Gen, r.Owner)
 		}
 		if most := 4 + int(took/(5*time.Second)); w.records.Writes() > most {
 			w.Errorf("%d writes in %v, at most %d were promised", w.records.Writes(), took, most)
