@@ -18,7 +18,8 @@ func Newest(records []cib.Stored, known []Host) []Host {
 		h := OfRecord(r.Record, r.Err)
 		for _, k := range known {
 			if k.Host == h.Host && k.Gen == h.Gen && k.Phase == h.Phase && k.Owner == h.Owner {
-				if k.Reason == "" { // from an earlier version, or without a status
+				hasMovedOn := k.WaitingFor == "" && k.Done > h.Done
+				if k.Reason == "" && !hasMovedOn { // from an earlier version, or without a status
 					k = k.WithStatus(r.Status)
 				}
 				h = k

@@ -58,6 +58,17 @@ func TestUrgencyFromAnEarlierSupervisor(t *testing.T) {
 	}
 }
 
+func TestRecordsTextIsNotShownBesideNewerCounts(t *testing.T) {
+	r := record.Record{Host: "h", Phase: record.Evacuating, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 4},
+		Status: record.Join(record.NoActionNeeded(record.ReasonInProgress, "4 are starting.", ""))}
+	for done, isShown := range map[int]bool{3: true, 4: true, 8: false} {
+		live := Host{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: done}}
+		if h := Newest([]cib.Stored{{Record: r}}, []Host{live})[0]; strings.Contains(h.WaitingFor, "4 are") != isShown {
+			t.Errorf("%d done: %q", done, h.WaitingFor)
+		}
+	}
+}
+
 func TestNoTimeIsPromisedForAFailingInstance(t *testing.T) {
 	moving := record.Join(record.NoActionNeeded(record.ReasonInProgress, "It goes on.", ""))
 	for failed, want := range []string{", back in about 30s.", "; they are being started on other hosts."} {
