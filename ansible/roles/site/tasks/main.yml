@@ -7,6 +7,15 @@
       ansible.builtin.set_fact:
         nova_evac_unknown: >-
           {{ hostvars[inventory_hostname].keys() | list | nova_evac.ha.unknown_variables(nova_evac_known_variables) }}
+    # The report repeats this, but a run that fails has none. A misspelt variable may be why it fails.
+    - name: Show the variables that have no effect
+      ansible.builtin.debug: {msg: "{{ nova_evac_all_unknown }}"}
+      vars:
+        nova_evac_all_unknown: >-
+          {{ ansible_play_batch | map('extract', hostvars) | map(attribute='nova_evac_unknown', default=[])
+             | flatten | unique | list }}
+      when: nova_evac_all_unknown | length > 0
+      run_once: true
     - name: Read the machine's name and system
       ansible.builtin.setup:
         gather_subset: ["!all", "!min", platform, distribution]
