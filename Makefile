@@ -52,7 +52,7 @@ uninstall-compat: ## restore those three agents
 
 # make packages DIST=dir GOARCH=arm64
 packages: build ## build Debian and RPM packages and the Ansible collection, with SHA256SUMS (DIST=dir GOARCH=arm64)
-	VERSION='$(VERSION)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' STAMP='$(STAMP)' cmd/nova-evac/packaging/build.sh $(or $(DIST),dist)
+	VERSION='$(VERSION)' SOURCE_DATE_EPOCH='$(SOURCE_DATE_EPOCH)' STAMP='$(STAMP)' TAGS='$(TAGS)' cmd/nova-evac/packaging/build.sh $(or $(DIST),dist)
 
 demo: build ## evacuate a host of the simulated cloud; needs no root
 	test/demo.sh

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/sha256"
+	"debug/buildinfo"
 	"debug/elf"
 	"fmt"
 	"io"
@@ -64,6 +65,7 @@ func TestPackages(t *testing.T) {
 	t.Run("the RPMs' payloads have relative paths", func(t *testing.T) { relativePayloads(t, dir) })
 	t.Run("SHA256SUMS lists each package with its checksum", func(t *testing.T) { checksums(t, dir) })
 	t.Run("no link in an installed page is dead", func(t *testing.T) { links(t, dir) })
+	t.Run("each module in the program has its license", func(t *testing.T) { licenses(t, dir) })
 	t.Run("the pages render without a warning", func(t *testing.T) { pages(t, dir) })
 	for _, suite := range []string{"bookworm", "trixie"} {
 		t.Run("installed into a clean root of "+suite+" they work, and can be removed", func(t *testing.T) {
@@ -139,6 +141,25 @@ func checksums(t *testing.T, dir string) {
 	}
 	if diff := cmp.Diff(want, run(t, dir, []string{"LC_ALL=C"}, "sha256sum", "--check", "--strict", "SHA256SUMS")); diff != "" {
 		t.Error(diff)
+	}
+}
+
+// licenses compares the third-party licenses with the modules that the packaged program says it contains.
+func licenses(t *testing.T, dir string) {
+	root := t.TempDir()
+	run(t, "", nil, "dpkg-deb", "--extract", packageFile(t, dir, "nova-evac-common", "deb"), root)
+	info, err := buildinfo.ReadFile(filepath.Join(root, "usr/sbin/nova-evac"))
+	if err != nil || len(info.Deps) == 0 {
+		t.Fatalf("%v, %v", info, err)
+	}
+	text, err := os.ReadFile(filepath.Join(root, "usr/share/doc/nova-evac-common/third-party-licenses"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, module := range info.Deps {
+		if !bytes.Contains(text, []byte(module.Path+" "+module.Version+": LICENSE")) {
+			t.Errorf("no license of %s %s", module.Path, module.Version)
+		}
 	}
 }
 
@@ -443,6 +464,7 @@ func contents(t *testing.T, dir string) {
 		{"deb", debFiles, [4][]string{{
 			"-rw-r--r-- root root /usr/lib/python3/dist-packages/sos/report/plugins/nova_evac.py",
 			"-rw-r--r-- root root /usr/share/doc/nova-evac-common/copyright",
+			"-rw-r--r-- root root /usr/share/doc/nova-evac-common/third-party-licenses",
 			"-rw-r--r-- root root /usr/share/zsh/vendor-completions/_nova-evac",
 		}, {
 			"-rw-r--r-- root root /usr/share/doc/nova-evac/copyright",
@@ -463,6 +485,7 @@ func contents(t *testing.T, dir string) {
 		{"rpm", rpmFiles, [4][]string{{
 			"-rwxr-xr-x root root /usr/lib/supportconfig/plugins/nova-evac",
 			"-rw-r--r-- root root /usr/share/licenses/nova-evac-common/LICENSE",
+			"-rw-r--r-- root root /usr/share/licenses/nova-evac-common/third-party-licenses",
 			"-rw-r--r-- root root /usr/share/nova-evac/sos/nova_evac.py",
 			"-rw-r--r-- root root /usr/share/zsh/site-functions/_nova-evac",
 		}, {

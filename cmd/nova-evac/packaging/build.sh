@@ -1,6 +1,6 @@
 #!/bin/bash
 # build.sh DIRECTORY: the Debian and RPM packages of bin/nova-evac, and the Ansible collection. `make packages` calls it,
-# with VERSION, SOURCE_DATE_EPOCH and STAMP in the environment.
+# with VERSION, SOURCE_DATE_EPOCH, STAMP and TAGS in the environment.
 set -euo pipefail
 [ $# = 1 ] || { sed -n '2,3s/^# //p' "$0" >&2; exit 2; }
 mkdir -p "$1"; dist=$(cd "$1" && pwd)
@@ -26,6 +26,7 @@ for page in $source/docs/*.md $source/docs/reference/*.md; do
         "$page" >"$PAGES/docs/${page#"$source"/docs/}"
 done
 sed -E "s#\]\(([^):\#][^):]*)\)#]($home/\1)#g" $source/README.md >"$PAGES/README.md"
+./licenses.sh -tags "$TAGS" >"$PAGES/third-party-licenses"
 gzip -9 -n "$PAGES"/*.[1-9] "$PAGES/changelog"
 sed 's/^package=.*/package=nova-evac-compat/' refuse-removal.sh >"$PAGES/refuse-compat-removal.sh"
 

@@ -29,6 +29,8 @@ contents:
   - {src: supportconfig, dst: /usr/lib/supportconfig/plugins/nova-evac, packager: rpm, file_info: {mode: 0o755}}
   - {src: copyright, dst: /usr/share/doc/nova-evac-common/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-common/LICENSE, packager: rpm, file_info: {mode: 0o644}}
+  - {src: "${PAGES}/third-party-licenses", dst: /usr/share/doc/nova-evac-common/third-party-licenses, packager: deb, expand: true, file_info: {mode: 0o644}}
+  - {src: "${PAGES}/third-party-licenses", dst: /usr/share/licenses/nova-evac-common/third-party-licenses, packager: rpm, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/README.md", dst: /usr/share/doc/nova-evac-common/README.md, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/changelog.gz", dst: /usr/share/doc/nova-evac-common/changelog.gz, expand: true, file_info: {mode: 0o644}}
 scripts: {preremove: refuse-removal.sh}
