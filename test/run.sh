@@ -82,9 +82,8 @@ own_flags=$(go env GOFLAGS)
 export GOFLAGS="$own_flags -trimpath"
 root=; [ "$(id -u)" != 0 ] || root=1
 e2e=(go test -vet=off -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
-# What would hurt most if it broke, with the real Pacemaker and the real Nova: on fake hypervisors,
-# and with real guests.
-main='TestClusterWithRealNova/^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
+# What would hurt most if it broke. Only the power cut has the real Nova, and real guests: a Nova costs minutes of CPU.
+takeover='^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
 labs=()
 begin_tests() {  # begin_tests TEST...: each of test/e2e in a lab of its own, unless it has begun
     local name letters=({a..z} {A..Z})
@@ -128,7 +127,7 @@ part "the purge of queues on a real RabbitMQ cluster" tended "${broker[@]}" ./pk
 if [ -n "$root" ] && [ -n "$all" ]; then
     begin_tests TestClusterWithRealNova TestBadDays
 elif [ -n "$root" ]; then
-    lab main "${e2e[@]}" -run "$main"
+    lab main "${e2e[@]}" -run "TestClusterWithSimulatedCloud/$takeover"
     lab libvirt "${e2e[@]}" -run "^TestGuestsOnLibvirt\$/$power_cut"
 fi
 command -v chromium >/dev/null || leave "the report's page in a browser: there is no chromium"
@@ -160,7 +159,7 @@ if [ -z "$all" ]; then
     part "unit tests where goroutines meet, with the race detector" outcome meet
     if [ -n "$root" ]; then
         part "the main job with real guests" outcome libvirt
-        part "the agents and a takeover with the real Pacemaker and the real Nova" outcome main
+        part "the agents and a takeover with the real Pacemaker" outcome main
     else
         leave "the real Pacemaker, the real Nova and real guests: they need root"
     fi
@@ -203,7 +202,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
-    lab main-13 test/lanes/run.sh trixie -test.run "$main|TestClusterWithRealNova/($power_cut|^pcs_makes)"
+    lab main-13 test/lanes/run.sh trixie -test.run "TestClusterWithRealNova/($takeover|$power_cut|^pcs_makes)"
     begin_tests $tests
     await_tests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13

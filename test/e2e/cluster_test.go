@@ -358,6 +358,7 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		})
 	}
 
+	c.Run("agents", func(t *testing.T) { testAgentMetadata(t, c) })
 	run("a host loses its power and its instances come back", one, func(c *cluster) {
 		c.must(c.Kill(c.Context(), "compute-1", "power"))
 		var phases []record.Phase
