@@ -202,6 +202,8 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 		"absence_timeout":       {"--absence-timeout=600"},
 		"health_attributes":     {"--health-attributes=pingd"},
 		"fence_unhealthy_after": {"--health-attributes=pingd", "--fence-unhealthy-after=300"},
+		"instance_monitor":      {"--instance-monitor"},
+		"restart_rules":         {"--instance-monitor", "--restart-rules=restart all"},
 		"verify_timeout":        {"--verify-timeout=60"},
 		"power_on":              {"--power-on=never"},
 		"refence":               {"--refence=no"},
