@@ -158,13 +158,16 @@ func (h host) pendingOrInMaintenance() condition {
 }
 
 // isGraceOver reports whether the host has lacked evidence for the grace period, or for a normal boot if it has announced
-// one.
+// one. A machine that is on gets that time again after a maintenance, because its gate holds nova-compute until then.
 func (h host) isGraceOver() bool {
-	grace := gracePeriod
+	grace, since := gracePeriod, h.doubtedSince
 	if h.reboots {
 		grace = rebootGrace
 	}
-	return h.final || h.now.Sub(h.doubtedSince) >= grace
+	if h.machineIsOn() && h.armedAt.After(since) {
+		since = h.armedAt
+	}
+	return h.final || h.now.Sub(since) >= grace
 }
 
 // afterGrace returns c if the grace period is over.

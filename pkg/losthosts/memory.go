@@ -55,6 +55,9 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
+	// wasDisarmed is true if the last poll found the host disarmed. armedAt is the first poll after its last window.
+	wasDisarmed bool
+	armedAt     time.Time
 	// boot is the value of cluster.BootAttribute. gateWaits is true if no supervisor has answered it.
 	boot      string
 	gateWaits bool
@@ -187,6 +190,10 @@ func (h host) settleFencings(began time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
+	if h.wasDisarmed && !h.disarmed {
+		h.armedAt = h.now
+	}
+	h.wasDisarmed = h.disarmed
 	switch {
 	case h.isRecovering():
 		// A host that is in service may reboot again, and its inspection needs to know that it left.

@@ -195,6 +195,58 @@ func TestStatusCountsTheGuestsThatAreDownInAMaintenance(t *testing.T) {
 	})
 }
 
+// The gate holds nova-compute until the maintenance has ended, so the host's last heartbeat is then as old as the work.
+func TestAHostHasTimeToStartAfterItsMaintenance(t *testing.T) {
+	for name, c := range map[string]struct {
+		boots, computeStarts bool
+		// The first page comes between these times after the end; with zero, there is none.
+		earliest, latest time.Duration
+	}{
+		"nova-compute starts":         {boots: true, computeStarts: true},
+		"nova-compute does not start": {boots: true, earliest: 90 * time.Second, latest: 2 * time.Minute},
+		"the machine is off":          {latest: 15 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newMaintainedSite(t, func(s *recoveringSite) {
+				s.supervise()
+				s.setMaintenance("compute-1", true)
+				s.park("compute-1", cluster.Left)
+				s.shutDown("compute-1")
+				time.Sleep(10 * time.Minute)
+				if c.boots {
+					s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
+				}
+				s.setMaintenance("compute-1", false)
+				ended := time.Now()
+				var paged time.Duration
+				watch := func(d time.Duration) {
+					for end := time.Now().Add(d); time.Now().Before(end) && paged == 0; {
+						if time.Sleep(time.Second); s.pageOf() != "" {
+							paged = time.Since(ended)
+						}
+					}
+				}
+				watch(15 * time.Second)
+				if c.boots {
+					s.park("compute-1", cluster.NotParked)
+					s.awaitAnswer(s.reportBoot(), 10*time.Second)
+					watch(45 * time.Second)
+				}
+				if c.computeStarts {
+					s.changeHost("compute-1", novasim.HostChange{Compute: "start"})
+				}
+				watch(5 * time.Minute)
+				if (paged == 0) != (c.latest == 0) || paged < c.earliest || paged > c.latest {
+					s.Fatalf("the first page comes after %v: %q", paged, s.pageOf())
+				}
+				if c.computeStarts {
+					s.expectAllRun()
+				}
+			})
+		})
+	}
+}
+
 // A request advances a service's updated_at like a heartbeat, which must not pass for the return of a fenced host.
 func TestAMaintenanceDoesNotHideAFencing(t *testing.T) {
 	for name, disabledFirst := range map[string]bool{"it begins after the fencing": false, "it ends after it": true} {
