@@ -100,6 +100,9 @@ func (w *world) checkSharedDisk(by, id, dest string) {
 	if !strings.HasPrefix(i.Name, sharedDiskName) || !slices.Contains(w.peers(), i.Host) || slices.Contains(w.peers(), dest) {
 		return
 	}
+	if dest == "" && w.disks.extended.Load() {
+		return // any host that the scheduler chooses reaches the disk
+	}
 	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })
 	if dest == "" || !been {
 		w.violate("%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
