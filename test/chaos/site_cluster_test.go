@@ -58,6 +58,8 @@ type siteHost struct {
 	// hasOperator is true while an operator is at work on the host. inMaintenance is true from the return of that
 	// operator's command until the one that ends the maintenance.
 	hasOperator, inMaintenance bool
+	// armedAt is when the host's last window of maintenance or disarm ended.
+	armedAt time.Time
 	departure
 	siteGate
 	// bootIsUnrecorded is true if the gate has given up its last wait for a boot's record.

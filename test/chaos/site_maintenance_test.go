@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -126,6 +127,28 @@ func (p *siteProcess) checkNoHostIsInMaintenance(id, dest string) {
 	}
 }
 
+// checkComputeHasTimeToStart requires that no supervisor pages for the nova-compute of a machine that was on when its window
+// ended, less than a minute ago. Hosts whose nova-compute is down are named together, so the host has to be the only one.
+func (s *site) checkComputeHasTimeToStart() {
+	for _, p := range s.processes() {
+		paged := slices.DeleteFunc(p.supervisor.Status(), func(h status.Host) bool {
+			return h.Phase != status.Unfenced || h.Cause != status.ComputeDown
+		})
+		if len(paged) != 1 {
+			continue
+		}
+		tooEarly := false
+		s.locked(func() {
+			h := s.compute(paged[0].Host)
+			sawWindow := p.began.Before(h.armedAt.Add(-time.Minute))
+			tooEarly = sawWindow && h.power && h.kernelAt.Before(h.armedAt) && time.Since(h.armedAt) < time.Minute
+		})
+		if tooEarly {
+			s.violate("%s pages for %s, whose window has just ended: %s", p.node, paged[0].Host, paged[0].WaitingFor)
+		}
+	}
+}
+
 // checkMaintenancesAreUndone requires that no host is still disabled for its maintenance.
 func (s *site) checkMaintenancesAreUndone() {
 	for _, service := range s.cloud.Services() {
@@ -170,15 +193,16 @@ func (w siteWindows) Disarm(ctx context.Context, d record.Disarmed) error {
 
 func (w siteWindows) Arm(ctx context.Context, d record.Disarmed) error {
 	defer w.s.locked(func() {
-		delete(w.s.vetoes, vetoOf(disarming, d.Host))
+		w.s.endVeto(vetoOf(disarming, d.Host))
 		w.s.configurationChanged()
 	})
 	return w.Disarmings.Arm(ctx, d)
 }
 
-// In these schedules, a host boots in its maintenance. It stays in maintenance until its guests have a record.
+// In these schedules, a host boots in its maintenance. It stays in maintenance until its guests have a record. In the last,
+// its nova-compute is still down when the window ends.
 func TestAHostThatBootsInItsMaintenanceIsListed(t *testing.T) {
-	for _, seed := range []uint64{9500000111, 9500000121} {
+	for _, seed := range []uint64{9500000111, 9500000121, 76} {
 		if o := runSite(t, seed, nil, false); len(o.violations) > 0 || o.faults["a maintenance"] == 0 {
 			t.Errorf("seed %d has %d maintenances, and the violations %q", seed, o.faults["a maintenance"], o.violations)
 		}

@@ -421,6 +421,7 @@ func (s *site) watchStatus() {
 		}
 		downSince = since
 		s.checkNoOperatorIsBlamed()
+		s.checkComputeHasTimeToStart()
 	}
 }
 
@@ -446,6 +447,12 @@ func (s *site) checkListed(p *siteProcess, i novasim.InstanceState) {
 	}
 	if response.Census != nil && slices.Contains(response.Census.Pending, i.Host) && novaRanFor < time.Minute {
 		return // its probes began only when Nova answered again, and the headline names it as being checked
+	}
+	var isStarting bool
+	s.locked(func() { h := s.compute(i.Host); isStarting = h.kernelRuns() && time.Since(h.armedAt) < namingTime })
+	isNamed := len(status.Named(hosts, i.Host)) > 0 || response.Census != nil && slices.Contains(response.Census.Pending, i.Host)
+	if isStarting && isNamed {
+		return // its gate has held nova-compute until the window ended, and the headline names it as parked or being checked
 	}
 	headline := status.Summary(hosts, status.Pace{}, status.Viewer{Now: p.supervisor.Now(), Census: response.Census})
 	s.violate("%.8s of %s is down, and status on %s says: %s", i.ID, i.Host, p.node, headline)

@@ -69,6 +69,14 @@ func (s *site) mayObject(about string, h *siteHost) {
 	_ = s.setVeto(v, false) // a hold ends by itself if its host returns to service
 }
 
+// endVeto notes the end of a veto. The caller has locked the site.
+func (s *site) endVeto(v siteVeto) {
+	if v.kind == disarming && s.has(v.kind, v.host) {
+		s.compute(v.host).armedAt = time.Now()
+	}
+	delete(s.vetoes, v)
+}
+
 // setVeto begins or ends a veto. That changes the CIB.
 func (s *site) setVeto(v siteVeto, on bool) (err error) {
 	ctx, window := context.Background(), record.Disarmed{Host: v.host, Reason: "work"}
@@ -85,7 +93,7 @@ func (s *site) setVeto(v siteVeto, on bool) (err error) {
 	}
 	s.log("VETO %v: %s %s: %v", on, v.kind, v.host, err)
 	s.locked(func() {
-		delete(s.vetoes, v)
+		s.endVeto(v)
 		if on && err == nil {
 			s.vetoes[v] = time.Now()
 		}
