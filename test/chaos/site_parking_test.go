@@ -192,7 +192,9 @@ func (p *siteProcess) Park(_ context.Context, node string) error {
 	crashed := false
 	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
-			h.parked, h.shielded, crashed = cluster.Left, !s.noShield, h.showsOldStop() || h.diedInMidMessage && !h.hasOperator
+			wasDropped := h.link == unclean && h.droppedAt.Equal(h.linkSince)
+			crashed = h.showsOldStop() || (wasDropped || h.diedInMidMessage) && !h.hasOperator
+			h.parked, h.shielded = cluster.Left, !s.noShield
 			s.configurationChanged()
 		}
 	})
