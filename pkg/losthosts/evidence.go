@@ -158,16 +158,14 @@ func (h host) pendingOrInMaintenance() condition {
 }
 
 // isGraceOver reports whether the host has lacked evidence for the grace period, or for a normal boot if it has announced
-// one. A machine that is on gets that time again after a maintenance, because its gate holds nova-compute until then.
+// one. A machine that is on gets another grace period after a maintenance, because its gate holds nova-compute until then.
 func (h host) isGraceOver() bool {
-	grace, since := gracePeriod, h.doubtedSince
+	grace := gracePeriod
 	if h.reboots {
 		grace = rebootGrace
 	}
-	if h.machineIsOn() && h.armedAt.After(since) {
-		since = h.armedAt
-	}
-	return h.final || h.now.Sub(since) >= grace
+	isStarting := h.machineIsOn() && h.now.Sub(h.armedAt) < gracePeriod
+	return h.final || h.now.Sub(h.doubtedSince) >= grace && !isStarting
 }
 
 // afterGrace returns c if the grace period is over.

@@ -55,7 +55,8 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
-	// wasDisarmed is true if the last poll found the host disarmed. armedAt is the first poll after its last window.
+	// wasDisarmed is true if the last poll found the host disarmed. armedAt is the first poll after its last window, if
+	// the machine was on by then.
 	wasDisarmed bool
 	armedAt     time.Time
 	// boot is the value of cluster.BootAttribute. gateWaits is true if no supervisor has answered it.
@@ -190,7 +191,7 @@ func (h host) settleFencings(began time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
-	if h.wasDisarmed && !h.disarmed {
+	if h.wasDisarmed && !h.disarmed && h.machineIsOn() {
 		h.armedAt = h.now
 	}
 	h.wasDisarmed = h.disarmed

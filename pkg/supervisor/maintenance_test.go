@@ -247,6 +247,25 @@ func TestAHostHasTimeToStartAfterItsMaintenance(t *testing.T) {
 	}
 }
 
+// In Pacemaker's maintenance mode, only the grace period decides whether a silent host pages.
+func TestALateBootDoesNotEndThePageAfterAMaintenance(t *testing.T) {
+	newMaintainedSite(t, func(s *recoveringSite) {
+		inMaintenanceMode(s)
+		s.supervise()
+		s.setMaintenance("compute-1", true)
+		s.park("compute-1", cluster.Left)
+		s.shutDown("compute-1")
+		time.Sleep(10 * time.Minute)
+		s.setMaintenance("compute-1", false)
+		time.Sleep(30 * time.Second)
+		s.changeHost("compute-1", novasim.HostChange{Power: "on", Compute: "held"})
+		time.Sleep(30 * time.Second)
+		if s.pageOf() == "" {
+			s.Error("the page has ended, although nova-compute is down")
+		}
+	})
+}
+
 // A request advances a service's updated_at like a heartbeat, which must not pass for the return of a fenced host.
 func TestAMaintenanceDoesNotHideAFencing(t *testing.T) {
 	for name, disabledFirst := range map[string]bool{"it begins after the fencing": false, "it ends after it": true} {
