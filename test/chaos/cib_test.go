@@ -27,9 +27,14 @@ func (r records) store() *cib.Memory {
 }
 
 func (r records) access(kind, host string, do func(*cib.Memory) error) error {
+	return r.accessWith(kind, host, "", do)
+}
+
+// accessWith is access for a write of value. The values decide the order of writes that begin at one moment.
+func (r records) accessWith(kind, host, value string, do func(*cib.Memory) error) error {
 	p := r.p
 	number := p.w.nth
-	if kind == "query" { // goroutines that have shared a request go on at one moment
+	if kind == "query" || value != "" { // goroutines that have shared a request go on at one moment
 		number = p.w.nthMoment
 	}
 	id := number(p.id + " cib " + kind + " " + host)
@@ -40,6 +45,9 @@ func (r records) access(kind, host string, do func(*cib.Memory) error) error {
 		p.w.awaitMembership()
 	}
 	p.w.pause(id, time.Millisecond, 30*time.Millisecond)
+	if value != "" && p.w.isShared(id) {
+		p.w.pause(id+" "+value, time.Millisecond, 30*time.Millisecond)
+	}
 	if err := p.awaitRunnable(); err != nil {
 		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
 	}
@@ -123,7 +131,7 @@ func (r records) Create(ctx context.Context, rec record.Record) (s cib.Stored, e
 }
 
 func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record) (s cib.Stored, err error) {
-	err = r.access("replace", rec.Host, func(m *cib.Memory) (err error) {
+	err = r.accessWith("replace", rec.Host, rec.Encode(), func(m *cib.Memory) (err error) {
 		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Replace(ctx, old, rec) })
 		return err
 	})

@@ -129,7 +129,16 @@ func (w *world) nthMoment(about string) string {
 	if w.counter[about]++; w.counter[now] == 0 {
 		w.counter[now] = w.counter[about]
 	}
-	return about + " #" + strconv.Itoa(w.counter[now])
+	id := about + " #" + strconv.Itoa(w.counter[now])
+	w.counter["goroutines of "+id]++
+	return id
+}
+
+// isShared reports whether several goroutines have got an id from nthMoment. That is known once the moment is over.
+func (w *world) isShared(id string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.counter["goroutines of "+id] > 1
 }
 
 // pause sleeps, by chance, for between least and most, and for no round time: two
