@@ -280,7 +280,7 @@ func (s *site) expectDownAtMost(limit int) func() {
 func patchAll(s *site) {
 	s.addInstances(novasim.Batch{Host: "compute-2", Count: 2})
 	s.share("tasks.yml", "- ansible.builtin.file: {path: /root/patched, state: touch}")
-	s.setBootDelay(2*time.Minute, "compute-2") // like a real server, it is away for longer than any grace period
+	s.setBootDelay(2*time.Minute, "compute-2") // like a real server, it is away beyond the grace period of 100 s
 	boots, w := s.bootTimes(), s.watch()
 	s.playbook("patch --check --limit compute-1", s.expectDownAtMost(0))
 	s.expectNoEvacuation(func() {
