@@ -158,8 +158,10 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 	if !supervised(view) { // a supervisor would do this when the node returns
 		defer func() { _ = conn.power.UnbanRemote(context.WithoutCancel(c.Context), node) }()
 	}
-	_, err = supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node)
-	return err
+	if _, err := supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node); err != nil {
+		return err
+	}
+	return conn.manualEvacuation().CheckFenced(c.Context, host, node)
 }
 
 // evacuateLocally evacuates the followed hosts in this process.

@@ -5,7 +5,6 @@ import (
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
@@ -14,16 +13,21 @@ func (ck *checker) checkWatchdogLevel(c cibconfig.Config, n node, level cibconfi
 	const removeHook = "remove the hook from this level: " +
 		"a supervisor records the host when the watchdog timeout has expired"
 	switch {
-	case hookAt >= 0 && hookAt < slices.Index(level.Devices, cluster.Watchdog):
+	case hookAt >= 0 && hookAt < slices.Index(level.Devices, cibconfig.Watchdog):
 		ck.add(Broken, Level, n.name,
 			where+" calls the hook before the watchdog has reset the host: "+
 				"a running host may be evacuated (split brain)", removeHook)
+	case n.remote:
+		ck.add(Broken, Watchdog, n.name,
+			where+" relies on a watchdog, but sbd does not reset a remote node that is cut off. "+
+				"Pacemaker then counts a running host as fenced, and nova-evac waits for an operator",
+			"replace this level with a BMC or a switched PDU, followed by the hook: crm-examples/second-level.crm")
 	case hookAt >= 0:
 		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it",
 			removeHook)
-	case !c.HasWatchdogFencing():
-		ck.add(Broken, Level, n.name, where+" always fails: watchdog fencing is not enabled in the cluster",
-			"run sbd on all nodes, and set "+c.OptionName("stonith-watchdog-timeout"))
+	case !c.SelfFences(n.name):
+		ck.add(Broken, Level, n.name, where+" always fails: watchdog fencing is not enabled for this node",
+			"run sbd on it, set "+c.OptionName("stonith-watchdog-timeout")+", and list it in the watchdog device, if any")
 	case n.hook == "":
 		ck.add(Broken, Level, n.name, where+" fences a host that no hook names: it is neither recorded nor evacuated",
 			"add "+n.name+" to pcmk_host_map of the hook")
@@ -34,12 +38,12 @@ func (ck *checker) checkWatchdogLevel(c cibconfig.Config, n node, level cibconfi
 	}
 }
 
-// checkWatchdogRefence checks that hosts which fence themselves may reach their gate. It returns false if there are no
-// such hosts.
+// checkWatchdogRefence checks that full members which fence themselves may reach their gate. It returns false if there
+// are no such hosts.
 func (ck *checker) checkWatchdogRefence(c cibconfig.Config, nodes []node, refence bool) bool {
 	var names []string
 	for _, n := range nodes {
-		if cluster.ByWatchdog(c, n.name) {
+		if !n.remote && c.HasWatchdogLevel(n.name) {
 			names = append(names, n.name)
 		}
 	}

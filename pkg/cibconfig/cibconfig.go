@@ -227,6 +227,9 @@ func (c Config) Members() (names []string) {
 	return names
 }
 
+// IsMember reports whether a node is a full member.
+func (c Config) IsMember(node string) bool { return slices.Contains(c.Members(), node) }
+
 // Remotes returns all remote nodes. A node with a connection (ocf:pacemaker:remote) is named after that resource's ID,
 // and a guest node by its resource's meta attribute remote-node.
 func (c Config) Remotes() (remotes []Remote) {

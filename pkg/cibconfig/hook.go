@@ -1,5 +1,8 @@
 package cibconfig
 
+// Hook is the type of nova-evac's fence device that records a fenced host.
+const Hook = "fence_nova_evac"
+
 // ActionLimit is the parameter that limits how many actions of a fence device Pacemaker runs concurrently. The default
 // is one, and NoActionLimit removes the limit.
 const (
@@ -10,7 +13,7 @@ const (
 // Hooks returns the fence devices that record a fenced host: those of nova-evac's own agent, and those of
 // fence_compute, which nova-evac replaces.
 func (c Config) Hooks() []Primitive {
-	return append(c.OfType("fence_nova_evac"), c.OfType("fence_compute")...)
+	return append(c.OfType(Hook), c.OfType("fence_compute")...)
 }
 
 // NodeNames returns the names of all full members and remote nodes.

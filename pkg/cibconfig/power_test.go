@@ -30,7 +30,7 @@ func TestAWatchdogFencesAControllerWithoutADevice(t *testing.T) {
 		want              bool
 	}{{"true", "10s", true}, {"true", "-1", true}, {"true", "0", false}, {"true", "", false}, {"false", "10s", false}} {
 		config := Config{Properties: map[string]string{"have-watchdog": c.watchdog, "stonith-watchdog-timeout": c.timeout}}
-		if got := config.HasWatchdogFencing(); got != c.want {
+		if got := config.SelfFences("ctl1"); got != c.want {
 			t.Errorf("%+v: %v", c, got)
 		}
 	}

@@ -36,7 +36,7 @@ func (r RestartProtection) IgnoresFailures() bool {
 // chosen another on-fail for one of the operations: with only its start ignored, a failing device would be restarted
 // forever.
 func (c Config) RestartProtection(device Primitive) RestartProtection {
-	if !c.CutsPower(device) || device.ID == watchdog {
+	if !c.CutsPower(device) || device.ID == Watchdog {
 		return RestartProtection{}
 	}
 	var operations []Operation

@@ -8,9 +8,6 @@ import "slices"
 // (update_remaining_timeout in lib/fencing).
 const FenceRetries = "20"
 
-// watchdog is the device in a fencing level that stands for sbd.
-const watchdog = "watchdog"
-
 // Retry is a parameter that sets how often Pacemaker tries a power device.
 type Retry struct {
 	Device Primitive
@@ -39,7 +36,7 @@ func (c Config) Retries(computes []string, reboots bool) []Retry {
 			parameter = "pcmk_reboot_retries"
 		}
 		for _, device := range devices {
-			if device.ID == watchdog {
+			if device.ID == Watchdog {
 				continue
 			}
 			key := [2]string{device.ID, parameter}
@@ -58,7 +55,7 @@ func (c Config) Retries(computes []string, reboots bool) []Retry {
 // Without levels, Pacemaker tries them in no fixed order, so the last one is known only if there is just one.
 func (c Config) lastPowerLevel(node string, power []Primitive) []string {
 	ids := IDs(power)
-	cutsPower := func(id string) bool { return id == watchdog || slices.Contains(ids, id) }
+	cutsPower := func(id string) bool { return id == Watchdog && c.IsMember(node) || slices.Contains(ids, id) }
 	for _, l := range slices.Backward(c.LevelsOf(node)) {
 		if slices.ContainsFunc(l.Devices, cutsPower) {
 			return l.Devices

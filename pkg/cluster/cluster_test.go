@@ -209,6 +209,23 @@ func TestTheFencingHistoryTellsWhatWasSwitchedOff(t *testing.T) {
 	}
 }
 
+func TestWhichSuccessesNeedTheHooksRecord(t *testing.T) {
+	const member = `<nodes><node uname="compute-2"/></nodes>`
+	for _, c := range []struct {
+		nodes, devices string
+		want           bool
+	}{{"", "watchdog", true}, {"", "bmc,hook", true}, {"", "bmc", false}, {member, "watchdog", false}} {
+		tool := fakeTools(t)
+		tool.says("stonith_admin", string(printed(t, "history.xml")), 0, "")
+		tool.says("cibadmin", `<configuration>`+c.nodes+`<resources><primitive id="hook" class="stonith" type="fence_nova_evac"/>
+</resources><fencing-topology><fencing-level id="l" target="compute-2" index="1" devices="`+c.devices+`"/>
+</fencing-topology></configuration>`, 0, "")
+		if fencings, err := (Pacemaker{}).Fencings(t.Context()); err != nil || fencings[1].NeedsRecord != c.want {
+			t.Errorf("%+v: %+v, %v", c, fencings, err)
+		}
+	}
+}
+
 func TestASuccessOfTheDeviceThatAsksIsNoProof(t *testing.T) {
 	tool := fakeTools(t)
 	tool.says("stonith_admin", string(printed(t, "history.xml")), 0, "")

@@ -69,14 +69,15 @@ func failureOf(c cibconfig.Config, device cibconfig.Primitive, results map[strin
 	return newest
 }
 
-// powerPaths returns the ways to cut a node's power, each as the devices that all have to work. A watchdog is a way that
-// needs none. Pacemaker falls back to it only for a node without fencing levels.
+// powerPaths returns the ways to cut a node's power, each as the devices that all have to work. A full member's
+// watchdog is a way that needs none. Pacemaker falls back to it only for a node without fencing levels.
 func powerPaths(c cibconfig.Config, node string) (paths [][]string) {
 	devices, candidates := c.PowerDevices(node)
 	ids, levels := cibconfig.IDs(append(devices, candidates...)), c.LevelsOf(node)
+	resetsItself := c.SelfFences(node) && c.IsMember(node)
 	for _, level := range levels {
 		needed := slices.DeleteFunc(slices.Clone(level.Devices), func(id string) bool { return !slices.Contains(ids, id) })
-		if slices.Contains(level.Devices, Watchdog) && selfFences(c, node) {
+		if slices.Contains(level.Devices, cibconfig.Watchdog) && resetsItself {
 			paths = append(paths, nil)
 		} else if len(needed) > 0 {
 			paths = append(paths, needed)
@@ -88,7 +89,7 @@ func powerPaths(c cibconfig.Config, node string) (paths [][]string) {
 	for _, id := range ids {
 		paths = append(paths, []string{id})
 	}
-	if selfFences(c, node) {
+	if resetsItself {
 		paths = append(paths, nil)
 	}
 	return paths

@@ -81,7 +81,7 @@ func TestWhichFailuresMakeANodeUnfenceable(t *testing.T) {
 		{"one of two power supplies", []string{"ipmi,pdu,hook"}, []string{"pdu"}, false, true},
 		{"a grace period is no way", []string{"patience", "ipmi,hook"}, []string{"ipmi"}, false, true},
 		{"nor is kdump", []string{"kdump,hook", "ipmi,hook"}, []string{"ipmi"}, false, true},
-		{"a watchdog is one", []string{"ipmi,hook", "watchdog"}, []string{"ipmi"}, true, false},
+		{"a member's watchdog is one", []string{"ipmi,hook", "watchdog"}, []string{"ipmi"}, true, false},
 		{"unless it is not enabled", []string{"ipmi,hook", "watchdog"}, []string{"ipmi"}, false, true},
 		{"or in no level", []string{"ipmi,hook"}, []string{"ipmi"}, true, true},
 		{"without levels, one of two devices", nil, []string{"ipmi"}, false, false},
@@ -97,8 +97,12 @@ func TestWhichFailuresMakeANodeUnfenceable(t *testing.T) {
 		for _, id := range c.failing {
 			results["ctl1"][id] = Result{Action: "monitor", Code: 1, Failure: "monitor"}
 		}
-		if got := unfenceable(config, deviceFailures(config, results), "compute-1"); got.IsZero() == c.want {
+		failures := deviceFailures(config, results)
+		if got := unfenceable(withMember(config), failures, "compute-1"); got.IsZero() == c.want {
 			t.Errorf("%s: got %+v", c.name, got)
+		}
+		if got := unfenceable(config, failures, "compute-1"); got.IsZero() == (c.want || c.sbd) {
+			t.Errorf("%s, on a remote node: got %+v", c.name, got)
 		}
 	}
 }
@@ -118,7 +122,7 @@ func TestWhichConnectionsFeedAWatchdog(t *testing.T) {
 	}{{"20s", "", true}, {"-1", "", true}, {"0", "", false}, {"20s", "ctl1 compute-1", true}, {"20s", "ctl1", false}} {
 		config := coveredCluster("compute-1:nova-1")
 		config.Properties = map[string]string{"have-watchdog": "true", "stonith-watchdog-timeout": c.timeout}
-		config.Primitives = append(config.Primitives, cibconfig.Primitive{ID: Watchdog, Class: "stonith",
+		config.Primitives = append(config.Primitives, cibconfig.Primitive{ID: cibconfig.Watchdog, Class: "stonith",
 			Type: "fence_watchdog", Parameters: map[string]string{"pcmk_host_list": c.hostList}})
 		if got := CoverageOf(config).Nodes["compute-1"].Connection.FeedsWatchdog; got != c.want {
 			t.Errorf("%+v: got %v", c, got)

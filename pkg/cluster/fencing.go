@@ -26,6 +26,10 @@ type Fencing struct {
 	// node_fenced do not distinguish that success from a power-off. Only the hook does: Pacemaker calls it only once
 	// the power is off.
 	MayRun bool
+	// NeedsRecord is true for a remote node whose success proves nothing without the hook's record. Either its watchdog
+	// may have been trusted, or the hook follows each of its power devices. The second rule also covers a success by a
+	// watchdog level that has been removed since.
+	NeedsRecord bool
 }
 
 // CutPower reports whether a fence device is known to have cut the node's power. A manual confirmation is no proof:
@@ -62,8 +66,11 @@ func (Pacemaker) Fencings(ctx context.Context) ([]Fencing, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
+	hooks := c.OfType(cibconfig.Hook)
 	for n, f := range fencings {
+		cover := coverOf(c, hooks, f.Target)
 		fencings[n].MayRun = c.MaySpare(f.Target)
+		fencings[n].NeedsRecord = cover.RemoteWatchdog || !cover.Member && !cover.Gap
 	}
 	return fencings, nil
 }

@@ -145,6 +145,7 @@ func TestManualEvacuationReadsTheFencingHistory(t *testing.T) {
 		{"of another host", down, cluster.Fencing{Target: other}, refused},
 		{"failed", down, cluster.Fencing{Target: host, Failed: true}, refused},
 		{"possibly without a power-off", down, cluster.Fencing{Target: host, MayRun: true}, refused},
+		{"by a remote node's watchdog", down, cluster.Fencing{Target: host, NeedsRecord: true}, refused},
 		{"confirmed manually", down, cluster.Fencing{Target: host, Confirmed: true}, "phase=fenced"},
 		{"a confirmation that failed", down, cluster.Fencing{Target: host, Confirmed: true, Failed: true}, refused},
 		{"confirmed while it is up", stillUp, cluster.Fencing{Target: host, Confirmed: true}, refusedAsUp},
@@ -155,6 +156,29 @@ func TestManualEvacuationReadsTheFencingHistory(t *testing.T) {
 				time.Sleep(tt.off)
 				m.Fencings, m.Node = fencedNow(tt.fencing), nodeOne
 			}}.check(f, host)
+		})
+	}
+}
+
+func TestAFencingByAWatchdogIsNoProofForAHostThatIsForcedDown(t *testing.T) {
+	for _, tt := range []struct {
+		name                          string
+		needsRecord, recorded, proven bool
+	}{
+		{"the watchdog", true, false, false},
+		{"the BMC and the hook", true, true, true},
+		{"a cluster without the hook", false, false, true},
+	} {
+		run(t, tt.name, func(f *fixture) {
+			f.forceDown()
+			if tt.recorded {
+				f.put(host, "phase=fenced node=node-1")
+			}
+			m := ManualEvacuation{Records: f.records,
+				Fencings: fencedNow(cluster.Fencing{Target: "node-1", NeedsRecord: tt.needsRecord})}
+			if err := m.CheckFenced(f.Context(), host, "node-1"); (err == nil) != tt.proven {
+				f.Errorf("got %v", err)
+			}
 		})
 	}
 }

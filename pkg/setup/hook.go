@@ -10,7 +10,7 @@ import (
 )
 
 // hookType is the fence agent that records fenced hosts.
-const hookType = "fence_nova_evac"
+const hookType = cibconfig.Hook
 
 // chooseHook finds the existing hooks, or picks an ID for a new one.
 func (b *builder) chooseHook() {

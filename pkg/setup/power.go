@@ -67,12 +67,9 @@ func (b *builder) checkSeveralDevices(node string, devices []cibconfig.Primitive
 // checkControllerFencing checks that every controller can be fenced. If one that cannot be fenced fails, Pacemaker
 // waits for its fencing, and meanwhile recovers none of its resources.
 func (b *builder) checkControllerFencing() {
-	if b.cfg.HasWatchdogFencing() {
-		return
-	}
 	var unfenceable []string
 	for _, node := range b.controllers() {
-		if power, candidates := b.cfg.PowerDevices(node); len(power)+len(candidates) == 0 {
+		if power, candidates := b.cfg.PowerDevices(node); len(power)+len(candidates) == 0 && !b.cfg.SelfFences(node) {
 			unfenceable = append(unfenceable, node)
 		}
 	}

@@ -3,27 +3,43 @@ package setup
 import (
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
-const whyWatchdog = "Pacemaker calls no device after the watchdog, " +
-	"so a supervisor records the host once that fencing completes"
+const whyWatchdog = "Pacemaker calls no device after the watchdog"
 
-// checkWatchdogs checks the compute hosts that fence themselves with sbd. A watchdog resets its machine, which then
-// boots while its instances are being evacuated.
+// checkWatchdogs checks the compute hosts that have a fencing level with the watchdog.
 func (b *builder) checkWatchdogs() {
-	nodes := slices.DeleteFunc(b.computeNodes(), func(node string) bool { return !cluster.ByWatchdog(b.cfg, node) })
-	if len(nodes) == 0 {
-		return
+	var members, remotes []string
+	for _, node := range b.computeNodes() {
+		switch {
+		case !b.cfg.HasWatchdogLevel(node):
+		case b.cfg.IsMember(node):
+			members = append(members, node)
+		default:
+			remotes = append(remotes, node)
+		}
 	}
-	if !b.cfg.HasWatchdogFencing() {
-		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled, so that level always "+
-			"fails. Run sbd on all nodes and set %s, then run setup again",
-			abridged(nodes), b.cfg.OptionName("stonith-watchdog-timeout"))
+	if len(remotes) > 0 { // a problem would fail the upgrade of a site that has such levels
+		b.note("%s: a fencing level relies on the watchdog, but sbd does not reset a remote node that is cut off. "+
+			"nova-evac treats that level as a failed fencing. Replace it with a BMC or a switched PDU "+
+			"(crm-examples/second-level.crm)", abridged(remotes))
 	}
-	if !b.hasGate() {
+	if disabled := slices.DeleteFunc(slices.Clone(members), b.cfg.SelfFences); len(disabled) > 0 {
+		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled there, so that level "+
+			"always fails. Run sbd on these nodes and set %s, then run setup again",
+			abridged(disabled), b.cfg.OptionName("stonith-watchdog-timeout"))
+	}
+	if len(members) > 0 && !b.hasGate() {
 		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. Install the "+
 			"gate on each host (docs/configuring.md, \"The gate\"), set refence=no on %s, then run setup again",
-			abridged(nodes), agentType)
+			abridged(members), agentType)
 	}
+}
+
+// wouldRelyOnWatchdog reports whether a remote node has only its watchdog, and the hook does not cover the node yet.
+func (b *builder) wouldRelyOnWatchdog(node, hookID string) bool {
+	hook, exists := b.cfg.Primitive(hookID)
+	isCovered := exists && (hook.HasTarget(node) || hook.HostCheck() != cibconfig.CheckStatic)
+	return !isCovered && b.cfg.HasRemoteWatchdog(node) && len(b.powerDevicesOf(node)) == 0
 }

@@ -77,7 +77,7 @@ const (
 	NoHook Cause = "no_hook"
 	// Unfenceable: each way to cut the node's power has a failing fence device. The node may be a controller.
 	Unfenceable Cause = "unfenceable"
-	// Watchdog: the watchdog timeout has expired, but not all evidence agrees that the host is off.
+	// Watchdog: a full member's watchdog timeout has expired, but not all evidence agrees that the host is off.
 	Watchdog Cause = "watchdog"
 	// Rebooted: the host is up again, and its guests are off.
 	Rebooted Cause = "rebooted"

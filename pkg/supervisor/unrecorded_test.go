@@ -72,25 +72,41 @@ func TestLostWhileDisarmed(t *testing.T) {
 // TestWatchdogAsSecondLevel has a first level with the BMC and the hook. Pacemaker's history does not tell which level
 // has succeeded.
 func TestWatchdogAsSecondLevel(t *testing.T) {
-	t.Run("the BMC works", func(t *testing.T) {
-		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
-			w.loseHost()
-			w.must(w.fakePower.fenceHost("compute-1"))
-			w.endFencing(cluster.Fencing{})
-			w.awaitEvacuated(12)
-			w.awaitReturn()
-			time.Sleep(10 * time.Minute)
-			if h := w.shownHost(); h.Host != "" || !w.service().Enabled {
-				w.Errorf("%+v, %+v", h, w.service())
-			}
-			for _, e := range w.log.AllEntries() {
-				if strings.Contains(e.Message, "watchdog") {
-					w.Error(e.Message)
+	for name, cover := range map[string]cluster.Cover{"member": {Watchdog: true}, "remote node": {RemoteWatchdog: true}} {
+		t.Run("the BMC of a "+name+" works", func(t *testing.T) {
+			simulateWithCoverage(t, cluster.Coverage{}, cover, func(w *world) {
+				w.loseHost()
+				w.must(w.fakePower.fenceHost("compute-1"))
+				w.endFencing(cluster.Fencing{})
+				w.awaitEvacuated(12)
+				w.awaitReturn()
+				time.Sleep(10 * time.Minute)
+				if h := w.shownHost(); h.Host != "" || !w.service().Enabled {
+					w.Errorf("%+v, %+v", h, w.service())
 				}
+				for _, e := range w.log.AllEntries() {
+					if strings.Contains(e.Message, "watchdog") {
+						w.Error(e.Message)
+					}
+				}
+			})
+		})
+	}
+	t.Run("the BMC of a remote node is dead", func(t *testing.T) {
+		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{RemoteWatchdog: true}, func(w *world) {
+			w.loseHost()
+			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
+			w.endFencing(cluster.Fencing{})
+			time.Sleep(time.Hour)
+			h := w.shownHost()
+			if h.Cause != status.FencingFailed || h.Urgency != record.ActionRequired || w.record().Phase != "" {
+				w.Errorf("%+v, %+v", h, w.record())
 			}
+			w.endFencing(cluster.Fencing{Confirmed: true})
+			w.awaitEvacuated(12)
 		})
 	})
-	t.Run("the BMC is dead", func(t *testing.T) {
+	t.Run("the BMC of a member is dead", func(t *testing.T) {
 		simulateWithCoverage(t, cluster.Coverage{}, cluster.Cover{Watchdog: true}, func(w *world) {
 			w.loseHost()
 			w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
