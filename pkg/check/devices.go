@@ -35,7 +35,7 @@ func (ck *checker) checkRetries(c cibconfig.Config, h computeHosts) {
 	unset, delaying := map[string][]string{}, map[string][]string{} // devices, by parameter
 	for _, r := range c.Retries(computes, c.Reboots()) {
 		switch {
-		case r.DelaysFallback():
+		case r.DelaysFallback(), r.HasFallback && r.Value() != r.Recommended():
 			delaying[r.Parameter] = append(delaying[r.Parameter], r.Device.ID)
 		case !r.HasFallback && r.Value() == "":
 			unset[r.Parameter] = append(unset[r.Parameter], r.Device.ID)
@@ -52,7 +52,7 @@ func (ck *checker) checkRetries(c cibconfig.Config, h computeHosts) {
 		ids := delaying[parameter]
 		ck.add(Hint, Power, soleName(ids),
 			"The retries of "+abridged(ids)+" delay the next fencing level",
-			"remove "+parameter+" from all devices but those of the last level")
+			"set "+parameter+"="+cibconfig.SingleAttempt+" on all devices but those of the last level")
 	}
 }
 

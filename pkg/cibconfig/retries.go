@@ -8,6 +8,10 @@ import "slices"
 // (update_remaining_timeout in lib/fencing).
 const FenceRetries = "20"
 
+// SingleAttempt takes the place of FenceRetries for a device that has a fallback. Each attempt on a silent BMC takes
+// half a minute (seen with fence_ipmilan). A shorter timeout would also fail a BMC that is only slow.
+const SingleAttempt = "1"
+
 // Retry is a parameter that sets how often Pacemaker tries a power device.
 type Retry struct {
 	Device Primitive
@@ -15,10 +19,25 @@ type Retry struct {
 	Parameter string
 	// HasFallback is true if, for some node, another device is tried when this one fails. Retries delay that.
 	HasFallback bool
+	// IsLastResort is true if, for some node, it may be tried last. A device that several nodes share can be both.
+	IsLastResort bool
 }
 
 // Value returns the configured number of attempts, or "" for Pacemaker's default.
 func (r Retry) Value() string { return r.Device.Parameters[r.Parameter] }
+
+// Recommended returns the value that the parameter should have. It keeps an operator's own choice, but not FenceRetries
+// from the time before the device had a fallback.
+func (r Retry) Recommended() string {
+	switch value := r.Value(); {
+	case !r.HasFallback && value == "":
+		return FenceRetries
+	case !r.IsLastResort && (value == "" || value == FenceRetries):
+		return SingleAttempt
+	default:
+		return value
+	}
+}
 
 // Retries returns the retry parameters that apply when compute hosts and full members are fenced, without duplicates.
 // reboots is true if the cluster's fencing action is reboot.
@@ -46,6 +65,7 @@ func (c Config) Retries(computes []string, reboots bool) []Retry {
 				all = append(all, Retry{Device: device, Parameter: parameter})
 			}
 			all[i].HasFallback = all[i].HasFallback || !slices.Contains(last, device.ID)
+			all[i].IsLastResort = all[i].IsLastResort || last == nil || slices.Contains(last, device.ID)
 		}
 	}
 	return all

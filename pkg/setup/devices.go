@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -51,22 +50,25 @@ func (b *builder) preventRestarts() {
 	}
 }
 
-// setRetries makes Pacemaker retry the power devices that have no fallback. It keeps any value that is already set.
+// setRetries makes Pacemaker retry the power devices that have no fallback, and try the others once.
 func (b *builder) setRetries() {
 	var delaying []string
 	reboots := b.hasGate() && b.cfg.Reboots() // without the gate the plan sets stonith-action=off
 	for _, r := range b.cfg.Retries(b.computeNodes(), reboots) {
 		switch {
+		case r.HasFallback && r.Recommended() == cibconfig.SingleAttempt:
+			b.setParameter(r.Device, r.Parameter, r.Recommended(),
+				"try a fence device only once if another follows, because each attempt on a silent BMC takes half a minute")
 		case r.DelaysFallback():
 			delaying = append(delaying, fmt.Sprintf("%s (%s=%s)", r.Device.ID, r.Parameter, r.Value()))
 		case !r.HasFallback:
-			b.setParameter(r.Device, r.Parameter, cmp.Or(r.Value(), cibconfig.FenceRetries),
+			b.setParameter(r.Device, r.Parameter, r.Recommended(),
 				"retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a minute")
 		}
 	}
 	if len(delaying) > 0 {
 		b.note("Retries on these fence devices delay the next fencing level: %s. "+
-			"Remove the parameter unless this is intended", abridged(delaying))
+			"Set the parameter to 1 unless this is intended", abridged(delaying))
 	}
 }
 

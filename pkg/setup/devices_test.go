@@ -54,9 +54,13 @@ func TestRetries(t *testing.T) {
 	}{
 		{"the only device", bmc(), "", "bmc with pcmk_off_retries=20", false},
 		{"an operator's value", bmc(Pair{"pcmk_off_retries", "1"}), "", "", false},
-		{"a second level", bmc() + pdu, two, "pdu with pcmk_off_retries=20", false},
+		{"a second level", bmc() + pdu, two, "bmc with pcmk_off_retries=1\npdu with pcmk_off_retries=20", false},
 		{"a second level that came later", bmc(Pair{"pcmk_off_retries", "20"}) + pdu, two,
+			"bmc with pcmk_off_retries=1\npdu with pcmk_off_retries=20", false},
+		{"an operator's value before a second level", bmc(Pair{"pcmk_off_retries", "5"}) + pdu, two,
 			"pdu with pcmk_off_retries=20", true},
+		{"a device that is another node's only one", bmc() + pdu,
+			two + `<fencing-level id="c" target="ctl1" index="1" devices="bmc"/>`, "pdu with pcmk_off_retries=20", false},
 		{"a controller", bmc() + ctl, "", "ctl with pcmk_off_retries=20\nbmc with pcmk_off_retries=20", false},
 		{"a cluster that reboots", bmc() + ctl + gate, "",
 			"ctl with pcmk_reboot_retries=20\nbmc with pcmk_off_retries=20", false},
@@ -67,7 +71,7 @@ func TestRetries(t *testing.T) {
 			if got := missingWith(plan, "_retries"); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
-			if noted := strings.Contains(strings.Join(plan.Notes, "\n"), "bmc (pcmk_off_retries=20)"); noted != c.noted {
+			if noted := strings.Contains(strings.Join(plan.Notes, "\n"), "bmc (pcmk_off_retries=5)"); noted != c.noted {
 				t.Errorf("notes: %q", plan.Notes)
 			}
 		})

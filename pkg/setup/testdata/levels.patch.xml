@@ -49,6 +49,10 @@
       <nvpair id="pdu-b-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
+  <!-- try a fence device only once if another follows, because each attempt on a silent BMC takes half a minute -->
+  <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']" position="2">
+    <nvpair id="ipmi-compute-2-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="1"/>
+  </change>
   <!-- a fenced compute host must stay off until its instances have moved -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='ipmi-compute-2']/instance_attributes[@id='ipmi-compute-2-instance_attributes']/nvpair[@id='ipmi-compute-2-instance_attributes-pcmk_off_action']">
     <nvpair name="pcmk_off_action" value="reboot" id="ipmi-compute-2-instance_attributes-pcmk_off_action"/>

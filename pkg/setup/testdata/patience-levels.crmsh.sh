@@ -16,6 +16,13 @@ CIB_file="$dir/after.xml" crm resource param ipmi-compute-2 delete pcmk_off_acti
 # minute
 CIB_file="$dir/after.xml" crm resource param pdu-a set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param pdu-b set pcmk_off_retries 20
+
+# try a fence device only once if another follows, because each attempt on a silent BMC takes half a
+# minute
+CIB_file="$dir/after.xml" crm resource param ipmi-compute-2 set pcmk_off_retries 1
+
+# retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a
+# minute
 CIB_file="$dir/after.xml" crm resource param ipmi-compute-3 set pcmk_off_retries 20
 CIB_file="$dir/after.xml" crm resource param ipmi-rack set pcmk_off_retries 20
 

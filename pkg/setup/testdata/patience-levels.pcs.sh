@@ -16,6 +16,13 @@ pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_action=
 # minute
 pcs -f "$dir/after.xml" stonith update pdu-a pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update pdu-b pcmk_off_retries=20
+
+# try a fence device only once if another follows, because each attempt on a silent BMC takes half a
+# minute
+pcs -f "$dir/after.xml" stonith update ipmi-compute-2 pcmk_off_retries=1
+
+# retry a fence device that is briefly busy, because a failed fencing delays the evacuation by a
+# minute
 pcs -f "$dir/after.xml" stonith update ipmi-compute-3 pcmk_off_retries=20
 pcs -f "$dir/after.xml" stonith update ipmi-rack pcmk_off_retries=20
 
