@@ -113,7 +113,7 @@ func (m Maintenance) findGuests(ctx context.Context, host *InNova) {
 	listed := map[string]bool{}
 	for _, i := range servers {
 		listed[i.ID] = true
-		if i.Running() {
+		if i.HasGuest() {
 			host.Running = append(host.Running, i)
 		} else if i.TaskState == "spawning" || i.VMState == "building" || i.Starting() {
 			host.Arriving = append(host.Arriving, i)

@@ -129,6 +129,20 @@ func TestMaintenanceNamesTheGuests(t *testing.T) {
 	})
 }
 
+func TestMaintenanceNamesAGuestWhoseInstanceIsInError(t *testing.T) {
+	simulate(t, func(f *fake) {
+		ids, err := f.cloud.AddInstances(novasim.Batch{Host: host, Count: 2})
+		f.must(err)
+		f.must(f.cloud.Crash(ids[1]))
+		for _, id := range ids {
+			f.must(f.cloud.ResetState(id, "error", ""))
+		}
+		if running := f.begin().Running; len(running) != 1 || running[0].ID != ids[0] {
+			t.Errorf("%+v", running)
+		}
+	})
+}
+
 func TestSbdKeepsAConnectedHostFromBeingParked(t *testing.T) {
 	simulate(t, func(f *fake) {
 		f.connection.FeedsWatchdog = true

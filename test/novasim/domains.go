@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 // lifecycleDelay is how long nova-compute holds back the event that a domain has stopped (nova/virt/libvirt/host.py,
@@ -104,4 +105,24 @@ func (c *Cloud) domain(i *instance, h *host) instancemonitor.Domain {
 		d.State = instancemonitor.Running
 	}
 	return d
+}
+
+// powerState is the instance's power state in Nova's database. It follows from the vm_state, which the same periodic
+// task corrects, except in error: such an instance may or may not have a guest.
+func (c *Cloud) powerState(i *instance) nova.PowerState {
+	switch i.vmState {
+	case "active", "rescued", "resized":
+		return nova.PowerRunning
+	case "paused":
+		return nova.PowerPaused
+	case "building":
+		return nova.PowerUnknown
+	case "error":
+		h := c.host(i.host)
+		if h != nil && c.domain(i, h).State == instancemonitor.Running {
+			return nova.PowerRunning
+		}
+		return nova.PowerUnknown
+	}
+	return nova.PowerShutDown
 }
