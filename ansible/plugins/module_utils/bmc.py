@@ -2,14 +2,17 @@
 from __future__ import annotations
 
 import json
+import re
 import socket
 import subprocess
 import uuid
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from xml.etree.ElementTree import ParseError, fromstring
 
 from ansible.module_utils.urls import open_url  # type: ignore
 
 TIMEOUT_SECONDS = 60
+SECRET = re.compile("password|(.+_)?passwd")
 IPMITOOL_OPTIONS = {"ip": "-H", "ipport": "-p", "username": "-U", "cipher": "-C", "privlvl": "-L", "target": "-t"}
 
 
@@ -23,10 +26,19 @@ class Device:
     # The BMC is level 1.
     level: int = 1
     position: int = 1
+    # The bare flags that are turned off, which only their absence from options achieves.
+    false_flags: list[str] = field(default_factory=list)
 
     def __str__(self) -> str:
         what = "the BMC" if self.level == 1 else f"device {self.position} of level {self.level}"
         return f"{what} of {self.node} ({self.options.get('ip', self.agent)})"
+
+
+@dataclass
+class Status:
+    """A device's answer. failure is why the agent cannot read the power, or an empty text."""
+    is_off: bool = False
+    failure: str = ""
 
 
 def run(command: list[str], stdin: str) -> subprocess.CompletedProcess[str]:
@@ -43,17 +55,29 @@ def is_installed(prefix: list[str], agent: str) -> bool:
     return run([*prefix, "test", "-x", f"/usr/sbin/{agent}"], "").returncode == 0
 
 
-def failure(prefix: list[str], device: Device) -> str:
-    """Returns why the agent cannot read the power, or an empty text."""
-    parameters = {**device.options, **device.secrets, "action": "status"}
+def bare_flags(prefix: list[str], agent: str) -> set[str]:
+    """Returns the agent's flags that have no default. Agents take such a flag for true if it has any value, even 0."""
+    try:
+        metadata = fromstring(run([*prefix, f"/usr/sbin/{agent}"], "action=metadata\n").stdout)
+    except ParseError:  # the agent of a broken device need not be installed
+        return set()
+    return {parameter.attrib["name"] for parameter in metadata.iter("parameter")
+            for content in parameter.iterfind("content[@type='boolean']") if "default" not in content.attrib}
+
+
+def status(prefix: list[str], device: Device) -> Status:
+    # An agent removes one pair of quotes from its input, but none from what a password script prints.
+    secrets = {name: re.sub('^".*"$', r'"\g<0>"', secret) for name, secret in device.secrets.items()}
+    parameters = {**device.options, **secrets, "action": "status"}
     result = run([*prefix, f"/usr/sbin/{device.agent}"], "".join(f"{k}={v}\n" for k, v in parameters.items()))
     if result.returncode == 0 or result.returncode == 2 and "Status: OFF" in result.stdout:
-        return ""
+        return Status(is_off=result.returncode == 2)
     lines = [line.rpartition("ERROR: ")[2].strip() for line in result.stderr.splitlines()]
     text = "; ".join(dict.fromkeys(filter(None, lines[-4:]))) or f"it has exited with {result.returncode}"
-    for secret in filter(None, device.secrets.values()):
+    in_cib = [v for k, v in device.options.items() if SECRET.fullmatch(k) or k in ("community", "hexadecimal_kg")]
+    for secret in filter(None, [*device.secrets.values(), *in_cib]):
         text = text.replace(secret, "***")
-    return text
+    return Status(failure=text)
 
 
 def machine_uuid(prefix: list[str], device: Device) -> bytes | None:
@@ -95,6 +119,10 @@ def redfish_uuid(device: Device) -> bytes:
 
 def is_true(value: str) -> bool:
     return value.lower() in ("1", "yes", "on", "true")
+
+
+def is_false(value: str) -> bool:
+    return value.lower() in ("0", "no", "off", "false")
 
 
 def byte_orders(value: bytes) -> set[bytes]:

@@ -31,7 +31,8 @@ def main() -> None:
         "program": {"type": "str", "required": True},
     }, supports_check_mode=True)
     conf = f"[DEFAULT]\ntransport_url = {module.params['transport_url']}\n"
-    if not IN_USE.exists() or IN_USE.read_text() == conf or not os.path.exists(module.params["program"]):
+    is_new = IN_USE.exists() and IN_USE.read_text().rstrip() != conf.rstrip()
+    if not is_new or not os.path.exists(module.params["program"]):
         module.exit_json(changed=False)
     with TemporaryDirectory(dir="/run") as directory:
         files = {"password_file": module.params["password"] + "\n", "transport_url_file": conf}

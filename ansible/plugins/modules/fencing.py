@@ -23,7 +23,7 @@ author: nova-evac
 options:
   step:
     description:
-      - C(try) changes nothing. It fails if a device does not answer, or may switch another machine.
+      - C(try) changes nothing. It fails if a device does not answer, reports off, or may switch another machine.
       - C(store) writes the scripts that print the passwords. C(configure) writes the devices and their levels.
       - Both rely on C(try).
     choices: [try, store, configure]
@@ -59,7 +59,6 @@ notes: {description: What an operator should know., type: list, returned: succes
 SCRIPTS = "/etc/nova-evac/fencing"
 # The manual's devices use this script, and so did the collection's before it had one for each.
 SHARED_SCRIPT = "/etc/nova-evac/ipmi-password"
-SECRET = re.compile("password|(.+_)?passwd")
 DEFAULT_PORTS = {"fence_ipmilan": "623", "fence_redfish": "443"}
 # With the address, these decide which machine is switched.
 SELECTORS = ("ipport", "plug", "target", "systems_uri")
@@ -71,7 +70,8 @@ class Failure(Exception):
 
 
 def text(value: Any) -> str:
-    return str(int(value) if isinstance(value, bool) else value)
+    """Agents ignore white space at the end of a value, and a vaulted one often ends with a line break."""
+    return str(int(value) if isinstance(value, bool) else value).rstrip()
 
 
 def device_of(node: str, given: dict[str, Any], level: int = 1, position: int = 1) -> bmc.Device:
@@ -79,9 +79,7 @@ def device_of(node: str, given: dict[str, Any], level: int = 1, position: int = 
     agent = values.pop("agent", "")
     if agent in DEFAULT_PORTS:
         values.setdefault("ipport", DEFAULT_PORTS[agent])
-    if agent == "fence_ipmilan":
-        values.setdefault("lanplus", "1")
-    secrets = {name: values.pop(name) for name in list(values) if SECRET.fullmatch(name)}
+    secrets = {name: values.pop(name) for name in list(values) if bmc.SECRET.fullmatch(name)}
     device = bmc.Device(node, agent, values, secrets, level, position)
     if not re.fullmatch(r"fence_\w+", agent):
         raise Failure(f"{device} needs an agent, such as fence_ipmilan.")
@@ -89,7 +87,7 @@ def device_of(node: str, given: dict[str, Any], level: int = 1, position: int = 
         raise Failure(f"{device}: a community would be readable in the CIB. Use SNMPv3, with a password.")
     if any("\n" in value for value in [*values.values(), *secrets.values()]):
         raise Failure(f"{device}: a value has a line break.")
-    if level == 1 and "password" not in secrets:
+    if level == 1 and not secrets.get("password"):
         raise Failure(f"{device} has no nova_evac_bmc_password.")
     return device
 
@@ -164,6 +162,22 @@ class Cluster:
         return [p for p in self.devices if p.get("description") != OWN_DEVICE and not is_hook(p)
                 and (node in self.plugs(p) or p.get("id") in in_levels)]
 
+    def kept_options(self, device: bmc.Device, is_confirmed: bool) -> dict[str, str]:
+        """Returns the parameters of the existing device that stay unless the inventory has other values."""
+        primitive = self.own(device)
+        if primitive is None and device.level == 1:
+            primitive = next((p for p in self.foreign(device.node)
+                              if is_same_target(self.as_device(p, device.node), device)), None)
+        if primitive is None:
+            return {}
+        replaced = [*SELECTORS, *device.secrets, *(f"{name}_script" for name in device.secrets)]
+        existing = self.as_device(primitive, device.node)
+        # A bridged BMC's target belongs to its address, and stays as long as that does.
+        bridged = replace(device, options={**device.options, "target": existing.options.get("target", "")})
+        if not is_confirmed and target_of(bridged) == target_of(existing):
+            replaced.remove("target")
+        return {name: value for name, value in existing.options.items() if value and name not in replaced}
+
     def levels_of(self, node: str) -> list[Element]:
         return sorted((e for e in self.levels if e.get("target") == node), key=lambda e: int(e.attrib["index"]))
 
@@ -197,6 +211,7 @@ class Site:
         self.module, self.prefix = module, module.params["prefix"]
         self.devices = devices_of(module.params["machines"])
         self.working = [device for device in self.devices if device.node not in module.params["broken"]]
+        self.bare_flags: dict[str, set[str]] = {}
         given = {text(m["bmc"]["password"]) for m in module.params["machines"] if m["bmc"]["password"] != ""}
         self.shared_password = given.pop() if len(given) == 1 else None
         self.changed, self.lacks = False, ""
@@ -207,6 +222,21 @@ class Site:
         if result.returncode != 0:
             raise Failure(f"cannot read the cluster: {result.stderr.strip()}")
         return Cluster(fromstring(result.stdout))
+
+    def is_bare_flag(self, agent: str, name: str) -> bool:
+        if agent not in self.bare_flags:
+            self.bare_flags[agent] = bmc.bare_flags(self.prefix, agent)
+        return name.replace("-", "_") in self.bare_flags[agent]
+
+    def complete_options(self, cluster: Cluster) -> None:
+        """Gives each device the options that it will have in the cluster, so that the trial is one of that device."""
+        for device in self.devices:
+            defaults = {"lanplus": "1"} if device.agent == "fence_ipmilan" else {}
+            kept = cluster.kept_options(device, device.node in self.module.params["confirmed"])
+            options = {**defaults, **kept, **device.options}
+            device.false_flags = [name for name, value in options.items()
+                                  if bmc.is_false(value) and self.is_bare_flag(device.agent, name)]
+            device.options = {name: value for name, value in options.items() if name not in device.false_flags}
 
     def try_all(self) -> None:
         problems = [f"{a} is also {b}. The failure of one machine would have the other powered off."
@@ -224,10 +254,9 @@ class Site:
         if missing:
             self.lacks = f"{', '.join(missing)} is not installed"
             return
+        self.complete_options(cluster)
         with ThreadPoolExecutor(max_workers=16) as pool:
-            failures = list(pool.map(lambda device: bmc.failure(self.prefix, device), tried))
-            problems = [f"{device} does not answer with the inventory's settings: {why}. If it is out of order, add "
-                        f"{device.node} to nova_evac_broken_bmcs." for device, why in zip(tried, failures) if why]
+            problems = list(filter(None, pool.map(self.try_device, tried)))
             if problems:
                 raise Failure("\n".join(problems))
             bmcs = [device for device in self.working if device.level == 1]
@@ -236,6 +265,23 @@ class Site:
         problems = [p for device in self.working for p in self.disagreements(cluster, device, device in proven)]
         if problems:
             raise Failure("\n".join(problems))
+
+    def try_device(self, device: bmc.Device) -> str:
+        """Returns why the cluster cannot rely on a device, or an empty text."""
+        status = bmc.status(self.prefix, device)
+        if status.failure:
+            variable = "nova_evac_bmc_options" if device.level == 1 else "nova_evac_fence_levels"
+            flags = "".join(f"{name} is false, so the agent has run without it. " for name in device.false_flags)
+            return (f"{device} does not answer with the inventory's settings: {status.failure}. {flags}"
+                    f"If it needs another parameter, set that in {variable}. "
+                    f"If it is out of order, add {device.node} to nova_evac_broken_bmcs.")
+        # Ansible is logged in to the machines of the play. Any other machine may well be off.
+        is_running = any(machine["node"] == device.node for machine in self.module.params["machines"])
+        if status.is_off and is_running:
+            remedy = "its address, or reset the BMC" if device.level == 1 else "its address or plug, or switch it on"
+            return (f"{device} reports the power as off, but {device.node} is running. Its fencing would succeed "
+                    f"without cutting any power, and instances could run twice. Correct {remedy}.")
+        return ""
 
     def users_of_shared_script(self, cluster: Cluster) -> list[bmc.Device]:
         """Returns the devices that would get a new password through SHARED_SCRIPT, and are not in the inventory."""
@@ -306,6 +352,7 @@ class Site:
         """Writes all changes at once, so that two swapped devices never both switch the same machine."""
         cluster, change = self.read_cluster(), Element("configuration")
         resources, topology = Element("resources"), Element("fencing-topology")
+        self.complete_options(cluster)
         devices = [device for device in self.devices if cluster.is_ours_to_write(device)]
         for device in devices:
             own = cluster.own(device)
@@ -320,9 +367,23 @@ class Site:
             topology.extend(new_levels(cluster, node, list(of_node)))
         change.extend(part for part in (resources, topology) if len(part))
         self.notes += [f"{element.tag} {element.get('id')}" for part in change for element in part]
-        self.changed = len(change) > 0
-        if self.changed and not self.module.check_mode:
-            command = [*self.prefix, "cibadmin", "--modify", "--scope", "configuration", "--xml-pipe"]
+        if len(change):
+            self.write_cib("--modify", change)
+        for device in self.working:
+            self.delete_false_flags(cluster, device)
+
+    def delete_false_flags(self, cluster: Cluster, device: bmc.Device) -> None:
+        """A merge cannot delete a parameter, and the agent would warn of an empty one at each call."""
+        own = cluster.own(device)
+        for pair in [] if own is None else own.findall("instance_attributes/nvpair"):
+            if pair.get("name") in device.false_flags:
+                self.notes.append(f"nvpair {pair.get('id')}")
+                self.write_cib("--delete", Element("nvpair", id=pair.attrib["id"]))
+
+    def write_cib(self, operation: str, change: Element) -> None:
+        self.changed = True
+        if not self.module.check_mode:
+            command = [*self.prefix, "cibadmin", operation, "--scope", "configuration", "--xml-pipe"]
             result = bmc.run(command, tostring(change, encoding="unicode"))
             if result.returncode != 0:
                 raise Failure(f"write the fence devices: {result.stderr.strip()}")

@@ -68,11 +68,22 @@ class Devices(unittest.TestCase):
             self.assertTrue(want in found[0] if want else not found, found)
 
     def test_correction_has_no_secret_and_no_other_parameter(self):
-        device, = site_of(machine("a", "192.0.2.1", cipher=17)).devices
-        patch = fencing.correction(cluster(ipmi("192.0.2.2")).own(device), device)
+        s, cib = site_of(machine("a", "192.0.2.1", cipher=17)), cluster(ipmi("192.0.2.2"))
+        s.complete_options(cib)
+        patch = fencing.correction(cib.own(s.devices[0]), s.devices[0])
         self.assertEqual({pair.get("name"): pair.get("value") for pair in patch.iter("nvpair")}, {
             "ip": "192.0.2.1", "ipport": "623", "lanplus": "1", "username": "fence", "cipher": "17",
             "password_script": "/etc/nova-evac/fencing/a-1-1-password"})
+
+    def test_which_parameters_of_the_cluster_count(self):
+        added = "".join(f'<nvpair id="{name}" name="{name}" value="{value}"/>' for name, value in
+                        [("lanplus", 0), ("target", "0x82"), ("cipher", 3), ("passwd_script", "/old")])
+        cib = cluster(ipmi("192.0.2.1").replace("</instance", added + "</instance"))
+        for ip, confirmed, target in [("192.0.2.1", [], "0x82"), ("192.0.2.1", ["a"], None), ("192.0.2.2", [], None)]:
+            s = site_of(machine("a", ip, cipher=17), confirmed=confirmed)
+            s.complete_options(cib)
+            got = [s.devices[0].options.get(name) for name in ("ip", "lanplus", "target", "cipher", "password_script")]
+            self.assertEqual(got, [ip, "0", target, "17", None])
 
     def test_a_later_level_has_the_hook_from_the_start(self):
         outlets = [{"agent": "fence_apc_snmp", "ip": pdu, "plug": 7} for pdu in ("192.0.2.8", "192.0.2.9")]

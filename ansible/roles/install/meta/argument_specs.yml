@@ -14,7 +14,7 @@ argument_specs:
         description: The CA certificate of the API endpoints, on the machine that runs Ansible.
         type: path
       nova_evac_bmc_password:
-        description: The password of this machine's BMC. Required with C(nova_evac_bmc).
+        description: The password of this machine's BMC. The default is that of the first controller.
         no_log: true
       nova_evac_correct_fencing:
         description: The nodes whose fence devices are to be corrected from the inventory, although nothing proves it right.

@@ -22,6 +22,7 @@
   changed_when: false
   check_mode: false
 
+# Only the controllers use the BMCs, so an inventory may give the password to them alone.
 - name: Describe its fence devices
   ansible.builtin.set_fact:
     nova_evac_fencing:
@@ -29,7 +30,9 @@
       uuid: "{{ nova_evac_uuid.stdout | default('') }}"
       bmc: >-
         {{ {'agent': nova_evac_bmc_agent, 'ip': nova_evac_bmc, 'ipport': nova_evac_bmc_port,
-            'username': nova_evac_bmc_username, 'password': nova_evac_bmc_password | default('')}
+            'username': nova_evac_bmc_username,
+            'password': nova_evac_bmc_password if nova_evac_bmc_password is defined
+                        else hostvars[nova_evac_leader].nova_evac_bmc_password | default('')}
            | combine(nova_evac_bmc_options) }}
       levels: "{{ nova_evac_fence_levels }}"
   no_log: true
