@@ -7,6 +7,9 @@
   become: true
   any_errors_fatal: true
   roles: [nova_evac.ha.site]
+  tasks:
+    - name: Look at all hosts before the first is touched
+      ansible.builtin.import_role: {name: nova_evac.ha.patch, tasks_from: survey}
 
 - name: Reboot the compute hosts, one at a time
   hosts: *computes

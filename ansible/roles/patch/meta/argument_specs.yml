@@ -4,7 +4,7 @@ argument_specs:
     short_description: Reboot a compute host in a maintenance, and wait until it is protected again
     options:
       nova_evac_patch_migrate:
-        description: Live-migrate the host's instances first. Otherwise they are down during the reboot.
+        description: Live-migrate the host's instances first, and stop if a guest remains. Otherwise they are down during the reboot.
         type: bool
       nova_evac_patch_tasks:
         description: A file of your tasks, such as a package upgrade. They run in the maintenance, before the reboot.
@@ -13,6 +13,11 @@ argument_specs:
         description: >-
           A file of your tasks that wait for the database and the storage. They run before and after the maintenance of
           a compute host that is a controller.
+        type: path
+      nova_evac_patch_host_checks:
+        description: >-
+          A file of your tasks that wait for what any compute host may serve, such as Ceph's OSDs. They run before and
+          after the maintenance of every host.
         type: path
       nova_evac_patch_timeout:
         description: The seconds that a reboot, or the migration of one instance, may take.

@@ -7,6 +7,10 @@
   ansible.builtin.include_tasks: controllers.yml
   when: nova_evac_is_controller
 
+- name: Run your checks for every host, before the maintenance
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks }}"
+  when: nova_evac_patch_host_checks is defined
+
 - name: Name this maintenance
   ansible.builtin.set_fact:
     nova_evac_mark: "nova-evac-patch-{{ nova_evac_machine.node }}-{{ now(utc=true, fmt='%Y%m%d%H%M%S') }}"
@@ -81,3 +85,7 @@
 - name: Wait until the controller's services are back
   ansible.builtin.include_tasks: controllers.yml
   when: nova_evac_is_controller
+
+- name: Run your checks for every host, after the maintenance
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks }}"
+  when: nova_evac_patch_host_checks is defined
