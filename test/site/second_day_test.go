@@ -135,6 +135,7 @@ func correctSwappedDevices(s *site) {
 
 func fenceThroughOutlets(s *site) {
 	const host = "compute-1"
+	s.run("ctl1", `test "$(crm_resource --resource ipmi-compute-1 --get-parameter pcmk_off_retries)" = 1`)
 	s.addInstances(batchOn(host))
 	s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
 	cut := time.Now()

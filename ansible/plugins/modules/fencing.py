@@ -62,6 +62,8 @@ SHARED_SCRIPT = "/etc/nova-evac/ipmi-password"
 DEFAULT_PORTS = {"fence_ipmilan": "623", "fence_redfish": "443"}
 # With the address, these decide which machine is switched.
 SELECTORS = ("ipport", "plug", "target", "systems_uri")
+# On a device that another level follows, nova-evac setup replaces these values by 1 (pkg/cibconfig/retries.go).
+LAST_LEVEL_RETRIES = {"pcmk_off_retries": "20", "pcmk_reboot_retries": "20"}
 OLD_NAMES = {"ipaddr": "ip", "port": "plug", "login": "username", "passwd_script": "password_script"}
 
 
@@ -234,6 +236,8 @@ class Site:
             defaults = {"lanplus": "1"} if device.agent == "fence_ipmilan" else {}
             kept = cluster.kept_options(device, device.node in self.module.params["confirmed"])
             options = {**defaults, **kept, **device.options}
+            if any(other.node == device.node and other.level > device.level for other in self.devices):
+                options.update({name: "1" for name, value in LAST_LEVEL_RETRIES.items() if options.get(name) == value})
             device.false_flags = [name for name, value in options.items()
                                   if bmc.is_false(value) and self.is_bare_flag(device.agent, name)]
             device.options = {name: value for name, value in options.items() if name not in device.false_flags}

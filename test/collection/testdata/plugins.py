@@ -85,6 +85,13 @@ class Devices(unittest.TestCase):
             got = [s.devices[0].options.get(name) for name in ("ip", "lanplus", "target", "cipher", "password_script")]
             self.assertEqual(got, [ip, "0", target, "17", None])
 
+    def test_retries_agree_with_setup(self):
+        outlet = {"agent": "fence_apc_snmp", "ip": "192.0.2.8", "plug": 7, "pcmk_off_retries": 20}
+        for given, want in [(None, None), (20, "1"), (3, "3")]:
+            s = site_of(machine("a", "192.0.2.1", levels=[[outlet]], pcmk_off_retries=given))
+            s.complete_options(cluster())
+            self.assertEqual([device.options.get("pcmk_off_retries") for device in s.devices], [want, "20"])
+
     def test_a_later_level_has_the_hook_from_the_start(self):
         outlets = [{"agent": "fence_apc_snmp", "ip": pdu, "plug": 7} for pdu in ("192.0.2.8", "192.0.2.9")]
         cib = cluster(ipmi("192.0.2.1"), '<fencing-level id="l" target="a" index="2" devices="ipmi-a,hook"/>')
