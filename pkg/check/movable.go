@@ -81,7 +81,7 @@ func whyNotMovable(f Facts, host string, predictions []evacuate.Prediction, root
 			return instance + " would lose its local disk"
 		case task == "migrating", strings.HasPrefix(task, "resize"):
 			return instance + " is being migrated"
-		case !i.Server.Running(), outcomes[i.ID] == Recovered:
+		case !i.Server.Running() && !i.Server.HasGuest(), outcomes[i.ID] == Recovered:
 		case outcomes[i.ID] == NoHost:
 			return instance + " fits on no healthy host"
 		default:

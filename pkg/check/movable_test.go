@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 func TestWhyNotMovable(t *testing.T) {
@@ -27,8 +28,13 @@ func TestWhyNotMovable(t *testing.T) {
 			`the instance db would lose its local disk`},
 		"one that stays":      {func(_ *Facts, db *prediction) { db.Server.FromImage, db.Server.VMState, db.Turn = true, "stopped", 0 }, ""},
 		"a running one stays": {func(_ *Facts, db *prediction) { db.Turn = 0 }, notRecovered},
-		"a migration":         {func(_ *Facts, db *prediction) { db.Server.TaskState = "migrating" }, `the instance db is being migrated`},
-		"no capacity":         {func(f *Facts, _ *prediction) { f.Cloud.boot("b", "big", 1, 3000) }, `the instance db fits on no healthy host`},
+		"a guest in error stays": {
+			func(_ *Facts, db *prediction) {
+				db.Server.VMState, db.Server.PowerState, db.Turn = "error", nova.PowerRunning, 0
+			},
+			notRecovered},
+		"a migration": {func(_ *Facts, db *prediction) { db.Server.TaskState = "migrating" }, `the instance db is being migrated`},
+		"no capacity": {func(f *Facts, _ *prediction) { f.Cloud.boot("b", "big", 1, 3000) }, `the instance db fits on no healthy host`},
 		"capacity only on an unhealthy host": {
 			func(f *Facts, _ *prediction) { f.Unhealthy = []string{"a", "b"} }, `the instance db fits on no healthy host`},
 		"no healthy host": {
