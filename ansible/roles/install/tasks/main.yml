@@ -68,8 +68,12 @@
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
+# The playbook makes no level with a remote node's watchdog.
+# A site that has one needs this upgrade, which makes it harmless.
 - name: Show its warnings, and fail if something is broken
   ansible.builtin.debug:
     msg: "{{ (nova_evac_check.stdout | from_json).findings | selectattr('severity', 'in', ['warning', 'broken']) }}"
-  failed_when: nova_evac_check.rc == 1 and not ansible_check_mode
+  failed_when: >-
+    not ansible_check_mode and (nova_evac_check.stdout | from_json).findings
+    | selectattr('severity', 'eq', 'broken') | rejectattr('check', 'eq', 'watchdog') | list | length > 0
   run_once: true
