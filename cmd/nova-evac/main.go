@@ -38,7 +38,8 @@ const (
 	// nova-compute may start.
 	exitDone = 0
 	// exitFailed: the command failed or was refused, or the listed instances remain on the host. `status`: the CIB is
-	// unreachable, or it does not list a host that you named. `check`: something is broken. `setup`: you have to act.
+	// unreachable, it does not list a host that you named, or no supervisor can start (not with `--output json`).
+	// `check`: something is broken. `setup`: you have to act.
 	exitFailed = 1
 	// exitMisuse: an invalid option, a malformed name, no answer to a prompt, or a missing credential. Credentials are
 	// also missing if they are in the cluster's resource and Pacemaker is down.

@@ -59,6 +59,8 @@ type Resource struct {
 	FailureIgnored bool
 	// Managed is false if Pacemaker neither starts nor stops the resource.
 	Managed bool
+	// Disabled is true if an operator has stopped the resource.
+	Disabled bool
 	// Nodes are the nodes on which the resource runs.
 	Nodes []string
 }
@@ -69,6 +71,28 @@ func (r Resource) isSupervisor() bool {
 
 // IsWorkingSupervisor reports whether r is a supervisor that runs, and has not failed.
 func (r Resource) IsWorkingSupervisor() bool { return r.isSupervisor() && r.Active && !r.Failed }
+
+// LacksSupervisors reports whether supervisors are configured and meant to run, and none works.
+func LacksSupervisors(resources []Resource) bool {
+	isWanted := func(r Resource) bool { return r.isSupervisor() && !r.Disabled }
+	return slices.ContainsFunc(resources, isWanted) && !slices.ContainsFunc(resources, Resource.IsWorkingSupervisor)
+}
+
+// MembersWithoutPacemaker returns the nodes that corosync has as members, and on which Pacemaker has stopped or has yet
+// to join. crm_mon shows such a node as pending, or just like one that is off.
+func (Pacemaker) MembersWithoutPacemaker(ctx context.Context, view View) ([]string, error) {
+	if live, all := view.CountMembers(nil); live == all {
+		return nil, nil
+	}
+	out, _, err := run(ctx, 0, "crm_node", "--partition")
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Sorted(strings.FieldsSeq(string(out))), func(name string) bool {
+		n, known := view.Nodes[name]
+		return !known || n.Remote || n.Live() || n.Unclean
+	}), nil
+}
 
 // Snapshot returns the View and the state of every resource, from a single run of crm_mon.
 func (Pacemaker) Snapshot(ctx context.Context) (View, []Resource, error) {
@@ -200,7 +224,7 @@ func named(in *cibconfig.Element, name string) (found []*cibconfig.Element) {
 func resources(in *cibconfig.Element) (all []Resource) {
 	for _, e := range named(in, "resource") {
 		r := Resource{ID: e.Attr("id"), Agent: e.Attr("resource_agent"), Active: is(e, "active"),
-			Failed:         is(e, "failed"),
+			Failed: is(e, "failed"), Disabled: strings.EqualFold(e.Attr("target_role"), "Stopped"),
 			FailureIgnored: is(e, "failure_ignored"), Managed: is(e, "managed")}
 		for _, n := range e.Find("node") {
 			r.Nodes = append(r.Nodes, n.Attr("name"))

@@ -73,6 +73,8 @@ const (
 	FencingOff Cause = "fencing_off"
 	// NoQuorum: this partition of the cluster has no quorum, and may not fence.
 	NoQuorum Cause = "no_quorum"
+	// NoSupervisor: supervisors are meant to run in the cluster, and none does.
+	NoSupervisor Cause = "no_supervisor"
 	// NoHook: the fencing succeeds without a call of the hook.
 	NoHook Cause = "no_hook"
 	// Unfenceable: each way to cut the node's power has a failing fence device. The node may be a controller.
