@@ -78,7 +78,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	if inCluster {
 		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
-		options.GateVersions = cluster.GateVersionAttribute.Values
+		options.GateVersions, options.GatedMembers = cluster.GateVersionAttribute.Values, cluster.GatedMembers{}
 		options.RestartWatches = cluster.RestartWatchAttribute.Values
 		options.Parking, options.Lists = cluster.Parking{}, cluster.Recovery{Node: node}
 	}

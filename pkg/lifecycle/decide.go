@@ -41,6 +41,10 @@ func (h *State) next() Step {
 	case h.Ownership.State == Orphaned:
 		gone := "the evacuation is held, and its owner is gone: "
 		return Step{Next: h.Disowned(h.Now), Log: gone + h.Ownership.Why}
+	case (h.NovaUnavailable || h.Match.Service.Partial) && NeedsColdStart(h.Record):
+		return h.planWithoutNova()
+	case h.NovaUnavailable:
+		return Step{}
 	case h.mayForget():
 		return h.planForget()
 	case h.Unfinished() && h.Hold == record.HeldByName:

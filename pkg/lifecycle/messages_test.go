@@ -39,6 +39,12 @@ func TestMessages(t *testing.T) {
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Standby))
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Disarmed))
 	c.Add("notPoweredOn", notPoweredOn(record.Record{Host: "compute-1"}, permit.ClusterMaintenance))
+	c.Add("OnWithoutNova", record.OnWithoutNova("ctl3"))
+	c.Add("offUntilNovaAnswers", offUntilNovaAnswers("compute-1", false))
+	c.Add("offUntilNovaAnswers", offUntilNovaAnswers("ctl3", true))
+	c.Add("keptOffWithoutNova", keptOffWithoutNova(burnt, permit.Disarmed, true))
+	c.Add("keptOffWithoutNova", keptOffWithoutNova(burnt, permit.ShutDown, true))
+	c.Add("keptOffWithoutNova", keptOffWithoutNova(burnt, permit.KeepOff, false))
 	c.Add("leftAlone", leftAlone(burnt, permit.ConnectionStopped))
 	late := record.NewlyFenced("compute-1", "", record.Stamp{}).ColdStarted(2, record.Status{}, time.Time{})
 	late.Late = true

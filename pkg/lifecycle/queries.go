@@ -35,6 +35,7 @@ const (
 	QueryStranded            Query = "stranded"             // the instances that wait for the host although they could move
 	QueryBootOverdue         Query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
 	QueryColdStart           Query = "cold start"           // whether a held host can be powered on with all its instances
+	QueryGatedMember         Query = "gated member"         // whether the host, a full member, had a gate when it last ran
 	QueryNoBootBlocker       Query = "no-boot blocker"      // why such a host must not be fenced again
 	QueryRestartWatch        Query = "restart watch"        // whether the host would execute a request to restart nova-compute
 	QueryRestartOverdue      Query = "restart overdue"      // whether such a request has long had no effect
@@ -77,6 +78,7 @@ func (h *State) isSilentAfterAdmit() bool    { return h.resultOf(QueryComputeSil
 func (h *State) isComputeOverdue() bool      { return h.resultOf(QueryComputeOverdue).OK }
 func (h *State) isBootOverdue() bool         { return h.resultOf(QueryBootOverdue).OK }
 func (h *State) canKeepInstances() bool      { return h.resultOf(QueryColdStart).OK }
+func (h *State) isGatedMember() bool         { return h.resultOf(QueryGatedMember).OK }
 func (h *State) hasRestartWatch() bool       { return h.resultOf(QueryRestartWatch).OK }
 func (h *State) isRestartOverdue() bool      { return h.resultOf(QueryRestartOverdue).OK }
 func (h *State) isRestartRecent() bool       { return h.resultOf(QueryRestartRecent).OK }

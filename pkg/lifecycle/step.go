@@ -43,6 +43,7 @@ const (
 	Forget                        // delete the record, and leave the host disabled
 	ClearForcedDown               // clear forced_down, and leave the host disabled
 	FenceAgain                    // have a host fenced that has not booted
+	PowerOnEarly                  // power a late member on without Nova; this needs no claim, since its gate stays closed
 )
 
 // waitQuietly is like wait, but keeps a status that explains why instances were skipped. That status is more useful

@@ -1,0 +1,49 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+)
+
+const (
+	gatedMembersName = "gated-members"
+	gatedMembersID   = cibconfig.RecordsSetID + "-" + gatedMembersName
+)
+
+// GatedMembers is the note in the cluster's configuration of the full members that have a gate. Unlike
+// GateVersionAttribute, it outlasts a blackout.
+type GatedMembers struct{}
+
+// Read returns the nodes in the note.
+func (GatedMembers) Read(ctx context.Context) ([]string, error) {
+	out, code, err := run(ctx, 0, "cibadmin", "--query", "--xpath",
+		"/cib/configuration/crm_config//nvpair[@id='"+gatedMembersID+"']")
+	if code == pacemaker.ExitNoSuch {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	pairs, err := elements(out, "nvpair")
+	for _, pair := range pairs {
+		if pair.Attr("id") == gatedMembersID {
+			return strings.Fields(pair.Attr("value")), nil
+		}
+	}
+	return nil, err
+}
+
+// Write replaces the note.
+func (GatedMembers) Write(ctx context.Context, nodes []string) error {
+	if len(nodes) == 0 {
+		return deleteElement(ctx, gatedMembersID)
+	}
+	if err := putNote(ctx, gatedMembersName, strings.Join(nodes, " ")); err != nil {
+		return fmt.Errorf("write the property %s: %w", gatedMembersName, err)
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package supervisor
+
+import (
+	"context"
+	"maps"
+	"slices"
+)
+
+// This file keeps the note of the full members that have a gate. After a blackout, nothing else tells that of a machine
+// that is off.
+
+// GatedMembers stores the note. cluster.GatedMembers implements it.
+type GatedMembers interface {
+	Read(ctx context.Context) ([]string, error)
+	Write(ctx context.Context, nodes []string) error
+}
+
+// maxMissedAnnouncements is for how many polls a member in service stays in the note without announcing its gate. After
+// a restart of Pacemaker, the next announcement takes about as long as one interval between polls.
+const maxMissedAnnouncements = 2
+
+// gateNote updates the note. Only watchInstalledGates uses it.
+type gateNote struct {
+	s *Supervisor
+	// missed counts, by node, the consecutive polls that have found it in service without an announcement.
+	missed map[string]int
+	// wasEmpty spares a cluster without such members the query.
+	wasEmpty bool
+}
+
+// update compares the note with the versions that the gates have announced.
+func (n *gateNote) update(ctx context.Context, versions map[string]string) error {
+	view, err := n.s.view(ctx, idlePollInterval)
+	if err != nil || !view.Quorum {
+		return err
+	}
+	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.s.isMember(node) })
+	if len(gated) == 0 && n.wasEmpty {
+		return nil
+	}
+	noted, err := n.s.GatedMembers.Read(ctx)
+	if err != nil {
+		return err
+	}
+	missed := map[string]int{}
+	for _, node := range noted {
+		if versions[node] != "" || !n.s.isMember(node) {
+			continue
+		}
+		if n.s.isInService(ctx, node) {
+			missed[node] = n.missed[node] + 1
+		}
+		if missed[node] <= maxMissedAnnouncements {
+			gated = append(gated, node)
+		}
+	}
+	n.missed, n.wasEmpty = missed, len(noted)+len(gated) == 0
+	slices.Sort(gated)
+	if slices.Equal(gated, noted) {
+		return nil
+	}
+	if err := n.s.ensureQuorum(ctx); err != nil {
+		return err
+	}
+	return n.s.GatedMembers.Write(ctx, gated)
+}
+
+// isGatedMember runs QueryGatedMember.
+func (s *Supervisor) isGatedMember(ctx context.Context, node string) (bool, error) {
+	if s.GatedMembers == nil {
+		return false, nil
+	}
+	noted, err := s.GatedMembers.Read(ctx)
+	return slices.Contains(noted, node), err
+}
