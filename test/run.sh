@@ -119,6 +119,7 @@ long='^Test(ANightWithoutQuorumIsAFewLinesOfLog|AnOperatorsResumeEndsWhenTheHost
 # The longest labs, which mostly wait, and the tests of the packages run while all else does.
 [ -z "$root" ] || part "install what the tests need" test/lab/install.sh chromium fonts-dejavu-core shellcheck flake8 mypy ansible-lint ${all:+spin}
 [ -z "$root" ] || part "install what real guests need" test/lab/guests/install.sh ${all:+ceph ovn}
+[ -z "$root" ] || [ -z "$all" ] || part "build the image of the emulated machines" tended test/lab/kernel/image.sh
 # Go commands that start together do not wait for each other: each would compile the same packages.
 part "compile" tended "${roomy[@]}" go list -export -test -f '{{""}}' ./...
 # Before all else: beside the other tests, its RabbitMQ does not start within five minutes.
@@ -183,6 +184,7 @@ fi
 if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
+    begin_tests TestKernelPanics TestKernelOfRemoteNodeWithSBD
     begin_tests TestStorageNetworkExample TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
     site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
     lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
@@ -223,7 +225,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: three hyperconverged machines" outcome three
     part "Debian 13: an upgrade, and boots without an uptime" outcome boots
 elif [ -n "$all" ]; then
-    leave "the real cluster, the real Nova, real guests, and Debian 13: they need root"
+    leave "the real cluster, the real Nova, real guests, emulated machines, and Debian 13: they need root"
 fi
 
 summary

@@ -26,7 +26,7 @@ installed() {
     [ "$have" = "$want" ]
 }
 complete() { installed && [ -x "$CACHE/pacemaker-remoted" ] && [ -s "$CACHE/nova-api-paste.ini" ] && [ -x "$CACHE/promtool" ] &&
-    [ -x "$CACHE/prometheus" ] && [ -x "$CACHE/sbd" ]; }
+    [ -x "$CACHE/prometheus" ]; }
 unpack() {  # unpack PACKAGE FILE NAME: one file of a package that cannot be installed
     [ -s "$CACHE/$3" ] && return
     local d rc; d=$(mktemp -d) && chmod 755 "$d" || return 1
@@ -42,8 +42,6 @@ everything() {
         apt-get -o DPkg::Lock::Timeout=300 -qq install -f -y --no-install-recommends $PKGS >/dev/null; } || return 1
     # pacemaker-remote conflicts with pacemaker in Debian, but is one binary.
     unpack "pacemaker-remote=$(dpkg-query -W -f '${Version}' pacemaker)" usr/sbin/pacemaker-remoted pacemaker-remoted &&
-        # Installed, sbd would start with the Pacemaker of this machine.
-        unpack sbd usr/sbin/sbd sbd &&
         # nova-common would ask questions; its api-paste.ini is all that is missing.
         unpack nova-common usr/share/nova-common/api-paste.ini nova-api-paste.ini &&
         # It checks the alert rules. Before Debian 13 it lies in the server's package.

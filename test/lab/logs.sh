@@ -7,7 +7,7 @@ mkdir -p "$to" || exit 1
 for n in $(nodes); do
     mkdir -p "$to/$n"
     logs=var-log; ! has_systemd || logs=var/log
-    cp -r "$DIR/nodes/$n/disk/$logs/." "$DIR/nodes/$n/console.log" "$to/$n/" || rc=1
+    cp -r "$DIR/nodes/$n/disk/$logs/." "$DIR/nodes/$n"/*.log "$to/$n/" || rc=1
     ! has_systemd || "$LABDIR/exec.sh" "$n" journalctl --output short-precise >"$to/$n/journal.log"
 done 2>/dev/null
 for f in bmc.log ipmi.log novasim.log watchdog.log; do [ ! -e "$DIR/$f" ] || cp "$DIR/$f" "$to/"; done

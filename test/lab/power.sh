@@ -9,7 +9,7 @@ need "${2:?usage: power.sh on|off|reboot|status NODE}"
 off() { node_off "$1" 9>&- && cloud_power off "$1" 9>&-; }
 on() {
     node_pid "$1" >/dev/null && return
-    if [[ $1 = compute-* ]] && ! has_systemd; then
+    if [[ $1 = compute-* ]] && ! has_systemd && ! is_emulated "$1"; then
         node_on "$1" down 9>&- && detached /dev/null "$LABDIR/power.sh" plug "$1"
     else
         node_on "$1" 9>&-

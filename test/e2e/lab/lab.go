@@ -265,11 +265,12 @@ func (l *Lab) Power(ctx context.Context, action, node string) error {
 //	crash   all of its processes are killed at the same time, its addresses stay
 //	power   power cut
 //	unplug  its cable is pulled; it runs on, isolated (but a compute host's
-//	        nova-compute, which lives elsewhere, still reaches the cloud)
+//	        nova-compute, which lives elsewhere, still reaches the cloud, unless the machine is emulated)
 //	replug  the cable is back
 //	freeze  every process is stopped
 //	thaw    they go on
 //	hang    unplug and freeze: it is unreachable with its power on
+//	panic   the kernel of an emulated machine panics: see [Lab.Emulate]
 func (l *Lab) Kill(ctx context.Context, node, mode string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "kill-node.sh", node, mode)
 	return err
