@@ -104,10 +104,11 @@ func (s *site) blackoutWithoutNova() (mend func()) {
 	s.must(err)
 	defer func() { s.must(restore()) }()
 	s.switchPower("off", controllers...)
-	s.switchPower("off", plainHost)
+	remotes := s.novaHosts[len(controllers):]
+	s.switchPower("off", remotes...)
 	mend = s.addFault(api.Fault{Match: api.Match{Path: "^/(v2.1|v3)"}, Status: 503})
-	s.switchPower("on", plainHost)
-	s.awaitBoot(plainHost)
+	s.switchPower("on", remotes...)
+	s.awaitBoot(remotes...)
 	s.switchPower("on", controllers...)
 	s.awaitRecord(lateMember, "to be fenced", func(h status.Host) bool { return h.Gen > 0 })
 	return mend
@@ -116,7 +117,7 @@ func (s *site) blackoutWithoutNova() (mend func()) {
 // recoverLateMember requires that the late controller joins with its gate closed, and only then lets Nova answer.
 func (s *site) recoverLateMember(mend func()) {
 	s.awaitBoot(lateMember)
-	s.awaitScript("its gate to hold", lateMember, "journalctl --boot --unit nova-compute | grep 'instances have moved from'")
+	s.awaitScript("its gate to hold", lateMember, "journalctl --boot --unit '*nova?compute*' | grep 'instances have moved from'")
 	s.Log(s.run("ctl1", "nova-evac status"))
 	if h := s.host(lateMember); h.Compute == "running" {
 		s.Errorf("nova-compute has started without a release: %+v", h)

@@ -44,6 +44,7 @@ func runHyperconverged(t *testing.T, prepare step) {
 		{"a second run", func(s *site) { s.expectNoChange("install") }, nil},
 		{"patch", patchMember, nil},
 		{"power cut", func(s *site) { s.recoverFromPowerCut("ctl2") }, []string{"ctl2"}},
+		{"a late member is powered on without Nova", lateMemberIsPoweredOn, []string{lateMember}},
 		{"uninstall", func(s *site) {
 			s.playbook("uninstall")
 			s.expectNothingInstalled()
