@@ -166,6 +166,7 @@ if [ -z "$all" ]; then
     fi
 else
     part "some schedules, with the race detector" tended "${race[@]}" -run 'TestChaos$' ./test/chaos -seeds 20
+    part "the Ansible collection, with its slow tests" tended "${plain[@]}" ./test/collection -slow
     if command -v spin gcc | wc -l | grep -qx 2; then part "the models" tended test/models/run.sh
     else leave "the models: there is no spin or gcc"; fi
     if git cat-file -e be46dcd^{commit} 2>/dev/null && git cat-file -e 2cb2d71^{commit} 2>/dev/null; then

@@ -10,7 +10,7 @@ mkdir -p "$CACHE" /var/lib/corosync      # in Debian sid corosync's package lack
 # From nova, keystone and placement only the python3-* packages: they carry the
 # programs, ask no question and start nothing. resource-agents has ocf-tester. Since Debian 13
 # each fence agent has a package; all of them bring the clients of three public clouds along.
-fence='fence-agents-ipmilan fence-agents-apc-snmp'; ! grep -q '^VERSION_ID="12"' /etc/os-release || fence=fence-agents
+fence='fence-agents-ipmilan fence-agents-redfish fence-agents-apc-snmp'; ! grep -q '^VERSION_ID="12"' /etc/os-release || fence=fence-agents
 PKGS="pacemaker corosync crmsh pcs pacemaker-cli-utils pacemaker-resource-agents resource-agents $fence
       iproute2 iputils-ping procps util-linux libxml2-utils xsltproc python3 jq curl binutils gcc libc6-dev
       python3-nova python3-keystone python3-placement mariadb-server-core mariadb-client-core
