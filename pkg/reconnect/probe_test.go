@@ -70,7 +70,7 @@ func TestProbeResolvesNames(t *testing.T) {
 		names nameServer
 		want  probeState
 	}{
-		"the name server is slower than a dial may be": {nameServer{dialTime + 100*time.Millisecond, []string{open}}, unanswered},
+		"the name server is slower than a dial may be": {nameServer{cluster.DialTime + 100*time.Millisecond, []string{open}}, unanswered},
 		"only the second address accepts":              {nameServer{0, []string{refusing, open}}, unanswered},
 		"no address accepts":                           {nameServer{0, []string{refusing, refusing}}, unreachable},
 		"the name does not resolve":                    {nameServer{}, unreachable},

@@ -42,7 +42,7 @@ const (
 // Cluster is what a Watcher needs of corosync and Pacemaker. No method but CleanUp may depend on
 // pacemaker-controld, which stands still while it connects to a blocked host.
 type Cluster interface {
-	Membership(ctx context.Context) (Membership, error)
+	Membership(ctx context.Context) (cluster.Membership, error)
 	// CIB returns the whole CIB, with its status.
 	CIB(ctx context.Context) ([]byte, error)
 	// BeingFenced names the nodes whose fencing is in progress.
@@ -52,13 +52,6 @@ type Cluster interface {
 	Resume(ctx context.Context, host string) error
 	// CleanUp has Pacemaker forget the failures of a host's connection on a controller.
 	CleanUp(ctx context.Context, host, controller string) error
-}
-
-// Membership is this node's partition, as corosync has it.
-type Membership struct {
-	Quorum bool
-	// IDs are the node ids of the members.
-	IDs []string
 }
 
 // Watcher pauses and resumes connections. All supervisors run one, so that it works whichever
@@ -154,7 +147,7 @@ func (w *Watcher) poll(ctx context.Context) (time.Duration, error) {
 }
 
 // tend takes each connection one step further, and returns the time until the next poll.
-func (w *Watcher) tend(ctx context.Context, m Membership) (time.Duration, error) {
+func (w *Watcher) tend(ctx context.Context, m cluster.Membership) (time.Duration, error) {
 	cib, err := w.cluster.CIB(ctx)
 	if err != nil {
 		return noAlertsTick, err

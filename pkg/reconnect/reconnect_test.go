@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -30,7 +31,7 @@ type site struct {
 	*testing.T
 	watcher    *Watcher
 	now        time.Time
-	membership Membership
+	membership cluster.Membership
 	join       map[int]string
 	ops        map[int]string
 	hostJoined bool
@@ -43,7 +44,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	s := &site{
 		T: t, now: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), hostJoined: true, found: unanswered,
-		membership: Membership{Quorum: true, IDs: []string{"1", "2", "3"}},
+		membership: cluster.Membership{Quorum: true, IDs: []string{"1", "2", "3"}},
 		join:       map[int]string{1: "member", 2: "member", 3: "member"},
 		ops:        map[int]string{1: opNotRunning, 2: opRunning, 3: opNotRunning},
 	}
@@ -79,8 +80,8 @@ func (s *site) loseController() {
 	s.membership.IDs, s.fencing = []string{"1", "3"}, []string{"ctl2"}
 }
 
-func (s *site) Membership(context.Context) (Membership, error) { return s.membership, nil }
-func (s *site) BeingFenced(context.Context) ([]string, error)  { return s.fencing, nil }
+func (s *site) Membership(context.Context) (cluster.Membership, error) { return s.membership, nil }
+func (s *site) BeingFenced(context.Context) ([]string, error)          { return s.fencing, nil }
 
 func (s *site) CIB(context.Context) ([]byte, error) {
 	connection := `<primitive id="compute-1"></primitive>`
@@ -237,29 +238,8 @@ func TestPollIsRareWhileAlertsArrive(t *testing.T) {
 	next(noAlertsTick)
 }
 
-func TestMembershipIsReadFromCorosync(t *testing.T) {
-	for _, incomplete := range []string{"", "Quorate: Yes\n"} {
-		if m, err := parseMembership(incomplete); err == nil {
-			t.Errorf("%q is read as %+v", incomplete, m)
-		}
-	}
+func TestTheStateNeedsAStatus(t *testing.T) {
 	if s, err := parseState([]byte("<cib><configuration/></cib>"), nil); err == nil {
 		t.Errorf("a CIB without a status is read as %+v", s)
-	}
-	m, err := parseMembership(`Quorum information
-------------------
-Nodes:            2
-Node ID:          1
-Quorate:          Yes
-
-Membership information
-----------------------
-    Nodeid      Votes    Qdevice Name
-         1          1    A,V,NMW 192.0.2.11 (local)
-3232235778          1    A,V,NMW 192.0.2.12
-         0          1            Qdevice
-`)
-	if err != nil || !m.Quorum || !slices.Equal(m.IDs, []string{"1", "3232235778"}) {
-		t.Errorf("%+v", m)
 	}
 }
