@@ -29,8 +29,11 @@ type Agent struct {
 	// RequiresDown is true for a fence agent that is not a hook, and so refuses a host unless it is down and disabled
 	// in Nova. Such an agent treats reboot as off, and has no on action.
 	RequiresDown bool
-	// Probes is true for a fence agent that probes hosts instead of controlling their power. It has no on action.
+	// Probes is true for a fence agent that probes hosts instead of controlling their power.
 	Probes bool
+	// PrecedesPower is true if such an agent shares its level with power devices. It then has an on action, without which
+	// Pacemaker would skip that level for a power-on.
+	PrecedesPower bool
 
 	// defaults holds the defaults of an older agent that differ from nova-evac's.
 	defaults map[string]string
@@ -64,35 +67,60 @@ var (
 		Name:  "fence_nova_patience",
 		Short: "Fence device that keeps healthy compute hosts powered on during a network failure",
 		Long: "fence_nova_patience does not control power. Use it as the only device in the first fencing level of " +
-			"compute hosts that are remote nodes. If one or two hosts become unreachable, it fails immediately, and " +
-			"the next level cuts the power. If more become unreachable together, it probes them for a grace period. " +
-			"A host that responds in time keeps its power and its instances, and Pacemaker reconnects to it. Only " +
-			"clones may run on these hosts.",
-		Probes: true,
-		Parameters: []config.Parameter{
-			{
-				Name: "action", Letter: "o", Default: "off", Placeholder: "action",
-				Short: "off, status, monitor, list, list-status, metadata or validate-all",
-				Long:  "The fencing action: off, status, monitor, list, list-status, metadata or validate-all.",
-			},
-			{
-				Name: "plug", DeprecatedAlias: "port", Letter: "n", Required: true, Placeholder: "node",
-				Short: "node name", Long: "The compute host's node name in the cluster.",
-			},
-			PatienceParameter,
-		},
-		template: fenceTemplate,
+			"compute hosts that are remote nodes. If it succeeds, the host keeps its power and its instances, " +
+			"although Pacemaker counts it as fenced. If it fails, the next level cuts the power. With " +
+			"silence_timeout it asks the BMC, waits for a single silent host, and spares three or more. Without, it " +
+			"only probes three or more hosts for a grace period. Only clones may run on these hosts.",
+		Probes:     true,
+		Parameters: append(probeParameters("off"), SilenceParameter, PatienceParameter),
+		template:   fenceTemplate,
+	}
+	Rejoin = Agent{
+		Name:  "fence_nova_rejoin",
+		Short: "Fence device that keeps a controller with instances powered on during a short network failure",
+		Long: "fence_nova_rejoin does not control power. Put one such device first in each fencing level of a full " +
+			"member, before the power devices. It fails, and with it the level, if the member is in corosync again. " +
+			"Otherwise it succeeds. Give silence_timeout only to the device of the first level, so that Pacemaker " +
+			"waits once. Each level needs a device of its own, because a controller runs a device only once in a " +
+			"fencing.",
+		Probes: true, PrecedesPower: true,
+		Parameters: append(probeParameters("on, off"), SilenceParameter),
+		template:   fenceTemplate,
 	}
 )
 
-// PatienceParameter sets the grace period. It is the only parameter that is specific to Patience.
+// probeParameters returns the parameters that Pacemaker passes to an agent that probes. switches lists its first actions.
+func probeParameters(switches string) []config.Parameter {
+	actions := switches + ", status, monitor, list, list-status, metadata or validate-all"
+	return []config.Parameter{
+		{
+			Name: "action", Letter: "o", Default: "off", Placeholder: "action",
+			Short: actions, Long: "The fencing action: " + actions + ".",
+		},
+		{
+			Name: "plug", DeprecatedAlias: "port", Letter: "n", Required: true, Placeholder: "node",
+			Short: "node name", Long: "The compute host's node name in the cluster.",
+		},
+	}
+}
+
+// SilenceParameter sets how long Patience and Rejoin wait for a single silent host.
+var SilenceParameter = config.Parameter{
+	Name: "silence_timeout", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Placeholder: "seconds",
+	Short: "how long a single silent host keeps its power",
+	Long: "How long a single silent host keeps its power, in seconds, unless its BMC reports the power as off. " +
+		"'nova-evac setup' sets 50. Meanwhile the cluster recovers nothing else. Set pcmk_off_timeout at least 30 s " +
+		"longer.",
+}
+
+// PatienceParameter sets the grace period of a Patience without SilenceParameter.
 var PatienceParameter = config.Parameter{
 	Name: "patience", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Default: "90", Placeholder: "seconds",
 	Short: "grace period for hosts that become unreachable together",
 	Long: "Grace period in seconds: how long hosts that became unreachable together are probed before their power is " +
 		"cut. It must be long enough for a switch to reboot. Meanwhile the cluster recovers nothing else. Set " +
 		"pcmk_off_timeout at least 30 s longer, and the failure-timeout of the remote connections at least 120 s " +
-		"longer.",
+		"longer. It has no effect together with silence_timeout.",
 }
 
 // Metadata returns the XML that describes the agent to Pacemaker, crmsh and pcs.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheMetadataListsTheAgentsParameters(t *testing.T) {
-	for _, agent := range []Agent{Supervisor, Gate, Hook, Patience} {
+	for _, agent := range []Agent{Supervisor, Gate, Hook, Patience, Rejoin} {
 		t.Run(agent.Name, func(t *testing.T) {
 			var listed struct {
 				Name       string `xml:"name,attr"`

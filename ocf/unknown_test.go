@@ -26,7 +26,7 @@ func TestAMisspeltParameterIsNamed(t *testing.T) {
 }
 
 func TestNoParameterThatAnAgentListsIsUnknown(t *testing.T) {
-	for _, agent := range []Agent{Supervisor, Gate, Hook, Patience, FenceCompute, FenceEvacuate, NovaEvacuate} {
+	for _, agent := range []Agent{Supervisor, Gate, Hook, Patience, Rejoin, FenceCompute, FenceEvacuate, NovaEvacuate} {
 		for _, p := range agent.Parameters {
 			for _, name := range p.Spellings() {
 				if got := UnknownParameters(map[string]string{name: "1"}); got != nil {

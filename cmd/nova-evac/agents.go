@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/fence"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 )
 
 // runOCF runs the OCF agent nova-evacuate, or its predecessor NovaEvacuate, whose start action launches a supervisor.
@@ -59,11 +60,27 @@ func runPatience(ctx context.Context, args []string) int {
 		Protocol: fenceProtocol(agents.Patience),
 		CIB:      cluster.ReadCIB, Records: cib.Pacemaker{}.Query,
 		Probe: cluster.NewPower(time.Now).Probe, FencingRequester: cluster.Pacemaker{}.FencingRequester,
-		Publish: func(ctx context.Context, node, text string) error {
-			return cluster.Attribute(fence.GracePeriodAttribute).Set(ctx, fence.GracePeriodKey(node), text)
-		},
+		Silence: fenceSilence(),
 	}
 	return agent.Run(ctx, args, stdin(ctx))
+}
+
+// runRejoin runs the fence agent fence_nova_rejoin, which waits for a lost full member before Pacemaker cuts its power.
+func runRejoin(ctx context.Context, args []string) int {
+	agent := fence.Rejoin{Protocol: fenceProtocol(agents.Rejoin), Silence: fenceSilence()}
+	return agent.Run(ctx, args, stdin(ctx))
+}
+
+func fenceSilence() fence.Silence {
+	publisher := func(attribute cluster.Attribute) func(context.Context, string, string) error {
+		return func(ctx context.Context, node, value string) error {
+			return attribute.Set(ctx, cluster.KeyOf(node), value)
+		}
+	}
+	return fence.Silence{
+		Cluster: silence.NewPacemaker(), Publish: publisher(fence.GracePeriodAttribute),
+		Verdicts: silence.ReadVerdicts, PublishVerdict: publisher(silence.VerdictAttribute),
+	}
 }
 
 func fenceProtocol(as agents.Agent) fence.Protocol {

@@ -1,8 +1,8 @@
 // Command nova-evac recovers the instances of failed OpenStack compute hosts on other hosts.
 //
 // The name under which it is invoked selects its role: the nova-evac command line, the OCF agents nova-evacuate and
-// nova-evac-gate, or the fence agents fence_nova_evac and fence_nova_patience. It also stands in for the older agents,
-// and serves as Pacemaker's alert agent.
+// nova-evac-gate, or the fence agents fence_nova_evac, fence_nova_patience and fence_nova_rejoin. It also stands in
+// for the older agents, and serves as Pacemaker's alert agent.
 package main
 
 import (
@@ -82,6 +82,8 @@ func run(ctx context.Context, args []string) int {
 		return runFence(ctx, agents.Hook, rest)
 	case agents.Patience.Name:
 		return runPatience(ctx, rest)
+	case agents.Rejoin.Name:
+		return runRejoin(ctx, rest)
 	case agents.NovaEvacuate.Name:
 		return runOCF(ctx, agents.NovaEvacuate, rest)
 	case agents.FenceCompute.Name:

@@ -28,7 +28,8 @@ import (
 // TestMain lets this binary be nova-evac under each of its names.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"nova-evac": main, "nova-evacuate": main, "fence_nova_evac": main, "fence_nova_patience": main,
-		"NovaEvacuate": main, "fence_compute": main, "fence_evacuate": main, "terminal": inTerminal})
+		"fence_nova_rejoin": main,
+		"NovaEvacuate":      main, "fence_compute": main, "fence_evacuate": main, "terminal": inTerminal})
 }
 
 // TestScripts runs the command lines of testdata/script. Beside testscript's own

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/fence"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -14,9 +15,9 @@ import (
 func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	note := fence.GracePeriod{Hosts: 5, Since: now.Add(-10 * time.Second), Until: now.Add(80 * time.Second)}.String()
-	hosts := fence.GracePeriodHosts(map[string]string{fence.GracePeriodKey("compute-2"): note,
-		fence.GracePeriodKey("compute-1"): note,
-		"compute-3":                       "", "compute-4": "5/1/2"}, now)
+	hosts := fence.GracePeriodHosts(map[string]string{cluster.KeyOf("compute-2"): note,
+		cluster.KeyOf("compute-1"): note,
+		"compute-3":                "", "compute-4": "5/1/2"}, now)
 	if len(hosts) != 2 || hosts[0].Host != "compute-1" || hosts[0].Phase != status.Asked {
 		t.Fatalf("%+v", hosts)
 	}

@@ -3,6 +3,7 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
@@ -10,6 +11,16 @@ import (
 // Attribute is the name of a private node attribute. Private attributes are not written to the CIB, so changing one
 // starts no transition.
 type Attribute string
+
+// keyPrefix begins the result of KeyOf.
+const keyPrefix = "asked."
+
+// KeyOf returns the node name under which an Attribute about the fencing of a node is stored. The node's own name would
+// not do, because Pacemaker soon discards all attributes of a lost node.
+func KeyOf(node string) string { return keyPrefix + node }
+
+// NodeOfKey is the inverse of KeyOf.
+func NodeOfKey(key string) string { return strings.TrimPrefix(key, keyPrefix) }
 
 // Values returns the attribute's value by node, omitting nodes where it is unset or empty.
 func (a Attribute) Values(ctx context.Context) (map[string]string, error) {

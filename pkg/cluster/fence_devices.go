@@ -31,11 +31,11 @@ type DeviceFailure struct {
 // IsZero reports whether there is no failure.
 func (f DeviceFailure) IsZero() bool { return f.Device == "" }
 
-// deviceFailures returns the failures of the power devices, by their IDs.
+// deviceFailures returns the failures of the power devices and of those that must succeed before them, by their IDs.
 func deviceFailures(c cibconfig.Config, results map[string]map[string]Result) map[string]DeviceFailure {
 	failures := map[string]DeviceFailure{}
 	for _, device := range c.Primitives {
-		if !c.CutsPower(device) {
+		if !c.CutsPower(device) && device.Type != cibconfig.Rejoin {
 			continue
 		}
 		if f := failureOf(c, device, results); !f.IsZero() {
@@ -76,11 +76,11 @@ func powerPaths(c cibconfig.Config, node string) (paths [][]string) {
 	ids, levels := cibconfig.IDs(append(devices, candidates...)), c.LevelsOf(node)
 	resetsItself := c.SelfFences(node) && c.IsMember(node)
 	for _, level := range levels {
-		needed := slices.DeleteFunc(slices.Clone(level.Devices), func(id string) bool { return !slices.Contains(ids, id) })
+		needed := among(level.Devices, ids)
 		if slices.Contains(level.Devices, cibconfig.Watchdog) && resetsItself {
 			paths = append(paths, nil)
 		} else if len(needed) > 0 {
-			paths = append(paths, needed)
+			paths = append(paths, append(needed, among(level.Devices, cibconfig.IDs(c.OfType(cibconfig.Rejoin)))...))
 		}
 	}
 	if len(levels) > 0 {
@@ -93,6 +93,11 @@ func powerPaths(c cibconfig.Config, node string) (paths [][]string) {
 		paths = append(paths, nil)
 	}
 	return paths
+}
+
+// among returns the devices that are also in all.
+func among(devices, all []string) []string {
+	return slices.DeleteFunc(slices.Clone(devices), func(id string) bool { return !slices.Contains(all, id) })
 }
 
 // unfenceable returns the value of Cover.Unfenceable.

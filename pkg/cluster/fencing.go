@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -131,4 +132,20 @@ func (Pacemaker) FencingRequester(ctx context.Context, node string) (string, err
 		}
 	}
 	return "", err
+}
+
+// requestAttribute has the time of a request by Power.Off, while that is in progress. The fencer merges a request into a
+// running fencing of the same node, and then lists it only on the requester's controller (merge_duplicates in
+// fenced_remote.c).
+const requestAttribute Attribute = "nova-evac-fencing-requested"
+
+// IsFencingRequested reports whether a client other than the cluster itself is asking for the fencing of a node.
+func (p Pacemaker) IsFencingRequested(ctx context.Context, node string) (bool, error) {
+	client, err := p.FencingRequester(ctx, node)
+	if client != "" || err != nil {
+		return client != "", err
+	}
+	requests, err := requestAttribute.Values(ctx)
+	at, _ := strconv.ParseInt(requests[KeyOf(node)], 10, 64)
+	return time.Since(time.Unix(at, 0)) < fenceTimeout, err // a process that is killed leaves its request behind
 }

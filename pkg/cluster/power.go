@@ -119,7 +119,10 @@ func (p *Power) On(ctx context.Context, node string) error {
 // Off fences a node, and returns once the node is off and its hook has run. The node stays off regardless of
 // stonith-action: Pacemaker does not override an explicitly requested action (seen on Pacemaker 2.1.5).
 func (p *Power) Off(ctx context.Context, node string) error {
+	// Without the attribute, the fencing only takes longer.
+	_ = requestAttribute.Set(ctx, KeyOf(node), fmt.Sprint(p.now().Unix()))
 	_, _, err := pacemaker.Run(ctx, fenceTimeout, "stonith_admin", "--fence", node)
+	_ = requestAttribute.Set(context.WithoutCancel(ctx), KeyOf(node), "")
 	return err
 }
 

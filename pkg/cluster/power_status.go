@@ -37,7 +37,12 @@ func (Recovery) PowerStatus(ctx context.Context, node string) (PowerStatus, erro
 	if err != nil {
 		return PowerUnknown, err
 	}
-	return powerStatus(c, node, func(device cibconfig.Primitive) PowerStatus { return askDevice(ctx, device, node) }), nil
+	return AskPower(ctx, c, node), nil
+}
+
+// AskPower is Recovery.PowerStatus for a configuration that has been read.
+func AskPower(ctx context.Context, c cibconfig.Config, node string) PowerStatus {
+	return powerStatus(c, node, func(device cibconfig.Primitive) PowerStatus { return askDevice(ctx, device, node) })
 }
 
 // powerStatus returns the answer of the first fencing level that has one. A machine with two supplies is off only if

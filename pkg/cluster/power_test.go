@@ -295,7 +295,10 @@ func TestAHostIsPoweredOnAndOffByItsFencingLevel(t *testing.T) {
 	if err := errors.Join(p.On(t.Context(), "compute-1"), p.Off(t.Context(), "compute-2")); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff([]string{"stonith_admin --unfence compute-1", "stonith_admin --fence compute-2"}, tool.called()); diff != "" {
+	if diff := cmp.Diff([]string{"stonith_admin --unfence compute-1",
+		"attrd_updater --name nova-evac-fencing-requested --node asked.compute-2 --update 1772334000 --private --delay 0",
+		"stonith_admin --fence compute-2",
+		"attrd_updater --name nova-evac-fencing-requested --node asked.compute-2 --update  --private --delay 0"}, tool.called()); diff != "" {
 		t.Error(diff)
 	}
 	tool.says("stonith_admin", "", 1, "fencing of compute-2 failed: No such device")

@@ -52,20 +52,25 @@ func (r Result) Runs() bool {
 func Results(status *cibconfig.Element) map[string]map[string]Result {
 	results := map[string]map[string]Result{}
 	for _, node := range status.Find("node_state") {
-		actions := map[string][]*cibconfig.Element{}
-		for _, r := range node.Find("lrm", "lrm_resources", "lrm_resource") {
-			id, _, _ := strings.Cut(r.Attr("id"), ":") // an instance of a clone may have a number
-			actions[id] = append(actions[id], r.Find("lrm_rsc_op")...)
-		}
-		byResource := map[string]Result{}
-		for id := range actions {
-			if len(actions[id]) > 0 {
-				byResource[id] = last(actions[id])
-			}
-		}
-		results[node.Attr("uname")] = byResource
+		results[node.Attr("uname")] = resultsOn(node)
 	}
 	return results
+}
+
+// resultsOn returns the last result of each resource in a node_state.
+func resultsOn(node *cibconfig.Element) map[string]Result {
+	actions := map[string][]*cibconfig.Element{}
+	for _, r := range node.Find("lrm", "lrm_resources", "lrm_resource") {
+		id, _, _ := strings.Cut(r.Attr("id"), ":") // an instance of a clone may have a number
+		actions[id] = append(actions[id], r.Find("lrm_rsc_op")...)
+	}
+	byResource := map[string]Result{}
+	for id := range actions {
+		if len(actions[id]) > 0 {
+			byResource[id] = last(actions[id])
+		}
+	}
+	return byResource
 }
 
 // last returns the result of the most recent of a resource's actions on a node.

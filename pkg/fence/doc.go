@@ -1,14 +1,15 @@
-// Package fence implements nova-evac's two fence agents. Neither controls power. Pacemaker calls them around the
-// device that does, in a fencing topology like this one:
+// Package fence implements nova-evac's fence agents. None controls power. Pacemaker calls them around the device that
+// does, in fencing levels like these:
 //
-//	level 1: fence_nova_patience (optional)
-//	level 2: the power device, then fence_nova_evac
+//	remote node, level 1: fence_nova_patience
+//	             level 2: the power device, then fence_nova_evac
+//	full member, level 1: fence_nova_rejoin, the power device, then fence_nova_evac
 //
 // [Hook] is fence_nova_evac. It records that a host was powered off, which makes a supervisor evacuate it. To follow a
 // host through the code, start with the off action in hook.go.
 //
-// [Patience] is fence_nova_patience. It spares hosts that became unreachable together, if they respond within a grace
-// period. network_failure.go has its rules, and patience.go the probing.
+// [Patience] is fence_nova_patience, and [Rejoin] is fence_nova_rejoin. They spare a host that has only lost its network,
+// by the rules of package silence.
 //
-// Both embed [Protocol], which implements the fence-agents API.
+// All embed [Protocol], which implements the fence-agents API.
 package fence

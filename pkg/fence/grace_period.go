@@ -2,23 +2,12 @@ package fence
 
 import (
 	"fmt"
-	"strings"
 	"time"
 )
 
 // GracePeriodAttribute is the private node attribute in which fence_nova_patience publishes a host's grace period for
-// `status`.
+// `status`, under cluster.KeyOf.
 const GracePeriodAttribute = "nova-evac-asks"
-
-// gracePeriodPrefix begins the node name under which a host's attribute is stored. The host's own name would not do,
-// because Pacemaker soon discards all attributes of a lost node.
-const gracePeriodPrefix = "asked."
-
-// GracePeriodKey returns the node name under which the GracePeriodAttribute of node is stored.
-func GracePeriodKey(node string) string { return gracePeriodPrefix + node }
-
-// GracePeriodNode is the inverse of GracePeriodKey.
-func GracePeriodNode(key string) string { return strings.TrimPrefix(key, gracePeriodPrefix) }
 
 // GracePeriod is the time during which an unreachable host is probed and keeps its power.
 type GracePeriod struct {

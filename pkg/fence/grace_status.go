@@ -25,14 +25,17 @@ func QueryGracePeriods(ctx context.Context) []status.Host {
 // GracePeriodHosts converts the values that fence_nova_patience has published into status entries.
 func GracePeriodHosts(values map[string]string, now time.Time) (hosts []status.Host) {
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		node := GracePeriodNode(name)
+		node := cluster.NodeOfKey(name)
 		grace, active := ParseGracePeriod(values[name], now)
 		if !active {
 			continue
 		}
-		message := record.NoActionNeeded(record.ReasonGracePeriod,
-			fmt.Sprintf("It became unreachable together with %d other hosts: the network may have failed.",
-				grace.Hosts-1),
+		problem := "It is silent: it may hang, or its network may have failed."
+		if grace.Hosts > 1 {
+			problem = fmt.Sprintf("It became unreachable together with %d other hosts: the network may have failed.",
+				grace.Hosts-1)
+		}
+		message := record.NoActionNeeded(record.ReasonGracePeriod, problem,
 			fmt.Sprintf("Its power stays on until %s, and is not cut if it responds by then. "+
 				"Meanwhile the cluster recovers nothing else.",
 				grace.Until.UTC().Format(time.RFC3339)),

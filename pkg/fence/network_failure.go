@@ -13,9 +13,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
 
-// This file distinguishes a network failure from dead hosts, before their power is cut. A single unreachable host is
-// presumed dead. Many hosts that become unreachable together are more likely behind a rebooting switch, so
-// fence_nova_patience probes them for a grace period. The only inputs are the CIB and the results of the probes.
+// This file has the rule of a fence_nova_patience without silence_timeout, which does not ask the BMC. A single
+// unreachable host is presumed dead. Many hosts that become unreachable together are more likely behind a rebooting
+// switch, so they are probed for a grace period. The only inputs are the CIB and the results of the probes.
 
 const (
 	// minUnreachable is the number of hosts that must become unreachable together to count as a network failure. Two
@@ -43,8 +43,7 @@ type remote struct {
 	lostAt, failedAt time.Time
 	// offReason explains why the host must be off even if it responds. It is empty if the host may stay on.
 	offReason string
-	// singletons are the resources on the host that may run only once in the cluster. Pacemaker starts them elsewhere
-	// as soon as it considers the host fenced.
+	// singletons is as in cluster.NodeStatus.
 	singletons []string
 }
 
@@ -153,25 +152,16 @@ func parseRemotes(cib []byte) (remotes, error) {
 	hosts := remotes{}
 	for _, r := range c.Remotes() {
 		if r.Resource != "" && !r.Guest {
-			hosts[r.Name] = &remote{}
+			own := cluster.StatusOf(c, r.Name)
+			hosts[r.Name] = &remote{connected: own.Joined, singletons: own.Singletons}
+			if own.Terminate {
+				hosts.requireOff(r.Name, "its fencing was explicitly requested")
+			}
 		}
 	}
-	results := cluster.Results(c.Status)
 	for _, node := range c.Status.Find("node_state") {
-		name := node.Attr("uname")
-		if host := hosts[name]; host != nil {
-			host.connected = statusBool(node.Attr("in_ccm"))
-			for _, id := range slices.Sorted(maps.Keys(results[name])) {
-				if p, known := c.Primitive(id); known && c.IsSingleton(p) && results[name][id].Runs() {
-					host.singletons = append(host.singletons, id)
-				}
-			}
-		}
 		for _, pair := range node.Find("transient_attributes", "instance_attributes", "nvpair") {
 			attribute, value := pair.Attr("name"), pair.Attr("value")
-			if host := hosts[name]; host != nil && attribute == "terminate" && statusBool(value) {
-				host.offReason = "its fencing was explicitly requested"
-			}
 			operation, isFailure := strings.CutPrefix(attribute, "last-failure-")
 			connection, action, _ := strings.Cut(operation, "#") // compute-1#monitor_3000
 			host := hosts[connection]
@@ -194,11 +184,4 @@ func parseRemotes(cib []byte) (remotes, error) {
 		}
 	}
 	return hosts, nil
-}
-
-// statusBool parses a boolean in the CIB's status section. Newer versions of Pacemaker write the time at which it
-// became true, or 0 for false.
-func statusBool(text string) bool {
-	n, err := strconv.ParseInt(text, 10, 64)
-	return cibconfig.IsTrue(text) || err == nil && n > 0
 }

@@ -1,7 +1,6 @@
 package fence
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,17 +16,20 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 )
 
 // Patience is the fence agent fence_nova_patience, which keeps healthy hosts powered on during a network failure. It is
 // the only device in the first fencing level of compute hosts.
 //
-// If a host appears to be dead, off fails immediately, and the next level cuts the power. During a network failure, off
-// probes the host for a grace period and succeeds if it responds. Pacemaker treats that success as a fencing.
+// If off fails, the next level cuts the power. If it succeeds, the host is spared, and Pacemaker treats that as a fencing.
+// A fencing that failed instead would keep a cluster with clones from starting anything anywhere. With silence_timeout,
+// package silence decides; otherwise network_failure.go does.
 //
 // Set all fields before calling Run.
 type Patience struct {
 	Protocol
+	Silence
 	// CIB returns the XML of the whole CIB.
 	CIB func(context.Context) ([]byte, error)
 	// Records returns the records of fenced hosts.
@@ -37,8 +39,6 @@ type Patience struct {
 	// FencingRequester returns the client that is currently requesting the fencing of a node. It is empty if there is
 	// none other than the cluster itself.
 	FencingRequester func(ctx context.Context, node string) (string, error)
-	// Publish sets a node's GracePeriodAttribute for `status`. An empty value ends the grace period.
-	Publish func(ctx context.Context, node, value string) error
 }
 
 const (
@@ -66,23 +66,31 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 	if warning := agents.PatienceParameter.LimitWarning(r.raw[agents.PatienceParameter.Name]); warning != "" {
 		p.warn("%s", warning)
 	}
+	if patienceErr != nil {
+		patience = DefaultPatience
+	}
+	timeout, timeoutErr := p.silenceTimeout(r)
+	parameterErr := errors.Join(patienceErr, timeoutErr)
 	switch action := r.action; {
 	case action == "off", action == "reboot":
-		node := cmp.Or(r.raw["nodename"], r.given["plug"])
-		if err := record.CheckHost(node); err != nil {
-			return p.fail(fmt.Errorf("off: set plug to the node's name in the cluster: %w", err))
+		node, err := r.node()
+		if err != nil {
+			return p.fail(err)
 		}
-		if patienceErr != nil {
-			p.warn("%v; using the default", patienceErr)
-			patience, _ = agents.PatienceParameter.Duration("")
+		if parameterErr != nil {
+			p.warn("%v; using the default", parameterErr)
 		}
-		err := p.off(ctx, node, patience)
+		if timeout > 0 {
+			err = p.offUnlessSilent(ctx, node, timeout)
+		} else {
+			err = p.off(ctx, node, patience)
+		}
 		if err == nil {
 			return exitOK
 		}
 		return p.fail(fmt.Errorf("%s is passed to the next fencing level, which cuts its power: %w", node, err))
-	case patienceErr != nil:
-		return p.fail(patienceErr)
+	case parameterErr != nil:
+		return p.fail(parameterErr)
 	case action == "validate-all":
 		return exitOK
 	case action == "monitor", action == "list", action == "list-status", action == "status":
@@ -119,6 +127,19 @@ func (p *Patience) loadRemotes(ctx context.Context) (remotes, error) {
 		}
 	}
 	return hosts, err
+}
+
+// offUnlessSilent is like off, by the rules of package silence.
+func (p *Patience) offUnlessSilent(ctx context.Context, node string, timeout time.Duration) error {
+	rule, isMember := p.decide(ctx, p.Protocol, node, timeout)
+	switch {
+	case isMember: // a success must never spare one
+		return errors.New("it is not a remote node of the cluster")
+	case rule.Outcome == silence.Cut:
+		return errors.New(rule.Reason)
+	}
+	fmt.Fprintf(p.Stderr, "%s keeps its power and its instances: %s\n", node, rule.Reason)
+	return nil
 }
 
 // off returns nil if the host responds and may keep its power. Otherwise it returns the reason to cut the power.

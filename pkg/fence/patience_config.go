@@ -47,3 +47,10 @@ func SplitBrainRisks(c cibconfig.Config, allowed func(id, node string) bool) (id
 	}
 	return ids
 }
+
+// SilenceTimeoutOf returns the silence_timeout with which a fence_nova_patience or fence_nova_rejoin device runs, or 0 if
+// it has none.
+func SilenceTimeoutOf(device cibconfig.Primitive) time.Duration {
+	timeout, _ := parseSilenceTimeout(device.Parameters[cibconfig.SilenceTimeout])
+	return timeout
+}

@@ -64,8 +64,8 @@ func (n *network) ask(t *testing.T, stdin string, args ...string) (r result, too
 				}
 				return n.wanted(time.Since(n.began)), nil
 			},
-			Publish: func(_ context.Context, node, text string) error { n.notes = append(n.notes, node+"="+text); return nil },
 		}
+		p.Publish = func(_ context.Context, node, text string) error { n.notes = append(n.notes, node+"="+text); return nil }
 		r.code = p.Run(t.Context(), args, strings.NewReader(stdin))
 		r.stdout, r.stderr, took = stdout.String(), stderr.String(), time.Since(n.began)
 	})

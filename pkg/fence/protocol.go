@@ -21,7 +21,7 @@ const (
 	exitOff   = 2
 )
 
-// Protocol implements the fence-agents API for both agents: it parses their parameters and prints their output.
+// Protocol implements the fence-agents API for all agents: it parses their parameters and prints their output.
 type Protocol struct {
 	// As is the agent under whose name the program was invoked.
 	As agents.Agent
@@ -99,9 +99,12 @@ func (p Protocol) printHosts(names []string, action string) int {
 func (p Protocol) usage() {
 	about := "Records that a host was fenced, so that nova-evac evacuates it. It does not control power:\n" +
 		"use it in a fencing level, after the device that cuts the power."
-	if p.As.Probes {
-		about = "Probes hosts that became unreachable together, before their power is cut. " +
-			"It does not control power:\n" +
+	switch {
+	case p.As.PrecedesPower:
+		about = "Waits for a lost full member, and fails if it is back. It does not control power:\n" +
+			"use it in each fencing level, before the device that cuts the power."
+	case p.As.Probes:
+		about = "Probes hosts that are unreachable, before their power is cut. It does not control power:\n" +
 			"use it as the only device in the first fencing level."
 	}
 	fmt.Fprintf(p.Stdout,

@@ -12,7 +12,7 @@ chgrp haclient "$DIR/authkey"; chmod 640 "$DIR/authkey"
 mkdir -p "$DIR/agents/sbin" "$DIR/agents/ocf/openstack"
 cp "$LABDIR"/cluster/agents/sbin/* "$CACHE/pacemaker-remoted" "$ROOT/bin/nova-evac" "$DIR/agents/sbin/" || die "no agents"
 cp "$LABDIR"/cluster/agents/ocf/* "$DIR/agents/ocf/openstack/" || die "no agents"
-for a in fence_nova_evac fence_nova_patience fence_compute fence_evacuate; do ln -s nova-evac "$DIR/agents/sbin/$a"; done
+for a in fence_nova_evac fence_nova_patience fence_nova_rejoin fence_compute fence_evacuate; do ln -s nova-evac "$DIR/agents/sbin/$a"; done
 for a in nova-evacuate nova-evac-gate NovaEvacuate; do ln -s /usr/sbin/nova-evac "$DIR/agents/ocf/openstack/$a"; done
 
 nodelist=; for ((i=1;i<=n;i++)); do nodelist+="  node {

@@ -1,0 +1,89 @@
+package fence
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	agents "github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
+)
+
+// Silence is what an agent needs to apply the rules of package silence, and to tell operators of the result.
+type Silence struct {
+	Cluster silence.Cluster
+	// Publish sets a node's GracePeriodAttribute for `status`. An empty value ends the grace period.
+	Publish func(ctx context.Context, node, value string) error
+	// Verdicts and PublishVerdict read and write silence.VerdictAttribute.
+	Verdicts       func(ctx context.Context) (map[string]silence.Verdict, error)
+	PublishVerdict func(ctx context.Context, node, value string) error
+}
+
+// publishTimeout keeps a publication that hangs from using up OffMargin.
+const publishTimeout = 5 * time.Second
+
+// decide waits for the rule that decides about a node, and publishes the wait and its end.
+func (s Silence) decide(ctx context.Context, p Protocol, node string, timeout time.Duration) (
+	rule silence.Rule, isMember bool) {
+	began, hasGracePeriod := time.Now(), false
+	rule, evidence := silence.Await(ctx, s.Cluster, node, timeout, func() {
+		ctx, cancel := context.WithTimeout(ctx, publishTimeout)
+		defer cancel()
+		hasGracePeriod = true
+		if err := s.Publish(ctx, node, GracePeriod{Hosts: 1, Since: began, Until: began.Add(timeout)}.String()); err != nil {
+			p.warn("publish the grace period for 'nova-evac status': %v", err)
+		}
+	})
+	if timeout == 0 { // the device of a member's first level has published the verdict
+		return rule, evidence.Member
+	}
+	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
+	defer cancel()
+	verdict := silence.Verdict{
+		Outcome: rule.Outcome, Power: evidence.Power, Repeated: evidence.SparedBefore, Since: began, At: time.Now(),
+	}
+	if verdict.Repeated {
+		earlier, _ := s.Verdicts(ctx) // without it, the outage only seems shorter
+		verdict.Since = cmp.Or(earlier[node].Since, began)
+	}
+	if err := s.PublishVerdict(ctx, node, verdict.String()); err != nil {
+		p.warn("publish the verdict for 'nova-evac status': %v", err)
+	}
+	if hasGracePeriod {
+		_ = s.Publish(ctx, node, "") // it also expires
+	}
+	return rule, evidence.Member
+}
+
+// silenceTimeout is parseSilenceTimeout for a request. It warns of a value above the limit.
+func (p Protocol) silenceTimeout(r request) (time.Duration, error) {
+	text := r.raw[agents.SilenceParameter.Name]
+	if warning := agents.SilenceParameter.LimitWarning(text); warning != "" {
+		p.warn("%s", warning)
+	}
+	return parseSilenceTimeout(text)
+}
+
+// parseSilenceTimeout returns 0 if the parameter is not set. With an error it returns the default, so that a typing error
+// neither blocks a fencing nor costs a host its power.
+func parseSilenceTimeout(text string) (time.Duration, error) {
+	if text == "" {
+		return 0, nil
+	}
+	timeout, err := agents.SilenceParameter.Duration(text)
+	if err != nil {
+		return silence.DefaultTimeout, err
+	}
+	return timeout, nil
+}
+
+// node returns the name of the node that is to be fenced.
+func (r request) node() (string, error) {
+	node := cmp.Or(r.raw["nodename"], r.given["plug"])
+	if err := record.CheckHost(node); err != nil {
+		return "", fmt.Errorf("off: set plug to the node's name in the cluster: %w", err)
+	}
+	return node, nil
+}

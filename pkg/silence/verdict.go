@@ -1,0 +1,52 @@
+package silence
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
+
+// VerdictAttribute has the last Verdict about each host, under cluster.KeyOf. It tells operators what the agent has seen.
+// It is no proof that a host is off: only the hook's record is.
+const VerdictAttribute cluster.Attribute = "nova-evac-verdict"
+
+// Verdict is how an agent has ended one fencing.
+type Verdict struct {
+	Outcome Outcome
+	// Power is what the host's power devices have reported.
+	Power cluster.PowerStatus
+	// Repeated is true if the host had already been spared as silent in this outage.
+	Repeated bool
+	// Since is when the first fencing of this outage began, and At is when this one was decided. Both are whole seconds,
+	// by a controller's clock.
+	Since, At time.Time
+}
+
+const verdictFormat = "%s %d %t %d %d"
+
+// String encodes v as a value of VerdictAttribute.
+func (v Verdict) String() string {
+	return fmt.Sprintf(verdictFormat, v.Outcome, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix())
+}
+
+// ParseVerdicts decodes the values of VerdictAttribute, and returns them by node. It omits malformed ones.
+func ParseVerdicts(values map[string]string) map[string]Verdict {
+	verdicts := map[string]Verdict{}
+	for key, value := range values {
+		var v Verdict
+		var since, at int64
+		if _, err := fmt.Sscanf(value, verdictFormat, &v.Outcome, &v.Power, &v.Repeated, &since, &at); err == nil {
+			v.Since, v.At = time.Unix(since, 0).UTC(), time.Unix(at, 0).UTC()
+			verdicts[cluster.NodeOfKey(key)] = v
+		}
+	}
+	return verdicts
+}
+
+// ReadVerdicts returns the cluster's last Verdict about each node.
+func ReadVerdicts(ctx context.Context) (map[string]Verdict, error) {
+	values, err := VerdictAttribute.Values(ctx)
+	return ParseVerdicts(values), err
+}
