@@ -98,9 +98,8 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 			gaps = append(gaps, fmt.Sprintf("the cluster's fencing history: %v", err))
 		}
 		for _, f := range all {
-			if !f.Failed && !f.MayRun &&
-				(hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.Service.Host)) {
-				fencing.History = append(fencing.History, f.Completed)
+			if !f.Failed && (hostname.Matches(f.Target, name) || hostname.Matches(f.Target, h.Service.Host)) {
+				fencing.History, fencing.MayBeSpared = append(fencing.History, f.Completed), f.MayRun
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 )
 
 const (
@@ -24,11 +25,17 @@ type detections struct {
 	pending chan event.Event
 	read    func(context.Context) (cluster.FailureHistory, error)
 	emit    func(fenced event.Event, f cluster.Failure)
-	log     *logrus.Entry
+	// verdicts and emitWait are the same for the wait of a fence agent.
+	verdicts func(context.Context) (map[string]silence.Verdict, error)
+	emitWait func(fenced event.Event, since time.Time)
+	log      *logrus.Entry
 }
 
 func newDetections(observer *event.Observer, log *logrus.Entry) detections {
-	return detections{make(chan event.Event, maxPendingDetections), cluster.ReadFailureHistory, observer.OnFailure, log}
+	return detections{
+		pending: make(chan event.Event, maxPendingDetections), log: log,
+		read: cluster.ReadFailureHistory, emit: observer.OnFailure, verdicts: silence.ReadVerdicts, emitWait: observer.OnWait,
+	}
 }
 
 // observe is an event sink, and never blocks. It ignores a repeated fencing, whose report begins at that fencing.
@@ -60,6 +67,7 @@ func (d detections) run(ctx context.Context) {
 		for len(d.pending) > 0 {
 			batch = append(batch, <-d.pending)
 		}
+		d.journalWaits(ctx, batch)
 		history, err := d.read(ctx)
 		if err != nil {
 			d.log.Debugf("reports will lack the time of a host's failure: %v", err)
@@ -69,6 +77,19 @@ func (d detections) run(ctx context.Context) {
 			if f := history.Before(cmp.Or(e.Node, e.Host), e.Since); !f.IsZero() {
 				d.emit(e, f)
 			}
+		}
+	}
+}
+
+// journalWaits notes which of the fenced hosts a fence agent had waited for.
+func (d detections) journalWaits(ctx context.Context, batch []event.Event) {
+	verdicts, err := d.verdicts(ctx)
+	if err != nil {
+		d.log.Debugf("reports will lack the wait for a silent host: %v", err)
+	}
+	for _, e := range batch {
+		if v := verdicts[cmp.Or(e.Node, e.Host)]; v.WaitedBefore(e.Since) {
+			d.emitWait(e, v.Since)
 		}
 	}
 }

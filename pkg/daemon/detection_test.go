@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 )
 
 func TestDetectionsShareOneDelayedQuery(t *testing.T) {
@@ -30,6 +31,12 @@ func TestDetectionsShareOneDelayedQuery(t *testing.T) {
 			queries = append(queries, time.Since(began))
 			return cluster.FailureHistory{Config: config}, nil
 		}
+		d.verdicts = func(context.Context) (map[string]silence.Verdict, error) {
+			return map[string]silence.Verdict{
+				"member": {Outcome: silence.Cut, Since: began.Add(-time.Minute), At: began},
+				"node-1": {Outcome: silence.Cut, Since: began, At: began},
+			}, nil
+		}
 		go d.run(t.Context())
 		d.observe(event.Event{Name: event.Fenced, Host: "member", Gen: 1, Since: began})
 		time.Sleep(time.Second)
@@ -42,7 +49,10 @@ func TestDetectionsShareOneDelayedQuery(t *testing.T) {
 		if len(queries) != 1 || queries[0] != detectionDelay {
 			t.Errorf("queries after %v", queries)
 		}
-		if len(events) != 1 || events[0].Name != event.Detected || events[0].ID != "a" || !events[0].Failure.Detected.Equal(began) {
+		if len(events) != 2 || events[0].Name != event.Waited || began.Sub(events[0].Since) != time.Minute {
+			t.Fatalf("%+v", events)
+		}
+		if events[1].Name != event.Detected || events[1].ID != "a" || !events[1].Failure.Detected.Equal(began) {
 			t.Errorf("%+v", events)
 		}
 	})

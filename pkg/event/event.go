@@ -50,8 +50,10 @@ const (
 	Unfenced Name = "unfenced"
 	// Unprotected: the host is not proven to be protected; the reason gives the cause and what to do.
 	Unprotected Name = "unprotected"
-	// Asked: the host is unreachable together with others, and fence_nova_patience probes it before it is fenced.
+	// Asked: the host is unreachable, and a fence agent waits for it before its power is cut.
 	Asked Name = "asked"
+	// Spared: the host was unreachable, and was back before its power would have been cut.
+	Spared Name = "spared"
 	// Maintenance: the host is disarmed, or it is not monitored during a maintenance (cause `not_monitored`).
 	Maintenance Name = "maintenance"
 	// Cleared: what `unfenced`, `unprotected`, `asked` or `maintenance` has reported is over, and the host is not being
@@ -79,6 +81,8 @@ const (
 const (
 	// Detected: the cluster shows when the fenced host had failed. It follows Fenced by a few seconds, if at all.
 	Detected Name = "detected"
+	// Waited: a fence agent had waited for the silent host before its power was cut. It follows Fenced like Detected.
+	Waited Name = "waited"
 	// Claimed: a supervisor has claimed the host. If the previous owner died, the notification is TakenOver.
 	Claimed Name = "claimed"
 	// Released: the owner has released its claim.
@@ -101,8 +105,8 @@ const (
 	Lost Name = "lost"
 )
 
-// IsOfCrash reports whether the event is about the crash of a guest, and so about no fencing.
-func (n Name) IsOfCrash() bool { return n == GuestCrashed || n == GuestRestarted }
+// IsOneOff reports whether the event is emitted once, and belongs to no record.
+func (n Name) IsOneOff() bool { return n == GuestCrashed || n == GuestRestarted || n == Spared }
 
 // The causes that only notifications have. Their values are stable.
 const (

@@ -11,10 +11,10 @@ import (
 // minGroup is the number of hosts from which they share one notification.
 const minGroup = 3
 
-// isGroup reports whether n hosts with one cause share a notification. Two with a bad health attribute already do,
-// because their message blames the storage or the network.
+// isGroup reports whether n hosts with one cause share a notification. Two that are silent or have a bad health
+// attribute already do, because their message blames the storage or the network.
 func isGroup(n int, cause status.Cause) bool {
-	return n >= minGroup || n > 1 && cause == status.Unhealthy
+	return n >= minGroup || n > 1 && (cause == status.Unhealthy || cause == status.Silent)
 }
 
 // grouped adds one notification for each group of an Announcer's notifications that differ only in their host. A

@@ -77,7 +77,7 @@ func (n *Notifications) Of(e Event) (Notification, bool) {
 	if e.Name == Claimed && (e.PreviousOwner != "" || e.Total > 0) {
 		n.seen[e.notificationID(Begun, "")] = e.Host // the previous owner has sent Begun
 	}
-	if !wanted || e.Name.IsOfCrash() { // a crash is emitted once, and no deletion of a record would forget it
+	if !wanted || e.Name.IsOneOff() { // no deletion of a record would forget it
 		return notification, wanted && !e.Preexisting
 	}
 	_, duplicate := n.seen[notification.ID]
@@ -137,6 +137,8 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 	case GuestCrashed, GuestRestarted:
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
 		n.Urgency, n.localOnly = record.NoAction, e.Name == GuestRestarted
+	case Spared:
+		n.Urgency, discriminator = record.NoAction, fmt.Sprint(e.Since.Unix())
 	case NotVerified:
 		if e.Repeated {
 			return n, false

@@ -269,6 +269,21 @@ func (o *Observer) OnFailure(fenced Event, f cluster.Failure) {
 	o.emit(r, Event{Name: Detected, Preexisting: fenced.Preexisting, Failure: f})
 }
 
+// OnWait emits the event Waited for the fencing of an event Fenced. since is when the wait began.
+func (o *Observer) OnWait(fenced Event, since time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	r := record.Record{Host: fenced.Host, Node: fenced.Node, Gen: fenced.Gen, ID: fenced.ID}
+	o.emit(r, Event{Name: Waited, Preexisting: fenced.Preexisting, Since: since})
+}
+
+// OnSpared emits the event Spared. since is when the wait began.
+func (o *Observer) OnSpared(host, node string, since time.Time) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.emit(record.Record{Host: host, Node: node}, Event{Name: Spared, Since: since, Reason: record.ReasonGracePeriod})
+}
+
 // Standing returns the notifications that describe the records and the verifications as they are now. They have the IDs
 // that they had, or would have had, when their state began.
 func (o *Observer) Standing() []Notification {

@@ -30,6 +30,7 @@ var messageIDs = map[Name]string{
 	Asked:             "b291c1351e91e2b701489511d8485c5b",
 	Maintenance:       "df8abb2d460199659550f9bd1e3e71fc",
 	GuestCrashed:      "1d18b9aa10354418b63b08170b5cde0a",
+	Spared:            "30e522604bf34853ba82becdb2c61c98",
 	GuestRestarted:    "f089dad03d2b46cfbace0cce56e4cee0",
 	Cleared:           "68b54abfb0bd1243dd7d1968726c6c87",
 }

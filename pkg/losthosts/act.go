@@ -1,6 +1,7 @@
 package losthosts
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -54,6 +55,7 @@ const (
 	vetoNoInstances  veto = "Nova has no running instance on it"
 	vetoNoProbe      veto = "its machine cannot be probed"
 	vetoResponds     veto = "its network still responds"
+	vetoReturning    veto = "other silent hosts have just returned"
 	vetoNoSupervisor veto = "no supervisor runs on this controller"
 	vetoNoUptime     veto = "Nova does not provide the machine's uptime"
 	vetoOnce         veto = "this boot has had a record already"
@@ -175,7 +177,7 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 	}
 	log, node := m.Log.WithField("host", h.novaName()), h.name
 	log.Warnf("the host has been gone for %d minutes with running instances: it is fenced, so that they can be evacuated",
-		int(h.now.Sub(h.series.First).Minutes()))
+		int(h.now.Sub(cmp.Or(h.series.First, h.sparedAt)).Minutes()))
 	m.fencings.Go(func() {
 		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
 			log.Warnf("fence the host: %v", err)

@@ -79,8 +79,10 @@ type Account struct {
 	AwaitedAttributes map[string]string
 	// Plugs are the names under which the nodes are recorded.
 	Plugs map[string]string
-	// PowerCuts has the end of a node's last fencing, if that has cut its power and the cluster leaves it off.
-	PowerCuts map[string]time.Time
+	// PowerCuts has a node's last fencing, if a device has succeeded and the cluster leaves the node off after a cut.
+	PowerCuts map[string]cluster.Fencing
+	// SparedAt has, by node, since when a remote node has been spared without a new connection.
+	SparedAt map[string]time.Time
 
 	conditions map[string]condition // by node
 }
@@ -118,7 +120,11 @@ func Classify(f Facts) Account {
 			c = sharesCause
 			a.conditions[h.name] = c
 		}
-		if c == pending && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
+		if (c == pending || c == emptyAndDown) && found[silent] && h.isSilentAndSpared() {
+			c = silent
+			a.conditions[h.name] = c
+		}
+		if c == pending && !h.isSpared() && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}

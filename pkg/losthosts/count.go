@@ -35,7 +35,7 @@ func (h host) needsCount() bool {
 		return false
 	case h.isUnused(): // no instance arrives on a host that is disabled and down
 		return h.isUp() && h.cover.Gap && age >= idleInterval
-	case len(h.fencings) > 0, !h.lost.at.IsZero():
+	case len(h.fencings) > 0, h.isSpared(), !h.lost.at.IsZero():
 		return true
 	case h.disabledByOperator():
 		return !h.isHealthy() || h.cover.Gap

@@ -15,6 +15,8 @@ type evidenceRule struct {
 
 // evidenceRules is ordered: the first fact that holds decides. A host to which none applies is protected.
 var evidenceRules = []evidenceRule{
+	{host.isSilentAndSpared, host.judgeSpared},
+
 	// A record covers one outage. It may be kept for months, for instances that are in error.
 	{host.isDownAgainDespiteRecord, host.judgeSilent},
 	{host.isUninspectedDespiteRecord, always(guestsMayBeOff)},
@@ -158,14 +160,19 @@ func (h host) pendingOrInMaintenance() condition {
 }
 
 // isGraceOver reports whether the host has lacked evidence for the grace period, or for a normal boot if it has announced
-// one. A machine that is on gets another grace period after a maintenance, because its gate holds nova-compute until then.
+// one.
 func (h host) isGraceOver() bool {
 	grace := gracePeriod
 	if h.reboots {
 		grace = rebootGrace
 	}
-	isStarting := h.machineIsOn() && h.now.Sub(h.armedAt) < gracePeriod
-	return h.final || h.now.Sub(h.doubtedSince) >= grace && !isStarting
+	return h.final || h.now.Sub(h.doubtedSince) >= grace && !h.isStarting()
+}
+
+// isStarting reports whether a machine that is on has another grace period. After a maintenance, its gate has held
+// nova-compute until then. After a network failure, nova-compute and the cluster have yet to reconnect.
+func (h host) isStarting() bool {
+	return h.machineIsOn() && min(h.now.Sub(h.armedAt), h.now.Sub(h.returnedAt)) < gracePeriod
 }
 
 // afterGrace returns c if the grace period is over.

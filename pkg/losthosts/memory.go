@@ -63,6 +63,7 @@ type Memory struct {
 	boot      string
 	gateWaits bool
 	absence
+	sparing
 	healthMemory
 	deviceMemory
 	count   instanceCount
@@ -123,7 +124,7 @@ func (h host) noteLoss() {
 // pacemaker_remote that is blocked, as one in maintenance mode may be.
 func (h host) needsProbe() bool {
 	switch {
-	case len(h.fencings) > 0:
+	case len(h.fencings) > 0, h.isSpared():
 		return true
 	case h.node.Maintenance:
 		return false
@@ -136,6 +137,9 @@ func (h host) needsProbe() bool {
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
+	if h.isSpared() && h.unreachable() && result.On() {
+		h.returnedAt = h.now
+	}
 	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {
 		h.series, h.answered = cluster.ProbeSeries{}, result.On()
 	}
@@ -143,11 +147,11 @@ func (h host) noteProbe(result cluster.ProbeResult) {
 	h.series.Observe(result, h.now)
 }
 
-// noteHeartbeats observes the heartbeats of all other hosts while the host's machine is unreachable. It starts over after
+// noteHeartbeats observes the heartbeats of all other hosts while the host is unreachable or spared. It starts over after
 // an outage of Nova, during which this host's heartbeats were lost too.
 func (h host) noteHeartbeats(services []nova.Service) {
 	h.othersAlive = false
-	if h.probe != cluster.Unreachable || !h.novaAnswered {
+	if h.probe != cluster.Unreachable && !h.isSpared() || !h.novaAnswered {
 		h.heartbeats = nil
 		return
 	}
@@ -179,6 +183,8 @@ func (h host) settleFencings(began time.Time) {
 		h.left = h.left || fenced && !f.Completed.Before(began) && h.record == nil
 		settle(&h.alive)
 		h.lost = loss{}
+	case !h.failed().IsZero() && h.hasRejoinedBefore(began):
+		settle(&h.alive)
 	case !h.failed().IsZero():
 	case h.recorded(), h.handledByOperator():
 		settle(&h.settled)
@@ -225,5 +231,5 @@ func (h host) noteAbsence() {
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
 	isAway := h.isAbsent() || h.gateWaits || h.novaKnows() && !h.isUp() && (h.mayHaveRebooted() || !h.machineIsOn())
-	h.wasOverdue = !h.disarmed && (h.wasOverdue || isAway && h.isGraceOver())
+	h.wasOverdue = !h.disarmed && !h.isStarting() && (h.wasOverdue || isAway && h.isGraceOver())
 }

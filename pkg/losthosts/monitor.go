@@ -70,6 +70,8 @@ type Observer interface {
 	Unfenced(h status.Host, old bool)
 	// Unprotected receives a host that is not proven to be protected, once for each cause.
 	Unprotected(h status.Host)
+	// OnSpared receives a host that was back before the wait that began at since had ended.
+	OnSpared(host, node string, since time.Time)
 	// OnCensus receives the census after each poll.
 	OnCensus(c status.Census)
 }
@@ -385,19 +387,23 @@ func (m *Monitor) Survey(ctx context.Context) (Account, error) {
 // classify runs Classify, and remembers the conditions.
 func (m *Monitor) classify(fencings []cluster.Fencing) Account {
 	a := Classify(m.facts)
+	a.SparedAt = map[string]time.Time{}
 	for node, memory := range m.facts.Memory {
+		if !memory.sparedAt.IsZero() {
+			a.SparedAt[node] = memory.sparedAt
+		}
 		if c := a.conditions[node]; c != memory.condition {
 			memory.condition, memory.conditionSince = c, m.facts.Now
 		}
 	}
-	a.Plugs, a.PowerCuts = map[string]string{}, map[string]time.Time{}
+	a.Plugs, a.PowerCuts = map[string]string{}, map[string]cluster.Fencing{}
 	for node, cover := range m.facts.Coverage.Nodes {
 		a.Plugs[node] = cover.Plug
 	}
 	for _, f := range slices.Backward(fencings) {
 		delete(a.PowerCuts, f.Target)
-		if f.CutPower() && m.facts.Coverage.Nodes[f.Target].StaysOff {
-			a.PowerCuts[f.Target] = f.Completed
+		if !f.Failed && !f.Confirmed && m.facts.Coverage.Nodes[f.Target].StaysOff {
+			a.PowerCuts[f.Target] = f
 		}
 	}
 	return a

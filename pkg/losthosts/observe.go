@@ -85,7 +85,9 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	if err := m.probe(ctx, doubted); err != nil {
 		return nil, err
 	}
+	m.readVerdicts(ctx, hosts)
 	for _, h := range hosts {
+		h.noteSparing()
 		h.noteHeartbeats(m.facts.Cloud.Services)
 		h.settleFencings(m.facts.Began)
 		h.noteSession(m.facts.Began)
@@ -112,6 +114,9 @@ func (m *Monitor) readConfiguration(ctx context.Context, age freshness) error {
 	maxAge := idleInterval
 	if m.facts.hasFailingDevices() {
 		maxAge = watchInterval
+	}
+	if m.facts.hasSparedHosts() {
+		maxAge = busyInterval
 	}
 	if !stale && age != fresh && !m.coverageReadAt.IsZero() && m.Now().Sub(m.coverageReadAt) < maxAge {
 		return nil

@@ -45,10 +45,10 @@ func plan(f Facts) map[string]action {
 
 func (h host) nextAction() action {
 	switch {
-	case h.awaitsTransition() && h.probe == cluster.Connectable:
-		return reconnect
 	case h.isOverdue() && h.fencingVeto() == noVeto:
 		return fence
+	case h.awaitsTransition() && h.probe == cluster.Connectable:
+		return reconnect
 	case h.hasUnclaimedGuests() && h.guests.complete && h.mayRecordReboot():
 		return recordReboot
 	case h.healthFencing.isDue(h.now):
@@ -75,9 +75,10 @@ func (h host) awaitsTransition() bool {
 // isGone reports whether the machine has not responded for goneTimeout.
 func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.series.First) >= goneTimeout }
 
-// isOverdue reports whether neither its machine nor its nova-compute has given a sign of life for goneTimeout.
+// isOverdue reports whether neither its machine nor its nova-compute has given a sign of life for goneTimeout. The answers
+// of a spared host to which the cluster cannot connect are none.
 func (h host) isOverdue() bool {
-	return h.isGone() && h.novaKnows() && !h.isUp() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
+	return (h.isGone() || h.answersInVain()) && h.novaKnows() && !h.isUp() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
 }
 
 // needsPowerOff reports whether the host may be fenced only if its power is off already. A machine that has left cleanly
@@ -93,12 +94,15 @@ func (h host) absenceDeadline() time.Time {
 
 // fencingVeto returns why a host that is gone must not be fenced, if there is a reason.
 func (h host) fencingVeto() veto {
+	wasSeenToGo := !h.healthyAt.IsZero() || h.isParked() || h.away || h.isSpared()
+	// Pacemaker has a spared host fenced, and spared, every few minutes.
+	isBeingFenced := (h.node.Unclean || len(h.fencings) > 0) && !h.isSpared()
 	switch {
-	case !h.acts, h.healthyAt.IsZero() && !h.isParked() && !h.away:
+	case !h.acts, !wasSeenToGo:
 		return vetoNotSeen
 	case !h.vetoes.Allow(permit.FenceGone):
 		return veto(h.vetoes.Against(permit.FenceGone).String())
-	case h.isRecovering(), h.node.Unclean, len(h.fencings) > 0:
+	case h.isRecovering(), isBeingFenced:
 		return vetoBeingFenced
 	case h.cover.Gap, h.fencingOff:
 		return vetoNoRecord
@@ -106,6 +110,9 @@ func (h host) fencingVeto() veto {
 		return vetoNova
 	case h.count.running == 0:
 		return vetoNoInstances
+	case h.mayBeStraggler():
+		return vetoReturning
+	case h.answersInVain():
 	case h.probe.On():
 		return vetoResponds
 	case h.probe != cluster.Unreachable:

@@ -42,7 +42,7 @@ const (
 	ReasonUnprotected Reason = "unprotected"
 	// ReasonUnhealthy: a health attribute of the host is bad, or is not good yet after a fencing.
 	ReasonUnhealthy Reason = "unhealthy"
-	// ReasonGracePeriod: fence_nova_patience is probing the host before it is fenced.
+	// ReasonGracePeriod: a fence agent is waiting for the unreachable host before its power is cut.
 	ReasonGracePeriod Reason = "grace_period"
 	// ReasonFencingFailed: no fence device could power the host off.
 	ReasonFencingFailed Reason = "fencing_failed"

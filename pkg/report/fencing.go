@@ -36,12 +36,16 @@ type Fencing struct {
 	Record *record.Record
 	// History has the times of the host's fencings in Pacemaker's fencing history. It is the fallback for Since.
 	History []time.Time
+	// MayBeSpared is true if History also has fencings that cut no power. Only an evacuation then tells them apart.
+	MayBeSpared bool
 	// Events are the journal's events of this fencing.
 	Events []event.Event
 	// Verifications are the journal's events of verifications, from all fencings of the host.
 	Verifications []event.Event
 	// Failure is when the host had failed, by a controller's clock, or zero if that is unknown.
 	Failure cluster.Failure
+	// WaitBegan is when a fence agent began to wait for the silent host, by a controller's clock; zero if none did.
+	WaitBegan time.Time
 }
 
 // SelectFencing returns the fencing with the number gen, or the last one if gen is 0. r is the host's record, or nil.
@@ -60,16 +64,19 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		return of[k]
 	}
 	var verifications []event.Event
-	failures := map[key]cluster.Failure{}
+	failures, waits := map[key]cluster.Failure{}, map[key]time.Time{}
 	for _, e := range events {
 		switch {
-		case e.Name == event.Unfenced, e.Name == event.Unprotected, e.Name.IsOfCrash(): // these belong to no fencing
+		case e.Name == event.Unfenced, e.Name == event.Unprotected, e.Name.IsOneOff(): // these belong to no fencing
 			continue
 		case e.IsVerification():
 			verifications = append(verifications, e)
 			continue
 		case e.Name == event.Detected: // it may follow the end of its fencing
 			failures[key{e.ID, e.Gen}] = e.Failure
+			continue
+		case e.Name == event.Waited:
+			waits[key{e.ID, e.Gen}] = e.Since
 			continue
 		}
 		f := find(key{e.ID, e.Gen}, e.Node)
@@ -99,7 +106,7 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 	for _, k := range slices.Backward(order) {
 		if gen == 0 || k.gen == gen {
 			f := *of[k]
-			f.Failure, f.Verifications = failures[k], verifications
+			f.Failure, f.WaitBegan, f.Verifications = failures[k], waits[k], verifications
 			f.Superseded, f.ByNumber = k != order[len(order)-1], gen != 0
 			if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
 				f.Until = r.Since

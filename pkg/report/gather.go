@@ -118,7 +118,8 @@ func (f *Facts) correctStaleJournal(all []nova.Migration) {
 	case stale && old.ByNumber:
 		f.Fencing.Superseded, f.Fencing.Until = true, cmp.Or(old.Until, next.Add(-timing.ClockMargin))
 	case stale:
-		f.Fencing = Fencing{Here: old.Here, History: old.History, Verifications: old.Verifications}
+		f.Fencing = Fencing{Here: old.Here, History: old.History, MayBeSpared: old.MayBeSpared,
+			Verifications: old.Verifications}
 	}
 }
 
@@ -159,6 +160,9 @@ func endedBefore(m nova.Migration, at time.Time) bool {
 // useFencingHistory sets Fencing.Since to the last fencing in the cluster's history that shortly precedes the first
 // evacuation. If no instance was evacuated, it takes the last fencing of all.
 func (f *Facts) useFencingHistory() {
+	if f.Fencing.MayBeSpared && len(f.Migrations) == 0 {
+		return
+	}
 	for _, at := range f.Fencing.History {
 		if n := len(f.Migrations); n > 0 {
 			if before := f.Migrations[n-1].Created.Add(timing.ClockMargin).Sub(at); before < 0 || before >= maxEvacuationGap {

@@ -31,7 +31,7 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 			all[n].Time = b.fenced
 		}
 	}
-	all = append(r.failureEntries(), all...)
+	all = slices.Concat(r.failureEntries(), b.waitEntries(), all)
 	slices.SortStableFunc(all, func(x, y TimelineEntry) int { return x.Time.Compare(y.Time) })
 	return all
 }
@@ -63,6 +63,16 @@ func (r Report) failureEntries() []TimelineEntry {
 		{Time: r.origin(), Name: HostFailed, What: fmt.Sprintf("the host failed (±%.0f s)", margin)},
 		{Time: r.detected(), Name: event.Detected, What: "Pacemaker detected the failure"},
 	}
+}
+
+// waitEntries returns the beginning of the wait for the silent host, if there was one.
+func (b *builder) waitEntries() []TimelineEntry {
+	if b.Fencing.WaitBegan.IsZero() || b.Fencing.Since.IsZero() {
+		return nil
+	}
+	wait := b.Fencing.Since.Sub(b.Fencing.WaitBegan)
+	return []TimelineEntry{{Time: b.fenced.Add(-wait), Name: event.Waited,
+		What: fmt.Sprintf("the host was silent, and kept its power for %v in case the network had failed", wait)}}
 }
 
 // occurrence is an event of one instance. Instances with equal occurrences share one TimelineEntry.

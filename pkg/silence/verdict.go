@@ -24,6 +24,14 @@ type Verdict struct {
 	Since, At time.Time
 }
 
+// maxCutTime is how long after a verdict the host may be recorded: the fencing levels that follow take minutes at most.
+const maxCutTime = 5 * time.Minute
+
+// WaitedBefore reports whether v belongs to the outage that was recorded at a time, and took longer than a probe.
+func (v Verdict) WaitedBefore(recorded time.Time) bool {
+	return v.Outcome != SparedBack && v.At.Sub(v.Since) > answerTime && recorded.Sub(v.At).Abs() < maxCutTime
+}
+
 const verdictFormat = "%s %d %t %d %d"
 
 // String encodes v as a value of VerdictAttribute.

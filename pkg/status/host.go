@@ -51,8 +51,7 @@ const (
 	Unfenced record.Phase = "unfenced"
 	// Unprotected: no instance is known to be down, but the host is not proven to be protected. It has no record.
 	Unprotected record.Phase = "unprotected"
-	// Asked: the host became unreachable together with others, and fence_nova_patience is probing it before its power
-	// is cut. The host has no record.
+	// Asked: the host is unreachable, and a fence agent is waiting for it before its power is cut. It has no record.
 	Asked record.Phase = "asked"
 	// Disarmed: an operator does not want the host to be evacuated. The host has no record.
 	Disarmed record.Phase = "disarmed"
@@ -88,6 +87,8 @@ const (
 	ShutDown Cause = "shut_down"
 	// Lost: the host is unreachable and sends no heartbeats, and Pacemaker has not fenced it.
 	Lost Cause = "lost"
+	// Silent: the host is unreachable, and keeps its power because the network may have failed.
+	Silent Cause = "silent"
 	// NotMonitored: Nova has the host up, but Pacemaker would not detect its failure.
 	NotMonitored Cause = "not_monitored"
 	// Parked: the host has left the cluster cleanly, and Pacemaker is kept from connecting to it.

@@ -78,12 +78,12 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 			add(cloud().Of(r.Record))
 		}
 	}
-	view, plugs := s.cluster.last(), s.account().Plugs
+	view, account := s.cluster.last(), s.account()
 	for node, since := range s.cluster.lostNodes() {
-		if !recent(since) {
+		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) { // each attempt to connect looks like a new loss
 			continue
 		}
-		m := cloud().Named(cmp.Or(plugs[node], node))
+		m := cloud().Named(cmp.Or(account.Plugs[node], node))
 		// Pacemaker shows even a dead remote node as online while it tries to connect.
 		heardSince := cloud().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
 		if !view.Nodes[node].Live() || !heardSince {
@@ -128,6 +128,9 @@ func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinishe
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.
 func (s *Supervisor) powerWasCut(r cib.Stored) bool {
 	cut, known := s.account().PowerCuts[r.NodeName()]
-	return known && r.Err == nil && r.Power == record.PowerOff &&
-		s.fencedAt(r.Record).Sub(cut) < record.RepeatedFencingWindow
+	window := record.RepeatedFencingWindow
+	if cut.NeedsRecord || cut.MayRun { // the hook writes before its fencing ends, and an operator after a sparing
+		window = time.Second // the history may have whole seconds
+	}
+	return known && r.Err == nil && r.Power == record.PowerOff && s.fencedAt(r.Record).Sub(cut.Completed) < window
 }

@@ -1,0 +1,167 @@
+package losthosts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
+)
+
+// This file follows the hosts that the fence agents have spared. Pacemaker counts such a remote node as fenced, but it is
+// neither off nor has it left. If it stays silent, the rule for a host that is gone has it fenced.
+
+const (
+	// gatherTime is how long after its sparing a silent host is named. Pacemaker fences the hosts of one network failure
+	// in two transitions, each of which may wait for silent BMCs, and they are to share one message.
+	gatherTime = 45 * time.Second
+	// stragglerTime is how long no spared host is fenced after another has returned. Ports come up one after another.
+	stragglerTime = 2 * time.Minute
+	// joinTime is how long a spared member may take to show as online. Until then its fencing looks like a failed one.
+	joinTime = 30 * time.Second
+)
+
+// sparing is what a Monitor has observed of the sparings of one node.
+type sparing struct {
+	// sparedAt is the first poll that found the remote node spared; zero once it is connected or recorded.
+	sparedAt time.Time
+	// returnedAt is when its machine last answered again while it was spared.
+	returnedAt time.Time
+	// verdict is the last one that a fence agent has published.
+	verdict silence.Verdict
+}
+
+func (h host) isSpared() bool { return !h.sparedAt.IsZero() }
+
+// noteSparing follows a sparing. Pacemaker's history shows its beginning, and the node's state in the CIB shows a new
+// supervisor that it lasts.
+func (h host) noteSparing() {
+	c := h.cover.Connection
+	last, fenced := h.fenced()
+	applies := h.cover.SparesSilent && !h.cover.Member && !h.cover.RemoteWatchdog
+	switch {
+	case !applies, h.recorded(), h.isOutOfService(), h.handledByOperator():
+		h.sparedAt = time.Time{}
+	case c.State == cluster.Connected && h.node.Live() && h.probe != cluster.Unreachable:
+		h.sparedAt = time.Time{}
+	case c.Banned: // its power was cut, or is about to be
+	case fenced && !last.Confirmed, c.Fenced && len(h.fencings) == 0:
+		h.sparedAt = cmp.Or(h.sparedAt, h.now)
+	}
+}
+
+// isSilentAndSpared reports whether the host belongs in the message about a network failure.
+func (h host) isSilentAndSpared() bool {
+	return h.isSpared() && !h.machineIsOn() && !h.disarmed && !h.isUnused()
+}
+
+func (h host) judgeSpared() condition {
+	switch {
+	case !h.final && h.now.Sub(h.sparedAt) < gatherTime:
+		return pending
+	case h.count.provesNoneDown() && !h.isUp():
+		return emptyAndDown
+	}
+	return silent
+}
+
+// isJoining reports whether fence_nova_rejoin has just failed the member's fencing in order to spare it.
+func (h host) isJoining() bool {
+	wasSpared := h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
+	return h.cover.Member && wasSpared && h.now.Sub(h.failed()) < joinTime
+}
+
+// hasRejoinedBefore reports whether a member's failed fencings precede a time, and it has been back since. Pacemaker would
+// otherwise still have it as unclean.
+func (h host) hasRejoinedBefore(at time.Time) bool {
+	last := h.fencings[0]
+	isOver := last.Completed.Before(at) && !h.node.Unclean && h.heartbeatAfter(last)
+	return h.cover.Member && last.Failed && !last.Requested && isOver
+}
+
+// answersInVain reports whether a spared host has answered for goneTimeout, and the cluster still cannot connect to it.
+func (h host) answersInVain() bool {
+	waited := min(h.now.Sub(h.sparedAt), h.now.Sub(h.returnedAt))
+	return h.isSpared() && h.probe.On() && waited >= goneTimeout && !h.mayHaveLeft()
+}
+
+// mayBeStraggler reports whether the host is spared, and another one has just returned.
+func (h host) mayBeStraggler() bool { return h.isSpared() && h.now.Sub(h.lastReturn) < stragglerTime }
+
+// hasSparedHosts reports whether the CIB has to be watched. The alert of a new connection reaches only one controller.
+func (f Facts) hasSparedHosts() bool {
+	return slices.ContainsFunc(f.nodeNames(), func(node string) bool { return !f.memoryOf(node).sparedAt.IsZero() })
+}
+
+// readVerdicts reads the agents' verdicts after a fencing, and reports each host that was back within its wait. Only
+// messages depend on them, so an error leaves the last ones.
+func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
+	wasJudged := func(h host) bool { return h.cover.SparesSilent && len(h.fencings) > 0 }
+	if m.Attribute == nil || !slices.ContainsFunc(hosts, wasJudged) {
+		return
+	}
+	values, err := m.Attribute(ctx, string(silence.VerdictAttribute))
+	if err != nil {
+		return
+	}
+	verdicts := silence.ParseVerdicts(values)
+	for _, h := range hosts {
+		v := verdicts[h.name]
+		isNews := v != h.verdict && v.At.After(m.facts.Began) && !m.facts.Final
+		h.verdict = v
+		if !isNews || v.Outcome != silence.SparedBack || v.Repeated {
+			continue
+		}
+		m.Log.WithField("host", h.novaName()).Warnf("the host was silent, and is back after a wait of %v: it keeps its power",
+			v.At.Sub(v.Since))
+		if m.Observer != nil {
+			m.Observer.OnSpared(h.novaName(), h.nodeUnlessPlug(), v.Since)
+		}
+	}
+}
+
+// silentSince returns when the cluster first wanted to fence one of the hosts.
+func (s subject) silentSince() time.Time {
+	since := s[0].now
+	for _, h := range s {
+		began := h.sparedAt
+		if h.verdict.Outcome == silence.SparedSilent {
+			began = h.verdict.Since
+		}
+		if began.Before(since) {
+			since = began
+		}
+	}
+	return since
+}
+
+// areSilent reports a failure of the network, or of the hosts' power and their BMCs'.
+func (s subject) areSilent() record.Message {
+	m := record.Message{
+		Reason: record.ReasonNotRecorded, Next: s.sparedOutlook(),
+		Problem: fmt.Sprintf("Silent since %s UTC: %s. The guests may well be running.",
+			s.silentSince().UTC().Format(time.TimeOnly), s),
+	}
+	bmcIsSilent := func(h host) bool { return h.verdict.Power == cluster.PowerUnknown }
+	if slices.ContainsFunc(s, bmcIsSilent) {
+		m.Problem += " BMCs are silent too: this may be a power failure."
+		m.Action = "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + s.arguments()
+	} else {
+		m.Problem += " The power is on."
+		m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
+	}
+	return m
+}
+
+// sparedOutlook is like outlook. It names a veto only once that matters, since a rack often has an empty or disabled host.
+func (s subject) sparedOutlook() string {
+	if slices.ContainsFunc(s, host.isOverdue) {
+		return s.outlook()
+	}
+	return fmt.Sprintf("After %d minutes without a heartbeat they are fenced, unless too many are down.",
+		int(goneTimeout.Minutes()))
+}
