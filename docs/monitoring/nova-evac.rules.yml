@@ -52,13 +52,20 @@ groups:
           summary: "fencing of {{ $labels.host }} failed: {{ $value }} instances are on it"
           description: "Power it off manually, and verify that it is off. To start the evacuation, then run on a controller: `stonith_admin --confirm={{ $labels.node }}`"
       - alert: NovaEvacHostLost
-        expr: max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause!~"fencing_failed|unhealthy|"}) >= 0
+        expr: max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause!~"fencing_failed|silent|unhealthy|"}) >= 0
         labels:
           severity: critical
         annotations:
           summary: "{{ $value }} instances of {{ $labels.host }} may be down ({{ $labels.cause }}), and are not being recovered"
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
-      # One alert, however many hosts it concerns: a fault of the storage concerns all.
+      # The next two fire once, however many hosts they concern: a fault of the network or the storage may concern all.
+      - alert: NovaEvacHostsSilent
+        expr: count by (cluster, cause) (max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause="silent"})) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "hosts that are silent, and keep their power because the network may have failed: {{ $value }}"
+          description: "Check the network. Run `nova-evac status` on a controller for the hosts and the next step."
       - alert: NovaEvacHealthCheckFails
         expr: count by (cluster, cause) (max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause="unhealthy"})) > 0
         labels:

@@ -178,7 +178,7 @@ func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
 // Routes and silences match on an alert's name.
 func TestAlertsKeepTheirNames(t *testing.T) {
 	rules := allRules(t)
-	for _, name := range strings.Fields(`HostNotFenced HostLost Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
+	for _, name := range strings.Fields(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
 		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
 		CannotFence`) {

@@ -147,7 +147,7 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 	for _, cause := range constants[status.Cause](t) {
 		all = append(all,
 			state{name: "unfenced " + string(cause), entry: listed(status.Unfenced, cause, unfenced),
-				event: event.Unfenced, likeAnother: cause != status.FencingFailed && cause != status.Unhealthy},
+				event: event.Unfenced, likeAnother: cause != status.FencingFailed && cause != status.Unhealthy && cause != status.Silent},
 			state{name: "unprotected " + string(cause), entry: listed(status.Unprotected, cause, unprotected),
 				event: event.Unprotected, likeAnother: cause != status.ComputeDown})
 	}

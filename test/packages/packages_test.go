@@ -402,6 +402,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/monitoring/nova-evac-dashboard.json",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/monitoring/nova-evac.rules.yml",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/moving-over.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/network.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/operating.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/outages.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patching.md",

@@ -1,0 +1,174 @@
+package fence
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	agents "github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/silence"
+)
+
+// day is a silence.Cluster of five hosts, in which Pacemaker wants to fence compute-1.
+type day struct {
+	// facts hold for 20 seconds. If later is set, it then takes their place.
+	facts silence.Facts
+	later *silence.Facts
+	// unreadable reports whether the cluster's tools fail. Optional.
+	unreadable func(after time.Duration) bool
+	// The BMC answers after a second, or times out after 20 with PowerUnknown.
+	power  cluster.PowerStatus
+	answer func(node string, after time.Duration) cluster.ProbeResult
+	frozen bool
+
+	began    time.Time
+	verdicts map[string]string
+	notes    []string
+}
+
+func (d *day) Facts(context.Context, string) (silence.Facts, error) {
+	facts, after := d.facts, time.Since(d.began)
+	if d.unreadable != nil && d.unreadable(after) {
+		return silence.Facts{}, errors.New("no connection")
+	}
+	if d.later != nil && after >= 20*time.Second {
+		facts = *d.later
+	}
+	if !facts.Member {
+		facts.Others = []string{"compute-2", "compute-3", "compute-4", "compute-5"}
+	}
+	return facts, nil
+}
+
+func (d *day) Power(ctx context.Context, _ string) cluster.PowerStatus {
+	if loop.Sleep(ctx, time.Second); d.power == cluster.PowerUnknown {
+		loop.Sleep(ctx, 19*time.Second)
+	}
+	return d.power
+}
+
+func (d *day) Probe(ctx context.Context, node string) cluster.ProbeResult {
+	result := d.answer(node, time.Since(d.began))
+	if result == cluster.Unreachable && loop.Sleep(ctx, cluster.DialTime) && d.frozen {
+		<-ctx.Done()
+	}
+	return result
+}
+
+// run has Pacemaker call an agent, and returns its exit code and the whole seconds that it took.
+func (d *day) run(t *testing.T, as agents.Agent, parameters string) (code, seconds int) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		d.began = time.Now()
+		var output bytes.Buffer
+		p := Protocol{As: as, Stdout: &output, Stderr: &output}
+		s := Silence{
+			Cluster: d,
+			Publish: func(_ context.Context, _, value string) error { d.notes = append(d.notes, value); return nil },
+			Verdicts: func(context.Context) (map[string]silence.Verdict, error) {
+				return silence.ParseVerdicts(d.verdicts), nil
+			},
+			PublishVerdict: func(_ context.Context, node, value string) error {
+				d.verdicts = map[string]string{cluster.KeyOf(node): value}
+				return nil
+			},
+		}
+		run := (&Patience{Protocol: p, Silence: s}).Run
+		if as.PrecedesPower {
+			run = (&Rejoin{Protocol: p, Silence: s}).Run
+		}
+		code = run(t.Context(), nil, strings.NewReader("nodename=compute-1\n"+strings.ReplaceAll(parameters, " ", "\n")))
+		seconds = int(time.Since(d.began).Seconds())
+	})
+	return code, seconds
+}
+
+const offWithWait = "action=off silence_timeout=50"
+
+func TestWhenARemoteNodeLosesItsPower(t *testing.T) {
+	const spare, cut, on, off = exitOK, exitError, cluster.ReportedOn, cluster.ReportedOff
+	one, three := dead(1, never, 0), dead(3, never, 0)
+	for name, c := range map[string]struct {
+		day           day
+		parameters    string
+		code, seconds int
+	}{
+		"a power cut":                  {day{power: off, answer: one}, offWithWait, cut, 1},
+		"three power cuts":             {day{power: off, answer: three}, offWithWait, cut, 1},
+		"a panic":                      {day{power: on, answer: one}, offWithWait, cut, 50},
+		"a pulled plug":                {day{answer: one}, offWithWait, cut, 50},
+		"a frozen daemon":              {day{power: on, answer: one, frozen: true}, offWithWait, cut, 50},
+		"a reset":                      {day{power: on, answer: dead(1, 9*time.Second, cluster.Reachable)}, offWithWait, cut, 9},
+		"a link that returns":          {day{power: on, answer: dead(1, 45*time.Second, cluster.Connectable)}, offWithWait, spare, 45},
+		"before its BMC has answered":  {day{answer: dead(1, 9*time.Second, cluster.Connectable)}, offWithWait, spare, 9},
+		"a rack":                       {day{power: on, answer: three}, offWithWait, spare, 5},
+		"a rack with its BMCs":         {day{answer: three}, offWithWait, spare, 20},
+		"a rack, and a short timeout":  {day{answer: three}, "action=off silence_timeout=1", spare, 5},
+		"the last host of a rack":      {day{facts: silence.Facts{SparedBefore: true}, power: on, answer: one}, offWithWait, spare, 3},
+		"a typing error":               {day{power: on, answer: one}, "action=off silence_timeout=soon", cut, 50},
+		"a request during the wait":    {day{later: &silence.Facts{Requested: true}, power: on, answer: one}, offWithWait, cut, 22},
+		"a request at the last moment": {day{later: &silence.Facts{Requested: true}, answer: three}, offWithWait, cut, 20},
+		"the quorum is lost meanwhile": {day{later: &silence.Facts{NoQuorum: true}, power: on, answer: one}, offWithWait, spare, 22},
+		"a member that is back":        {day{facts: silence.Facts{Member: true, InCorosync: true}}, offWithWait, cut, 0},
+
+		"the tools fail": {day{unreadable: func(time.Duration) bool { return true }}, offWithWait, cut, 50},
+		"the tools work only once": {
+			day{unreadable: func(after time.Duration) bool { return after != 2*time.Second }, answer: three}, offWithWait, spare, 22},
+	} {
+		if code, seconds := c.day.run(t, agents.Patience, c.parameters); code != c.code || seconds != c.seconds {
+			t.Errorf("%s: exit code %d after %d s, want %d after %d s", name, code, seconds, c.code, c.seconds)
+		}
+	}
+}
+
+func TestWhenAFullMemberLosesItsPower(t *testing.T) {
+	const spare, cut = exitError, exitOK
+	out, back := silence.Facts{Member: true}, silence.Facts{Member: true, InCorosync: true}
+	unclean := silence.Facts{Member: true, InCorosync: true, UncleanOnline: true}
+	failed := unclean
+	failed.StopFailed = true
+	for name, c := range map[string]struct {
+		day           day
+		parameters    string
+		code, seconds int
+	}{
+		"a power cut":                    {day{facts: out, power: cluster.ReportedOff}, offWithWait, cut, 1},
+		"a pulled plug":                  {day{facts: out}, offWithWait, cut, 50},
+		"a link that returns":            {day{facts: out, later: &back}, offWithWait, spare, 20},
+		"a request during the wait":      {day{facts: out, later: &silence.Facts{Member: true, Requested: true}}, offWithWait, cut, 20},
+		"a failed stop":                  {day{facts: failed}, offWithWait, cut, 0},
+		"its Pacemaker has died":         {day{facts: unclean}, offWithWait, cut, 10},
+		"the second level does not wait": {day{facts: out}, "action=off", cut, 0},
+		"the second level fails too":     {day{facts: back}, "action=off", spare, 0},
+		"a power-on":                     {day{facts: back}, "action=on silence_timeout=soon", exitOK, 0},
+		"a typing error":                 {day{}, "action=validate-all silence_timeout=soon", exitError, 0},
+	} {
+		if code, seconds := c.day.run(t, agents.Rejoin, c.parameters); code != c.code || seconds != c.seconds {
+			t.Errorf("%s: exit code %d after %d s, want %d after %d s", name, code, seconds, c.code, c.seconds)
+		}
+	}
+}
+
+func TestWhatTheAgentPublishes(t *testing.T) {
+	alone := day{power: cluster.ReportedOn, answer: dead(1, never, 0)}
+	alone.run(t, agents.Patience, offWithWait)
+	grace := GracePeriod{Hosts: 1, Since: alone.began, Until: alone.began.Add(50 * time.Second)}
+	if len(alone.notes) != 2 || alone.notes[0] != grace.String() || alone.notes[1] != "" {
+		t.Errorf("the grace period of a single host: %q", alone.notes)
+	}
+	first := silence.Verdict{Outcome: silence.SparedSilent, Since: time.Unix(7, 0).UTC()}
+	rack := day{facts: silence.Facts{SparedBefore: true}, power: cluster.ReportedOn, answer: dead(3, never, 0),
+		verdicts: map[string]string{cluster.KeyOf("compute-1"): first.String()}}
+	rack.run(t, agents.Patience, offWithWait)
+	want := first
+	want.Power, want.Repeated, want.At = cluster.ReportedOn, true, rack.began.Add(5*time.Second).UTC()
+	if got := silence.ParseVerdicts(rack.verdicts)["compute-1"]; got != want || len(rack.notes) > 0 {
+		t.Errorf("a rack's second fencing: %+v, grace periods %q", got, rack.notes)
+	}
+}
