@@ -186,6 +186,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
     # The longest ones come first.
     begin_tests TestKernelPanics TestKernelOfRemoteNodeWithSBD
+    begin_tests TestNetworkFailures TestSilentHostsThatAreDead
     begin_tests TestStorageNetworkExample TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
     site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
     lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
@@ -204,12 +205,14 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab boots env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_boots" "${site[@]}" -run '^TestBoots$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
+    lab network-13 test/lanes/run.sh trixie -test.run '^TestNetworkFailures$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
     lab main-13 test/lanes/run.sh trixie -test.run "TestClusterWithRealNova/($takeover|$power_cut|^pcs_makes)"
     begin_tests $tests
     await_tests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
+    part "Debian 13: network failures" outcome network-13
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
     part "Debian 13: the packages and the manual's commands under systemd" outcome site
     part "Debian 13: shutdowns, reboots and blackouts" outcome away

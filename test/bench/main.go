@@ -30,7 +30,8 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "cluster", "rack", "nova", "rehearsal"}
+var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "cluster", "rack", "silence",
+	"nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -41,7 +42,7 @@ func main() {
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine, "scale": scale,
 		"supervisors": supervisors, "guests": watchGuests, "slow": slowAPI, "disaster": disaster,
-		"cluster": cluster, "rack": rack, "nova": realNova, "rehearsal": rehearsal}
+		"cluster": cluster, "rack": rack, "silence": silencePrice, "nova": realNova, "rehearsal": rehearsal}
 	chosen := flag.Args()
 	if len(chosen) == 0 {
 		chosen = order

@@ -200,6 +200,11 @@ func (s site) furtherHost(ctx context.Context, rack []string, host string) (time
 	if err != nil {
 		return times, err
 	}
+	return s.awaitRecord(ctx, host, cut)
+}
+
+// awaitRecord waits until a host that failed at cut is recorded.
+func (s site) awaitRecord(ctx context.Context, host string, cut time.Time) (times hostTimes, err error) {
 	err = lab.Wait(ctx, rackTimeout, host+" to be recorded", func(ctx context.Context) error {
 		log, err := s.clusterLog(ctx)
 		if err == nil {

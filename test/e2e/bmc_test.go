@@ -16,6 +16,7 @@ import (
 // load, so they are logged; the test asserts what Pacemaker did.
 func TestBMC(t *testing.T) {
 	c := startLabWithIPMI(t)
+	c.applySetup("--spare-silent-hosts=false") // the wait would outlast the BMC's fault
 	c.Run("busy for five seconds", func(t *testing.T) { busyBMC(c.forSubtest(t)) })
 	c.Run("silent on a healthy host", func(t *testing.T) { silentBMC(c.forSubtest(t)) })
 }

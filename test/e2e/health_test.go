@@ -55,7 +55,6 @@ func (p *pager) since(t time.Time) []event.Notification {
 
 // startStorageLab brings up a lab whose supervisors fence a host that has lost the storage network for fenceAfter.
 func startStorageLab(t *testing.T, o lab.Options, fenceAfter time.Duration) storageLab {
-	const webhookPort = "9900"
 	o.Config = exampleForLab(t, o.Cloud, 3)
 	base, err := os.ReadFile(o.Config)
 	if err != nil {
@@ -67,18 +66,31 @@ func startStorageLab(t *testing.T, o lab.Options, fenceAfter time.Duration) stor
 	if err := os.WriteFile(o.Config, base, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := storageLab{startLabWith(t, o), &pager{}}
+	c := storageLab{cluster: startLabWith(t, o)}
+	c.pager = c.startPager()
+	c.loadStorageProbe()
+	return c
+}
+
+// webhookPort is the port of the cloud's address on which a pager listens.
+const webhookPort = "9900"
+
+func (c *cluster) startPager() *pager {
+	p := &pager{}
 	listener, err := c.Listen(webhookPort)
 	c.must(err)
-	go func() { _ = http.Serve(listener, c.pager) }()
+	go func() { _ = http.Serve(listener, p) }()
 	c.Cleanup(func() { listener.Close() })
+	return p
+}
 
+// loadStorageProbe loads the example whose clone watches the storage network.
+func (c *cluster) loadStorageProbe() {
 	example, err := os.ReadFile("../../crm-examples/storage-network.crm")
 	c.must(err)
 	c.must(c.Storage(c.Context(), "on"))
 	addresses := regexp.MustCompile(`host_list="[^"]*"`)
 	c.must(c.LoadConfig(c.Context(), c.writeConfig(addresses.ReplaceAllString(string(example), "host_list=@NET@.249"))))
-	return c
 }
 
 func (c storageLab) run(name string, test func(c storageLab)) {

@@ -14,10 +14,11 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestPatience has a switch reboot: five of eight compute hosts and a controller have no network for 90 s, and no
-// compute host loses its power. Then three hosts really die together.
+// TestPatience tests the grace period without silence_timeout. Five of eight compute hosts and a controller have no network
+// for 90 s, and no compute host loses its power. Then three hosts really die together.
 func TestPatience(t *testing.T) {
 	c := startLab(t, lab.Novasim, 8)
+	c.applySetup("--spare-silent-hosts=false")
 	c.applySetup("--patience")
 	with := map[string]int{}
 	for n := range 8 {

@@ -12,7 +12,7 @@ mkdir -p "$CACHE" /var/lib/corosync      # in Debian sid corosync's package lack
 # each fence agent has a package; all of them bring the clients of three public clouds along.
 fence='fence-agents-ipmilan fence-agents-redfish fence-agents-apc-snmp'; ! grep -q '^VERSION_ID="12"' /etc/os-release || fence=fence-agents
 PKGS="pacemaker corosync crmsh pcs pacemaker-cli-utils pacemaker-resource-agents resource-agents $fence
-      iproute2 iputils-ping procps util-linux libxml2-utils xsltproc python3 jq curl binutils gcc libc6-dev
+      iproute2 nftables iputils-ping procps util-linux libxml2-utils xsltproc python3 jq curl binutils gcc libc6-dev
       python3-nova python3-keystone python3-placement mariadb-server-core mariadb-client-core
       rabbitmq-server uwsgi-core uwsgi-plugin-python3 rpm man-db ipmitool python3-pyghmi $*"
 pol=/usr/sbin/policy-rc.d ours=

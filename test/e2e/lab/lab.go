@@ -68,6 +68,8 @@ type Options struct {
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
 	// seconds: most tests wait for that.
 	Report time.Duration
+	// DefaultToken gives corosync its default token timeout for three nodes, which is longer than the lab's.
+	DefaultToken bool
 	// Meter has the real Nova count its work, and turns its periodic tasks off: see [Lab.Work].
 	Meter bool
 	// CloudOnly leaves out all nodes. Such a lab can be up beside another one with a real Nova.
@@ -85,6 +87,8 @@ type Options struct {
 	Suite string
 	// Deploy gives those machines Ansible, Podman and a container image with Pacemaker.
 	Deploy bool
+	// Source is another version's directory, after make build. The lab then has that version's scripts and programs.
+	Source string
 	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
 	// With Systemd, Up refuses a lab that is up without it.
 	Keep bool
@@ -123,6 +127,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
+	if o.Source != "" {
+		dir = filepath.Join(o.Source, "test/lab")
+	}
 	l := &Lab{dir: dir, name: getenv("NOVA_EVAC_LAB", "nevac"), net: getenv("NOVA_EVAC_NET", "10.77.0"), cloud: o.Cloud}
 	switch l.cloud {
 	case "":
@@ -136,6 +143,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	l.http = &http.Client{
 		Transport: &http.Transport{DialContext: l.dial, MaxIdleConnsPerHost: 4, IdleConnTimeout: 10 * time.Second},
 		Timeout:   2 * time.Minute,
+	}
+	if o.DefaultToken {
+		l.env = append(l.env, "NOVA_EVAC_TOKEN=3650")
 	}
 	if o.Meter {
 		l.env = append(l.env, "LAB_METER="+l.meters())

@@ -1,0 +1,20 @@
+package lab
+
+import (
+	"context"
+
+	"golang.org/x/sys/unix"
+)
+
+// CutOff drops all traffic of the nodes, except that with the BMCs. Only with real guests does that include nova-compute's.
+func (l *Lab) CutOff(ctx context.Context, nodes ...string) error { return l.network(ctx, "cut", nodes) }
+
+// Reconnect ends what CutOff has begun. It fails for a node that is powered off.
+func (l *Lab) Reconnect(ctx context.Context, nodes ...string) error {
+	return l.network(ctx, "mend", nodes)
+}
+
+func (l *Lab) network(ctx context.Context, action string, nodes []string) error {
+	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "network.sh", append([]string{action}, nodes...)...)
+	return err
+}

@@ -1,0 +1,18 @@
+#!/bin/bash
+# network.sh cut|mend NODE...: the nodes reach only the BMCs, as behind a switch that has failed, or everything again.
+# Unlike a pulled cable, that leaves an isolated controller able to switch the power of others.
+# shellcheck source=test/lab/cluster/lib.sh
+. "$(dirname "$0")/cluster/lib.sh"
+case ${1:-} in
+cut) rules="table ip outage {
+    chain in { type filter hook input priority 0; iifname != lo ip saddr != $NET.254 drop; }
+    chain out { type filter hook postrouting priority 0; oifname != lo ip daddr != $NET.254 drop; }
+}" ;;
+mend) rules='add table ip outage; delete table ip outage' ;; # a power cut may have removed it
+*) die "usage: network.sh cut|mend NODE..." ;;
+esac
+shift
+for node; do
+    need "$node"
+    nsenter --net="/run/netns/$LAB-$node" nft -f - <<<"$rules" || die "cannot filter the traffic of $node"
+done
