@@ -34,6 +34,7 @@ install: build ## install the program and its agents (DESTDIR=dir)
 	install bin/nova-evac $(SBIN)/nova-evac
 	ln -sfn nova-evac $(SBIN)/fence_nova_evac
 	ln -sfn nova-evac $(SBIN)/fence_nova_patience
+	ln -sfn nova-evac $(SBIN)/fence_nova_rejoin
 	ln -sfn ../../../../sbin/nova-evac $(OCF)/nova-evacuate
 
 # Have nova-evac answer in the place of fence_compute, fence_evacuate and NovaEvacuate. What was there

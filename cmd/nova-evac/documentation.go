@@ -58,6 +58,7 @@ func documentation(app *cli.App) (map[string]string, error) {
 	for name, metadata := range map[string]string{
 		"fence_nova_evac.8":              agents.Hook.Metadata(),
 		"fence_nova_patience.8":          agents.Patience.Metadata(),
+		"fence_nova_rejoin.8":            agents.Rejoin.Metadata(),
 		"ocf_openstack_nova-evacuate.7":  agents.Supervisor.Metadata(),
 		"ocf_openstack_nova-evac-gate.7": agents.Gate.Metadata(),
 	} {
@@ -113,7 +114,7 @@ func escapeRoff(text string) string {
 func (p *manPage) seeAlso(name string) string {
 	p.section("SEE ALSO")
 	others := slices.DeleteFunc([]string{"nova-evac.8", "fence_nova_evac.8", "fence_nova_patience.8",
-		"ocf_openstack_nova-evacuate.7", "ocf_openstack_nova-evac-gate.7"},
+		"fence_nova_rejoin.8", "ocf_openstack_nova-evacuate.7", "ocf_openstack_nova-evac-gate.7"},
 		func(other string) bool { return other == name })
 	for n, other := range others {
 		title, section, _ := strings.Cut(other, ".")

@@ -24,6 +24,7 @@ echo "== the program, and the agents by their names"
 has '^nova-evac .*(commit .*, 20' "$(nova-evac version)"
 has 'fence_nova_evac' "$(fence_nova_evac -o metadata)"
 has 'fence_nova_patience' "$(fence_nova_patience -o metadata)"
+has 'fence_nova_rejoin' "$(fence_nova_rejoin -o metadata)"
 # Pacemaker's own tools find and read them; they need no cluster for that.
 has '^nova-evacuate$' "$(crm_resource --list-agents ocf:openstack)"
 has '<version>1.1' "$(crm_resource --show-metadata ocf:openstack:nova-evacuate)"

@@ -242,6 +242,7 @@ func unpacked(t *testing.T, dir string) {
 		{"usr/sbin/nova-evac version", run(t, repository, nil, "bin/nova-evac", "version")},
 		{"usr/sbin/fence_nova_evac -o metadata", `name="fence_nova_evac"`},
 		{"usr/sbin/fence_nova_patience -o metadata", `name="fence_nova_patience"`},
+		{"usr/sbin/fence_nova_rejoin -o metadata", `name="fence_nova_rejoin"`},
 		{"usr/lib/ocf/resource.d/openstack/nova-evacuate meta-data", `name="nova-evacuate"`},
 		{"usr/lib/ocf/resource.d/openstack/nova-evac-gate meta-data", `name="nova-evac-gate"`},
 		{"usr/sbin/fence_compute -o metadata", `name="fence_compute"`},
@@ -366,6 +367,7 @@ var (
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evacuate -> ../../../../sbin/nova-evac",
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_evac -> nova-evac",
 		"lrwxrwxrwx root root /usr/sbin/fence_nova_patience -> nova-evac",
+		"lrwxrwxrwx root root /usr/sbin/fence_nova_rejoin -> nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-check.timer",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-keep-parked.service",
@@ -434,6 +436,7 @@ var (
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evacuate.7.gz",
 		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_evac.8.gz",
 		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_patience.8.gz",
+		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_rejoin.8.gz",
 	}
 	compute = []string{
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evac-gate -> ../../../../sbin/nova-evac",

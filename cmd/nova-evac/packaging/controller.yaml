@@ -18,6 +18,7 @@ umask: 0o022
 contents:
   - {src: nova-evac, dst: /usr/sbin/fence_nova_evac, type: symlink, file_info: {mode: 0o777}}
   - {src: nova-evac, dst: /usr/sbin/fence_nova_patience, type: symlink, file_info: {mode: 0o777}}
+  - {src: nova-evac, dst: /usr/sbin/fence_nova_rejoin, type: symlink, file_info: {mode: 0o777}}
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evacuate, type: symlink, file_info: {mode: 0o777}}
   - {src: logrotate, dst: /etc/logrotate.d/nova-evac, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: needrestart.conf, dst: /etc/needrestart/conf.d/nova-evac.conf, type: config|noreplace, file_info: {mode: 0o644}}
@@ -28,6 +29,7 @@ contents:
   - {dst: /etc/nova-evac, type: dir, file_info: {mode: 0o700}}
   - {src: "${PAGES}/fence_nova_evac.8.gz", dst: /usr/share/man/man8/fence_nova_evac.8.gz, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/fence_nova_patience.8.gz", dst: /usr/share/man/man8/fence_nova_patience.8.gz, expand: true, file_info: {mode: 0o644}}
+  - {src: "${PAGES}/fence_nova_rejoin.8.gz", dst: /usr/share/man/man8/fence_nova_rejoin.8.gz, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/ocf_openstack_nova-evacuate.7.gz", dst: /usr/share/man/man7/ocf_openstack_nova-evacuate.7.gz, expand: true, file_info: {mode: 0o644}}
   - {src: copyright, dst: /usr/share/doc/nova-evac/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac/LICENSE, packager: rpm, file_info: {mode: 0o644}}

@@ -4,7 +4,7 @@
 # because rpm goes on to erase it after another package has refused.
 set -e
 case $1 in remove|0) ;; *) exit 0;; esac
-agents='nova-evacuate|fence_nova_evac|fence_nova_patience'
+agents='nova-evacuate|fence_nova_evac|fence_nova_patience|fence_nova_rejoin'
 older='NovaEvacuate|fence_compute|fence_evacuate'
 # rpm does not tell a script its package, so build.sh writes the name into the copy for nova-evac-compat.
 package=${DPKG_MAINTSCRIPT_PACKAGE:-}
