@@ -38,12 +38,20 @@ for host in compute-1 compute-2 compute-3; do
     n=$((n + 1))
 done
 
-# Both devices of a level must succeed, in this order.
+# Keeps healthy hosts powered on in a network failure. Pacemaker's history then shows fencings that
+# cut no power, so no other tool may act on them.
+pcs -f "$cib" stonith create fence-patience fence_nova_patience \
+    pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2 compute-3" silence_timeout=50 \
+    pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s op monitor interval=60s timeout=20s
+
+# fence-patience is alone in level 1, and fails for a host that must lose its power. Both devices of
+# level 2 must then succeed, in this order.
 for host in ctl1 ctl2 ctl3; do
     pcs -f "$cib" stonith level add 1 "$host" "ipmi-$host" --force
 done
 for host in compute-1 compute-2 compute-3; do
-    pcs -f "$cib" stonith level add 1 "$host" "ipmi-$host" fence-nova --force
+    pcs -f "$cib" stonith level add 1 "$host" fence-patience --force
+    pcs -f "$cib" stonith level add 2 "$host" "ipmi-$host" fence-nova --force
 done
 
 # The virtual IP address of the APIs.

@@ -22,6 +22,8 @@ import (
 // forPatch is the value of --for that prints a patch of the CIB instead of commands.
 const forPatch = "patch"
 
+const spareFlag = "spare-silent-hosts"
+
 func setupCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "setup",
@@ -52,6 +54,12 @@ func setupCommand() *cli.Command {
 			&cli.IntFlag{
 				Name: "batch-size", Value: setup.DefaultBatchSize,
 				Usage: "with --apply and --undo, change this `NUMBER` of resources at a time; 0 is all",
+			},
+			&cli.BoolFlag{
+				Name: spareFlag,
+				Usage: "keep healthy hosts powered on in a network failure; =false turns that off " +
+					"(default: on for a cluster without a hook, otherwise unchanged)",
+				DisableDefaultText: true,
 			},
 			&cli.BoolFlag{
 				Name: "patience",
@@ -173,6 +181,8 @@ func checkSetupFlags(c *cli.Context, isJSON, writes bool) error {
 		return misuse("setup: --apply cannot be combined with --for or --diff")
 	case c.IsSet("undo") && (c.Bool("apply") || c.IsSet("for") || c.IsSet("set")):
 		return misuse("setup: --undo cannot be combined with --apply, --for or --set")
+	case c.IsSet("undo") && c.IsSet(spareFlag):
+		return misuse("setup: --undo cannot be combined with --%s", spareFlag)
 	case isJSON && c.IsSet("for"):
 		return misuse("setup: --output json cannot be combined with --for")
 	case isJSON && writes && !c.Bool("yes"):
@@ -204,6 +214,14 @@ func (s *clusterSetup) input(text []byte, assigned config.Assignments) (setup.In
 	var err error
 	if in.Cluster, err = cluster.ParseWithAgents(s.ctx, text); err != nil {
 		return in, err
+	}
+	if s.IsSet(spareFlag) {
+		in.SpareSilent = new(s.Bool(spareFlag))
+	}
+	if in.StartsSparing() && setup.IsLive() {
+		if err := requireThisVersion(s.ctx, in.Cluster.Members()); err != nil {
+			return in, err
+		}
 	}
 	if in.HostMap, err = parseHostMap(s.StringSlice("host-map")); err != nil {
 		return in, err

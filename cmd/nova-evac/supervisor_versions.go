@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -40,6 +41,22 @@ func olderSupervisors(ctx context.Context) []string {
 	}
 	return check.Cluster{Config: config, View: view, Resources: resources,
 		Versions: versions}.OutdatedSupervisors(version)
+}
+
+// requireThisVersion refuses to begin sparing silent hosts unless a supervisor of this version runs on each controller.
+// Pacemaker may run a fence device on any of them, and a missing agent would fail every level of a member.
+func requireThisVersion(ctx context.Context, controllers []string) error {
+	versions, err := cluster.VersionAttribute.Values(ctx)
+	if err != nil {
+		return err
+	}
+	others := slices.DeleteFunc(controllers, func(node string) bool { return versions[node] == version })
+	if len(others) == 0 {
+		return nil
+	}
+	return refused("nothing was changed: --%s needs version %s on all controllers, but no such supervisor runs on %s. "+
+		"Install it there, then run: crm_resource --restart -r nova-evacuate-clone",
+		spareFlag, version, strings.Join(others, ", "))
 }
 
 // requireCurrentSupervisors returns an error if a running supervisor predates release 0.1.0, as during an upgrade.

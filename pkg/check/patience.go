@@ -3,17 +3,21 @@ package check
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
 
-// checkPatience checks the grace period devices, which probe hosts before their power is cut.
+// checkPatience checks the devices that wait for a host before its power is cut.
 func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 	devices := c.Config.OfType(cibconfig.Patience)
-	for _, device := range devices {
-		gracePeriod := fence.PatienceOf(device)
+	for _, device := range slices.Concat(devices, c.Config.OfType(cibconfig.Rejoin)) {
+		gracePeriod := fence.SilenceTimeoutOf(device)
+		if device.IsGracePeriod() {
+			gracePeriod = fence.PatienceOf(device)
+		}
 		if device.Parameters["pcmk_action_limit"] != "-1" {
 			ck.add(Warning, Patience, device.ID,
 				"Pacemaker lets it probe only one host at a time (pcmk_action_limit): the last hosts are powered off",
@@ -41,7 +45,7 @@ func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 				expiringEarly = append(expiringEarly, n.name)
 			}
 		}
-		if len(expiringEarly) > 0 {
+		if device.IsGracePeriod() && len(expiringEarly) > 0 {
 			ck.add(Warning, Patience, device.ID,
 				"Pacemaker forgets too soon which hosts became unreachable together (failure-timeout of "+
 					abridged(expiringEarly)+")",

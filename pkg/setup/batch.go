@@ -62,7 +62,9 @@ func (p Patch) batches(size int) []Patch {
 func (t *tree) isBatched(id string) bool {
 	e := t.byID[id]
 	agent := cmp.Or(e.Attr("type"), t.byID[e.Attr("template")].Attr("type"))
-	own := []string{hookType, cibconfig.Patience, agentType, agents.FenceCompute.Name, agents.NovaEvacuate.Name}
+	own := []string{
+		hookType, cibconfig.Patience, cibconfig.Rejoin, agentType, agents.FenceCompute.Name, agents.NovaEvacuate.Name,
+	}
 	return e.Name() == "primitive" && !slices.Contains(own, agent)
 }
 

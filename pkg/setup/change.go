@@ -424,6 +424,29 @@ func (c SetLevel) element() *cibconfig.Element {
 		"index", strconv.Itoa(c.Index), "devices", strings.Join(c.Devices, ","))
 }
 
+// Delete removes an element of the configuration. Kind is its name in the CIB, such as primitive.
+type Delete struct{ Kind, ID string }
+
+// Summary returns, for example, "no primitive fence-rejoin".
+func (c Delete) Summary() string { return "no " + c.Kind + " " + c.ID }
+
+// crmsh refuses to delete a resource that runs, so this uses cibadmin.
+func (c Delete) crmsh() (string, bool) { return c.pcs(), false }
+
+func (c Delete) pcs() string {
+	return runCibadmin + "--delete --xml-text " + shellQuote(oneLine(cibconfig.NewElement(c.Kind, "id", c.ID))) + "\n"
+}
+
+func (c Delete) edit(t *tree) error {
+	element := t.byID[c.ID]
+	t.root.Child("configuration").Walk(func(parent *cibconfig.Element) {
+		if slices.Contains(parent.Children, element) {
+			t.remove(parent, element)
+		}
+	})
+	return nil
+}
+
 // Alert makes Pacemaker call a program on cluster events.
 type Alert struct{ ID, Path string }
 

@@ -109,11 +109,15 @@ func (b *builder) failureTimeout(current string, round cibconfig.ReconnectRound)
 	if ok && d > 0 && !enough {
 		why = "Pacemaker fences a host that is off only if it still remembers a failed connection from each controller"
 	}
-	if b.patienceID != "" {
+	device, _ := b.cfg.Primitive(b.patienceID)
+	minimum := fence.MinFailureTimeout(fence.PatienceOf(device))
+	forGracePeriod := max(want, 5*time.Minute, minimum+fence.OffMargin)
+	switch {
+	case b.hasGracePeriod:
 		why += "; until it expires, Pacemaker also remembers which hosts became unreachable together"
-		p, _ := b.cfg.Primitive(b.patienceID)
-		minimum := fence.MinFailureTimeout(fence.PatienceOf(p))
-		want, enough = max(want, 5*time.Minute, minimum+fence.OffMargin), enough && d > minimum
+		want, enough = forGracePeriod, enough && d > minimum
+	case device.IsGracePeriod() && d == forGracePeriod: // any other value is the operator's
+		why, enough = "the grace period's longer failure-timeout would delay the reconnection of a spared host", false
 	}
 	if ok && (d == 0 || enough) { // with 0, failures never expire
 		return current, why

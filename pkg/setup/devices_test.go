@@ -67,7 +67,7 @@ func TestRetries(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cluster := parse(t, []byte(cibWith("", remote("n1")+c.resources, "", c.levels)))
-			plan := New(Input{Cluster: cluster, Services: hosts("n1"), Parameters: credentials})
+			plan := New(Input{Cluster: cluster, Services: hosts("n1"), Parameters: credentials, SpareSilent: new(false)})
 			if got := missingWith(plan, "_retries"); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/fence"
 )
@@ -13,18 +14,24 @@ import (
 const whyGracePeriod = "hosts that become unreachable together get a grace period before fencing, " +
 	"so a switch reboot does not get them powered off"
 
-// choosePatience finds the existing grace period device, or picks an ID for a new one if the operator requested it.
+// patienceDevice returns the cluster's fence_nova_patience device. If there is none, only the ID for a new one is set.
+func (b *builder) patienceDevice() (device cibconfig.Primitive, exists bool) {
+	if existing := b.cfg.OfType(cibconfig.Patience); len(existing) > 0 {
+		return existing[0], true
+	}
+	return cibconfig.Primitive{ID: "fence-patience"}, false
+}
+
+// choosePatience decides whether remote nodes get the grace period, and which device is in their first level.
 func (b *builder) choosePatience() {
-	const id = "fence-patience"
-	existing := b.cfg.OfType(cibconfig.Patience)
+	device, exists := b.patienceDevice()
+	hadGracePeriod := device.IsGracePeriod() || device.Parameters[agents.PatienceParameter.Name] != ""
+	wantsGracePeriod := !b.sparesRemotes && (b.Patience || hadGracePeriod)
 	switch {
-	case len(existing) > 0:
-		b.patienceID = existing[0].ID
-	case !b.Patience:
-	case b.ids[id]:
-		b.block("The resource ID %s is in use. Rename that resource, then run setup again", id)
-	default:
-		b.patienceID = id
+	case wantsGracePeriod && !exists && b.ids[device.ID]:
+		b.block("The resource ID %s is in use. Rename that resource, then run setup again", device.ID)
+	case wantsGracePeriod, exists, b.sparesRemotes:
+		b.patienceID, b.hasGracePeriod = device.ID, wantsGracePeriod
 	}
 }
 
@@ -33,9 +40,24 @@ func (b *builder) isPatienceOnly(devices []string) bool {
 	return b.patienceID != "" && slices.Equal(devices, []string{b.patienceID})
 }
 
-// withPatienceFirst returns levels with the grace period device moved into a first level of its own.
-func (b *builder) withPatienceFirst(levels []desiredLevel) []desiredLevel {
-	all := []desiredLevel{{[]string{b.patienceID}, whyGracePeriod}}
+// withWaitingDevices returns the levels of a compute host with the devices that wait before its power is cut.
+func (b *builder) withWaitingDevices(c compute, levels []desiredLevel) []desiredLevel {
+	isMember := c.resource == ""
+	switch {
+	case isMember && b.spared[c.node]:
+		return withRejoinFirst(b.withoutPatience(levels))
+	case b.spared[c.node]:
+		return append([]desiredLevel{{[]string{b.patienceID}, whySpare}}, b.withoutPatience(levels)...)
+	case b.hasGracePeriod && !isMember:
+		return append([]desiredLevel{{[]string{b.patienceID}, whyGracePeriod}}, b.withoutPatience(levels)...)
+	case b.hasGracePeriod, b.patienceID == "":
+		return levels
+	}
+	return b.withoutPatience(levels)
+}
+
+// withoutPatience returns levels without the fence_nova_patience device, and without those that are then empty.
+func (b *builder) withoutPatience(levels []desiredLevel) (all []desiredLevel) {
 	for _, l := range levels {
 		l.devices = slices.DeleteFunc(slices.Clone(l.devices), func(id string) bool { return id == b.patienceID })
 		if len(l.devices) > 0 {
@@ -47,7 +69,7 @@ func (b *builder) withPatienceFirst(levels []desiredLevel) []desiredLevel {
 
 // planPatience plans the grace period device.
 func (b *builder) planPatience() {
-	if b.patienceID == "" {
+	if !b.hasGracePeriod {
 		return
 	}
 	var nodes []string
@@ -63,15 +85,8 @@ func (b *builder) planPatience() {
 		b.updatePatience(p, nodes)
 	} else {
 		hosts := []Pair{{"pcmk_host_check", "static-list"}, {"pcmk_host_list", strings.Join(nodes, " ")}}
-		b.addStep(Step{
-			Change: AddPrimitive{
-				ID: b.patienceID, Class: "stonith", Type: cibconfig.Patience,
-				Parameters: append(hosts, patienceLimits(fence.DefaultPatience)...),
-				Meta:       b.defaultOverrides(),
-				Operations: []Operation{{"monitor", "60s", "20s"}},
-			},
-			Why: whyPatience,
-		})
+		b.addWaitingDevice(b.patienceID, cibconfig.Patience, append(hosts, waitLimits(p, fence.DefaultPatience)...),
+			whyPatience)
 	}
 	b.optIn(b.patienceID+"-opt-in", b.patienceID)
 }
@@ -86,24 +101,34 @@ func (b *builder) updatePatience(p cibconfig.Primitive, nodes []string) {
 		list = strings.Join(append([]string{list}, missing...), " ")
 		b.setParameter(p, "pcmk_host_list", b.pruneHostList(list), whyPatience)
 	}
-	for _, limit := range patienceLimits(fence.PatienceOf(p)) {
-		current := p.Parameters[limit.Name]
-		minimum, _ := cibconfig.Duration(limit.Value)
-		if limit.Name == fence.OffTimeoutParameter && atLeast(minimum)(current) {
-			limit.Value = current
-		}
+	if !p.IsGracePeriod() {
+		b.setParameter(p, cibconfig.SilenceTimeout, "", whyGracePeriod)
+	}
+	for _, limit := range waitLimits(p, fence.PatienceOf(p)) {
 		b.setParameter(p, limit.Name, limit.Value, whyPatience)
 	}
 }
 
-// patienceLimits returns the Pacemaker parameters that the device needs. By default, Pacemaker would run it for one
-// host at a time, try each twice, and allow it only a minute.
-func patienceLimits(gracePeriod time.Duration) []Pair {
-	return []Pair{
-		{"pcmk_action_limit", "-1"},
-		{"pcmk_off_retries", "1"},
-		{fence.OffTimeoutParameter, seconds(gracePeriod + fence.OffMargin)},
+func (b *builder) addWaitingDevice(id, agent string, parameters []Pair, why string) {
+	b.addStep(Step{
+		Change: AddPrimitive{
+			ID: id, Class: "stonith", Type: agent, Parameters: parameters,
+			Meta:       b.defaultOverrides(),
+			Operations: []Operation{{"monitor", "60s", "20s"}},
+		},
+		Why: why,
+	})
+}
+
+// waitLimits returns the Pacemaker parameters that a device needs in order to wait. By default, Pacemaker would run it
+// for one host at a time, try each twice, and allow it only a minute. A longer timeout of the device is kept.
+func waitLimits(device cibconfig.Primitive, wait time.Duration) []Pair {
+	timeout := device.Parameters[fence.OffTimeoutParameter]
+	minimum := (wait + fence.OffMargin).Round(time.Second)
+	if !atLeast(minimum)(timeout) {
+		timeout = seconds(minimum)
 	}
+	return []Pair{{"pcmk_action_limit", "-1"}, {"pcmk_off_retries", "1"}, {fence.OffTimeoutParameter, timeout}}
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.0fs", d.Seconds()) }

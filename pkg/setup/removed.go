@@ -15,7 +15,7 @@ const whyRemoved = "neither the cluster nor Nova has this host any more"
 // them. While Nova has a host, its level may be needed: to fence it during an evacuation, or by an operator.
 func (b *builder) findRemoved() {
 	var names []string
-	for _, p := range slices.Concat(b.cfg.OfType(hookType), b.cfg.OfType(cibconfig.Patience)) {
+	for _, p := range slices.Concat(b.cfg.OfType(hookType), b.cfg.OfType(cibconfig.Patience), b.cfg.SilenceDevices()) {
 		names = append(names, p.Targets()...)
 	}
 	for _, l := range b.cfg.OrphanedLevels() {

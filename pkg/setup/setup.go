@@ -32,10 +32,15 @@ type Input struct {
 	Assigned config.Assignments
 	// Patience requests the grace period device, which probes unreachable hosts before their power is cut.
 	Patience bool
+	// SpareSilent turns the rules of package silence on or off. If it is nil, a cluster without a hook gets them, and
+	// any other cluster keeps what it has.
+	SpareSilent *bool
 	// Brokers are the test results of the candidates for transport_url_file. BrokersNamed is true if the operator chose
 	// the files.
 	Brokers      []broker.Report
 	BrokersNamed bool
+
+	singletons []string // the splitBrainRisks of an earlier proposal
 }
 
 // Proposal is the configuration that the cluster needs.
@@ -53,6 +58,8 @@ type Proposal struct {
 	hooks     []string // the hooks that started in the simulation
 	// supervised lists the controllers on which each supervisor resource would run, by resource ID.
 	supervised map[string][]string
+	// splitBrainRisks are the resources that may run only once, and that the simulation allows on a spared host.
+	splitBrainRisks []string
 }
 
 // Step is one part of the configuration.
@@ -99,7 +106,7 @@ func NewAgents(steps []Step) (agents []string) {
 func New(in Input) Proposal {
 	b := builder{
 		Input: in, cfg: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
-		planned: map[string]bool{},
+		planned: map[string]bool{}, spared: map[string]bool{},
 	}
 	b.rejectConflictingAgents()
 	b.findComputes()
@@ -109,13 +116,16 @@ func New(in Input) Proposal {
 	b.planOffActions()
 	b.planPowerDevices()
 	b.chooseHook()
+	b.chooseSpared()
 	b.choosePatience()
 	levels := b.planLevels()
 	b.checkWatchdogs()
 	b.planHook()
 	b.planPatience()
+	unused := b.planSilenceDevices(levels)
 	b.Steps = append(b.Steps, levels...)
 	b.removeLevels()
+	b.removeDevices(unused)
 	b.planOptions()
 	b.planConnections()
 	b.planSupervisors()
@@ -134,9 +144,12 @@ type builder struct {
 	computes []compute
 	removed  cibconfig.NodeSet // see findRemoved
 	hookIDs  []string          // the hook devices, including one that is to be created
-	// patienceID is the ID of the existing or planned grace period device, if any.
-	patienceID string
-	explained  []string // Nova hosts that a problem or the operator's host map already accounts for
+	// patienceID is the ID of the existing or planned fence_nova_patience device, if any. It is to give either the
+	// grace period (hasGracePeriod), or to spare silent hosts (sparesRemotes), or neither.
+	patienceID                    string
+	hasGracePeriod, sparesRemotes bool
+	spared                        map[string]bool // see chooseSpared
+	explained                     []string        // Nova hosts that a problem or the operator's host map already accounts for
 }
 
 // addStep adds a step unless it is a duplicate. Several nodes may need the same one.

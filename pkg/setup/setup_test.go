@@ -128,6 +128,7 @@ func TestThePatchLeavesNothingToDoAndCanBeUndone(t *testing.T) {
 				t.Errorf("there is more to do: %v", left)
 			}
 			for _, p := range again.Problems {
+				p.Text = strings.Replace(p.Text, "level 2 (kdump)", "level 1 (kdump)", 1) // it has moved
 				if !slices.Contains(plan.Problems, p) {
 					t.Errorf("it makes a problem: %s", p.Text)
 				}
@@ -160,8 +161,9 @@ func TestAnUndoDoesNotUndoWhatCameLater(t *testing.T) {
 	)
 	role := func(value string) string { return `<nvpair id="role" name="target-role" value="` + value + `"/>` }
 	for _, c := range []struct{ name, old, later, want string }{
-		{"a level has another device", `devices="ipmi-compute-1,fence-nova"`, `devices="ipmi-compute-1,pdu,fence-nova"`,
-			"devices is"},
+		{"a level has another device", `devices="fence-patience"`, `devices="pdu"`, "devices is"},
+		{"a new level has another device", `devices="ipmi-compute-1,fence-nova"`, `devices="ipmi-compute-1,pdu,fence-nova"`,
+			"fl-compute-1-2"},
 		{"a resource has another parameter", `name="username" value="nova-evac"`, `name="username" value="admin"`,
 			"fence-nova"},
 		{"something else was changed", `lanplus" value="1"`, `lanplus" value="0"`, ""},
@@ -464,6 +466,7 @@ func TestWhatCannotBeKnownIsSaidAndNotGuessed(t *testing.T) {
 			actions := c.in.Cluster.FenceActions
 			c.in.Cluster = parse(t, []byte(c.cib))
 			c.in.Cluster.FenceActions = actions
+			c.in.SpareSilent = new(false) // it would only renumber the levels
 			if c.in.Parameters == nil {
 				c.in.Parameters = []Pair{{"auth_url", "https://keystone.example.org:5000/v3"}}
 			}
@@ -532,7 +535,7 @@ func TestLevelsOfOthersAreNotWrittenAgain(t *testing.T) {
 			`<fencing-level id="b" target-attribute="place" target-value="Rack 7" index="1" devices="pdu"/>`)
 	in := Input{Cluster: parse(t, []byte(text)), Services: hosts("n1"), Parameters: credentials}
 	script := Script(Crmsh, New(in).Missing())
-	if !strings.Contains(script, `<fencing-level id="a" devices="bmc,fence-nova"/>`) ||
+	if !strings.Contains(script, `<fencing-level id="a" devices="fence-patience"/>`) ||
 		strings.Contains(script, "Rack 7") || strings.Contains(script, "\nfencing_topology") {
 		t.Error(script)
 	}

@@ -95,14 +95,19 @@ func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) 
 // checkSplitBrain blocks the proposal for each resource that Pacemaker would start on a second node when it considers a
 // spared compute host fenced.
 func (p *Proposal) checkSplitBrain(c cibconfig.Config, simulator Simulator) error {
-	if len(c.OfType(cibconfig.Patience)) == 0 {
+	// The scores take long in a large cluster, and setup itself keeps the supervisors off remote nodes.
+	hasSingleton := slices.ContainsFunc(c.Primitives, func(p cibconfig.Primitive) bool {
+		return c.IsSingleton(p) && p.Type != agentType
+	})
+	if !hasSingleton || len(c.OfType(cibconfig.Patience)) == 0 {
 		return nil
 	}
 	scores, err := simulator.Scores()
 	if err != nil {
 		return err
 	}
-	for _, id := range fence.SplitBrainRisks(c, scores.May) {
+	p.splitBrainRisks = fence.SplitBrainRisks(c, scores.May)
+	for _, id := range p.splitBrainRisks {
 		p.block("%s may run on compute hosts, and is not a plain clone. If an unreachable host recovers during "+
 			"the grace period, the resource would run on two nodes (split brain). "+
 			"Ban it from remote nodes with this command, then run setup again: %s", id, banFromRemotes(id))

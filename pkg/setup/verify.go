@@ -18,23 +18,32 @@ var errInvalidResult = errors.New("the resulting configuration would be invalid"
 
 // Prepared is the patch that applies the missing steps, and the configuration that results from it.
 type Prepared struct {
-	patch   Patch
-	cluster cibconfig.Config
+	patch      Patch
+	cluster    cibconfig.Config
+	singletons []string // as in Input
 }
 
 // Prepare builds the patch for the missing steps, and has Pacemaker simulate host failures with it, which may add
 // problems to plan. If Pacemaker cannot check the configuration, Prepare fails if a.Writing is set and steps are
-// missing; otherwise it adds a note.
+// missing; otherwise it adds a note. If the simulation shows that remote nodes cannot begin to be spared, Prepare
+// replaces plan with one that leaves them out.
 func (a *Applier) Prepare(ctx context.Context, text []byte, in Input, plan *Proposal) (prepared Prepared, err error) {
 	if plan.Blocked() {
 		return prepared, nil
 	}
-	prepared, text, err = a.patched(ctx, text, in, plan.Missing())
+	prepared, after, err := a.patched(ctx, text, in, plan.Missing())
 	switch {
 	case err == nil:
-		err = a.simulate(ctx, text, prepared.cluster, plan)
+		err = a.simulate(ctx, after, prepared.cluster, plan)
 	case errors.Is(err, errInvalidResult), a.Writing && len(plan.Missing()) > 0:
 		return prepared, fmt.Errorf("nothing was written: %w", err)
+	}
+	prepared.singletons = in.singletons
+	addsPatience := len(in.Cluster.OfType(cibconfig.Patience)) == 0
+	if len(plan.splitBrainRisks) > 0 && addsPatience && !in.Patience {
+		in.singletons = plan.splitBrainRisks
+		*plan = New(in)
+		return a.Prepare(ctx, text, in, plan)
 	}
 	if err != nil && ctx.Err() == nil {
 		plan.Notes = append(plan.Notes, fmt.Sprintf("Pacemaker could not simulate a host failure: %v", err))
@@ -110,7 +119,7 @@ func (p Prepared) Verify(ctx context.Context, in Input, plan Proposal) error {
 	if err := findAgents(ctx, plan.Missing()); err != nil {
 		return err
 	}
-	in.Cluster = p.cluster
+	in.Cluster, in.singletons = p.cluster, p.singletons
 	if missing := New(in).Missing(); len(missing) > 0 {
 		return fmt.Errorf("nothing was written: after the patch, the cluster would still lack %s; run 'nova-evac "+
 			"setup --diff' and make the changes manually", missing[0].Change.Summary())

@@ -41,17 +41,34 @@ primitive fence-nova stonith:fence_nova_evac \
 # with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
 location fence-nova-opt-in fence-nova \
     rule 0: #kind eq cluster
+
+# a silent host is waited for unless its BMC reports the power as off, so a network failure does not
+# get healthy hosts powered off
+primitive fence-patience stonith:fence_nova_patience \
+    params pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2" silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
+    meta migration-threshold=INFINITY \
+    op monitor interval=60s timeout=20s
+
+# with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
+location fence-patience-opt-in fence-patience \
+    rule 0: #kind eq cluster
 END
+
+# a silent host is waited for unless its BMC reports the power as off, so a network failure does not
+# get healthy hosts powered off
+# level 1 of compute-1: fence-patience; currently: kdump
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fencing-1" devices="fence-patience"/>'
+# level 1 of nodes matching ^compute-2$: fence-patience; currently: ipmi-compute-2
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fencing-3" devices="fence-patience"/>'
 
 # no device in this level cuts the power, so the hook would have a running host evacuated (split
 # brain)
-# already configured: level 1 of compute-1: kdump
+# level 2 of compute-1: kdump; currently: ipmi-compute-1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fencing-2" devices="kdump"/>'
 
 # Pacemaker calls a level's devices in order, so the hook runs only after the power is off
-# level 2 of compute-1: ipmi-compute-1,fence-nova; currently: ipmi-compute-1
-CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fencing-2" devices="ipmi-compute-1,fence-nova"/>'
-# level 1 of nodes matching ^compute-2$: ipmi-compute-2,fence-nova; currently: ipmi-compute-2
-CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fencing-3" devices="ipmi-compute-2,fence-nova"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration><fencing-topology><fencing-level id="fl-compute-1-3" target="compute-1" index="3" devices="ipmi-compute-1,fence-nova"/></fencing-topology></configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration><fencing-topology><fencing-level id="fl-compute-2-2" target-pattern="^compute-2$" index="2" devices="ipmi-compute-2,fence-nova"/></fencing-topology></configuration>'
 
 # only fenced hosts are evacuated
 # already configured: property stonith-enabled=true

@@ -151,8 +151,27 @@
       </meta_attributes>
     </primitive>
   </change>
-  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
   <change operation="create" path="/cib/configuration/resources" position="9">
+    <primitive id="fence-patience" class="stonith" type="fence_nova_patience">
+      <instance_attributes id="fence-patience-instance_attributes">
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_check" name="pcmk_host_check" value="static-list"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_list" name="pcmk_host_list" value="compute-1 compute-2"/>
+        <nvpair id="fence-patience-instance_attributes-silence_timeout" name="silence_timeout" value="50"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_timeout" name="pcmk_off_timeout" value="80s"/>
+      </instance_attributes>
+      <operations>
+        <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
+      </operations>
+      <meta_attributes id="fence-patience-meta_attributes">
+        <nvpair id="fence-patience-meta_attributes-migration-threshold" name="migration-threshold" value="INFINITY"/>
+      </meta_attributes>
+    </primitive>
+  </change>
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <change operation="create" path="/cib/configuration/resources" position="10">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
         <nvpair id="nova-evacuate-clone-meta_attributes-interleave" name="interleave" value="true"/>
@@ -181,8 +200,16 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- run the supervisors on controllers only -->
+  <!-- with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it -->
   <change operation="create" path="/cib/configuration/constraints" position="9">
+    <rsc_location id="fence-patience-opt-in" rsc="fence-patience">
+      <rule id="fence-patience-opt-in-rule" score="0">
+        <expression id="fence-patience-opt-in-rule-expression" attribute="#kind" operation="eq" value="cluster"/>
+      </rule>
+    </rsc_location>
+  </change>
+  <!-- run the supervisors on controllers only -->
+  <change operation="create" path="/cib/configuration/constraints" position="10">
     <rsc_location id="nova-evacuate-on-controllers" rsc="nova-evacuate-clone" resource-discovery="never">
       <rule id="nova-evacuate-on-controllers-rule" score="-INFINITY">
         <expression id="nova-evacuate-on-controllers-rule-expression" attribute="#kind" operation="ne" value="cluster"/>
@@ -190,30 +217,47 @@
     </rsc_location>
   </change>
   <!-- with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it -->
-  <change operation="create" path="/cib/configuration/constraints" position="10">
+  <change operation="create" path="/cib/configuration/constraints" position="11">
     <rsc_location id="nova-evacuate-opt-in" rsc="nova-evacuate-clone">
       <rule id="nova-evacuate-opt-in-rule" score="0">
         <expression id="nova-evacuate-opt-in-rule-expression" attribute="#kind" operation="eq" value="cluster"/>
       </rule>
     </rsc_location>
   </change>
-  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
-  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-2']">
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
+  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-1']">
     <change-list>
-      <change-attr name="devices" operation="set" value="ipmi-compute-1,fence-nova" was="ipmi-compute-1"/>
+      <change-attr name="devices" operation="set" value="fence-patience" was="kdump"/>
     </change-list>
     <change-result>
-      <fencing-level target="compute-1" index="2" devices="ipmi-compute-1,fence-nova" id="fencing-2"/>
+      <fencing-level target="compute-1" index="1" devices="fence-patience" id="fencing-1"/>
+    </change-result>
+  </change>
+  <!-- no device in this level cuts the power, so the hook would have a running host evacuated (split brain) -->
+  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-2']">
+    <change-list>
+      <change-attr name="devices" operation="set" value="kdump" was="ipmi-compute-1"/>
+    </change-list>
+    <change-result>
+      <fencing-level target="compute-1" index="2" devices="kdump" id="fencing-2"/>
+    </change-result>
+  </change>
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
+  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-3']">
+    <change-list>
+      <change-attr name="devices" operation="set" value="fence-patience" was="ipmi-compute-2"/>
+    </change-list>
+    <change-result>
+      <fencing-level index="1" devices="fence-patience" target-pattern="^compute-2$" id="fencing-3"/>
     </change-result>
   </change>
   <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
-  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fencing-3']">
-    <change-list>
-      <change-attr name="devices" operation="set" value="ipmi-compute-2,fence-nova" was="ipmi-compute-2"/>
-    </change-list>
-    <change-result>
-      <fencing-level index="1" devices="ipmi-compute-2,fence-nova" target-pattern="^compute-2$" id="fencing-3"/>
-    </change-result>
+  <change operation="create" path="/cib/configuration/fencing-topology" position="5">
+    <fencing-level id="fl-compute-1-3" target="compute-1" index="3" devices="ipmi-compute-1,fence-nova"/>
+  </change>
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
+  <change operation="create" path="/cib/configuration/fencing-topology" position="6">
+    <fencing-level id="fl-compute-2-2" target-pattern="^compute-2$" index="2" devices="ipmi-compute-2,fence-nova"/>
   </change>
   <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->
   <change operation="create" path="/cib/configuration" position="7">

@@ -43,17 +43,37 @@ case $(pcs --version) in
 esac
 pcs -f "$dir/after.xml" constraint location fence-nova rule score=0 constraint-id=fence-nova-opt-in "$@"
 
+# a silent host is waited for unless its BMC reports the power as off, so a network failure does not
+# get healthy hosts powered off
+pcs -f "$dir/after.xml" stonith create fence-patience fence_nova_patience pcmk_host_check=static-list 'pcmk_host_list=compute-1 compute-2' silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
+    op monitor interval=60s timeout=20s \
+    meta migration-threshold=INFINITY
+
+# with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
+case $(pcs --version) in
+0.9.* | 0.10.* | 0.11.*) set -- '#kind' eq cluster ;;   # these versions need a rule as separate arguments
+*) set -- '#kind eq cluster' ;;   # later versions deprecate that form
+esac
+pcs -f "$dir/after.xml" constraint location fence-patience rule score=0 constraint-id=fence-patience-opt-in "$@"
+
+# a silent host is waited for unless its BMC reports the power as off, so a network failure does not
+# get healthy hosts powered off
+# level 1 of compute-1: fence-patience; currently: kdump
+pcs -f "$dir/after.xml" stonith level delete 1 target compute-1
+pcs -f "$dir/after.xml" stonith level add 1 compute-1 fence-patience
+# level 1 of nodes matching ^compute-2$: fence-patience; currently: ipmi-compute-2
+pcs -f "$dir/after.xml" stonith level delete 1 target 'regexp%^compute-2$'
+pcs -f "$dir/after.xml" stonith level add 1 'regexp%^compute-2$' fence-patience
+
 # no device in this level cuts the power, so the hook would have a running host evacuated (split
 # brain)
-# already configured: level 1 of compute-1: kdump
+# level 2 of compute-1: kdump; currently: ipmi-compute-1
+pcs -f "$dir/after.xml" stonith level delete 2 target compute-1
+pcs -f "$dir/after.xml" stonith level add 2 compute-1 kdump
 
 # Pacemaker calls a level's devices in order, so the hook runs only after the power is off
-# level 2 of compute-1: ipmi-compute-1,fence-nova; currently: ipmi-compute-1
-pcs -f "$dir/after.xml" stonith level delete 2 target compute-1
-pcs -f "$dir/after.xml" stonith level add 2 compute-1 ipmi-compute-1 fence-nova
-# level 1 of nodes matching ^compute-2$: ipmi-compute-2,fence-nova; currently: ipmi-compute-2
-pcs -f "$dir/after.xml" stonith level delete 1 target 'regexp%^compute-2$'
-pcs -f "$dir/after.xml" stonith level add 1 'regexp%^compute-2$' ipmi-compute-2 fence-nova
+pcs -f "$dir/after.xml" stonith level add 3 compute-1 ipmi-compute-1 fence-nova
+pcs -f "$dir/after.xml" stonith level add 2 'regexp%^compute-2$' ipmi-compute-2 fence-nova
 
 # only fenced hosts are evacuated
 # already configured: property stonith-enabled=true

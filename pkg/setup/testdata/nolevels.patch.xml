@@ -97,8 +97,24 @@
       </operations>
     </primitive>
   </change>
-  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
   <change operation="create" path="/cib/configuration/resources" position="7">
+    <primitive id="fence-patience" class="stonith" type="fence_nova_patience">
+      <instance_attributes id="fence-patience-instance_attributes">
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_check" name="pcmk_host_check" value="static-list"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_list" name="pcmk_host_list" value="compute-1"/>
+        <nvpair id="fence-patience-instance_attributes-silence_timeout" name="silence_timeout" value="50"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_timeout" name="pcmk_off_timeout" value="80s"/>
+      </instance_attributes>
+      <operations>
+        <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
+      </operations>
+    </primitive>
+  </change>
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <change operation="create" path="/cib/configuration/resources" position="8">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
         <nvpair id="nova-evacuate-clone-meta_attributes-interleave" name="interleave" value="true"/>
@@ -126,10 +142,11 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
   <change operation="create" path="/cib/configuration" position="4">
     <fencing-topology>
-      <fencing-level id="fl-compute-1-1" target="compute-1" index="1" devices="bmc,fence-nova"/>
+      <fencing-level id="fl-compute-1-1" target="compute-1" index="1" devices="fence-patience"/>
+      <fencing-level id="fl-compute-1-2" target="compute-1" index="2" devices="bmc,fence-nova"/>
     </fencing-topology>
   </change>
   <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->

@@ -45,13 +45,22 @@ CIB_file="$dir/after.xml" crm configure load update - <<'END'
 primitive fence-nova stonith:fence_nova_evac \
     params cloud=prod pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1.example.org;compute-2:compute-2.example.org" pcmk_action_limit=-1 \
     op monitor interval=60s timeout=20s
+
+# a silent host is waited for unless its BMC reports the power as off, so a network failure does not
+# get healthy hosts powered off
+primitive fence-patience stonith:fence_nova_patience \
+    params pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2" silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
+    op monitor interval=60s timeout=20s
 END
 
+# level 1 of compute-1: fence-patience; currently: ipmi-compute-1
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fl-compute-1-1" devices="fence-patience"/>'
+# level 1 of compute-2: fence-patience; currently: ipmi-compute-2
+CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fl-compute-2-1" devices="fence-patience"/>'
+
 # Pacemaker calls a level's devices in order, so the hook runs only after the power is off
-# level 1 of compute-1: ipmi-compute-1,fence-nova; currently: ipmi-compute-1
-CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fl-compute-1-1" devices="ipmi-compute-1,fence-nova"/>'
-# level 1 of compute-2: ipmi-compute-2,fence-nova; currently: ipmi-compute-2
-CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<fencing-level id="fl-compute-2-1" devices="ipmi-compute-2,fence-nova"/>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration><fencing-topology><fencing-level id="fl-compute-1-2" target="compute-1" index="2" devices="ipmi-compute-1,fence-nova"/></fencing-topology></configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration><fencing-topology><fencing-level id="fl-compute-2-2" target="compute-2" index="2" devices="ipmi-compute-2,fence-nova"/></fencing-topology></configuration>'
 
 # only fenced hosts are evacuated
 # already configured: property stonith-enabled=true

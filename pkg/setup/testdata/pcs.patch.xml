@@ -221,8 +221,24 @@
       </operations>
     </primitive>
   </change>
-  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
   <change operation="create" path="/cib/configuration/resources" position="8">
+    <primitive id="fence-patience" class="stonith" type="fence_nova_patience">
+      <instance_attributes id="fence-patience-instance_attributes">
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_check" name="pcmk_host_check" value="static-list"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_host_list" name="pcmk_host_list" value="compute-1 compute-2"/>
+        <nvpair id="fence-patience-instance_attributes-silence_timeout" name="silence_timeout" value="50"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_action_limit" name="pcmk_action_limit" value="-1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_retries" name="pcmk_off_retries" value="1"/>
+        <nvpair id="fence-patience-instance_attributes-pcmk_off_timeout" name="pcmk_off_timeout" value="80s"/>
+      </instance_attributes>
+      <operations>
+        <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
+      </operations>
+    </primitive>
+  </change>
+  <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->
+  <change operation="create" path="/cib/configuration/resources" position="9">
     <clone id="nova-evacuate-clone">
       <meta_attributes id="nova-evacuate-clone-meta_attributes">
         <nvpair id="nova-evacuate-clone-meta_attributes-interleave" name="interleave" value="true"/>
@@ -247,23 +263,31 @@
       </rule>
     </rsc_location>
   </change>
-  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
   <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fl-compute-1-1']">
     <change-list>
-      <change-attr name="devices" operation="set" value="ipmi-compute-1,fence-nova" was="ipmi-compute-1"/>
+      <change-attr name="devices" operation="set" value="fence-patience" was="ipmi-compute-1"/>
     </change-list>
     <change-result>
-      <fencing-level index="1" devices="ipmi-compute-1,fence-nova" target="compute-1" id="fl-compute-1-1"/>
+      <fencing-level index="1" devices="fence-patience" target="compute-1" id="fl-compute-1-1"/>
+    </change-result>
+  </change>
+  <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
+  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fl-compute-2-1']">
+    <change-list>
+      <change-attr name="devices" operation="set" value="fence-patience" was="ipmi-compute-2"/>
+    </change-list>
+    <change-result>
+      <fencing-level index="1" devices="fence-patience" target="compute-2" id="fl-compute-2-1"/>
     </change-result>
   </change>
   <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
-  <change operation="modify" path="/cib/configuration/fencing-topology/fencing-level[@id='fl-compute-2-1']">
-    <change-list>
-      <change-attr name="devices" operation="set" value="ipmi-compute-2,fence-nova" was="ipmi-compute-2"/>
-    </change-list>
-    <change-result>
-      <fencing-level index="1" devices="ipmi-compute-2,fence-nova" target="compute-2" id="fl-compute-2-1"/>
-    </change-result>
+  <change operation="create" path="/cib/configuration/fencing-topology" position="5">
+    <fencing-level id="fl-compute-1-2" target="compute-1" index="2" devices="ipmi-compute-1,fence-nova"/>
+  </change>
+  <!-- Pacemaker calls a level's devices in order, so the hook runs only after the power is off -->
+  <change operation="create" path="/cib/configuration/fencing-topology" position="6">
+    <fencing-level id="fl-compute-2-2" target="compute-2" index="2" devices="ipmi-compute-2,fence-nova"/>
   </change>
   <!-- notify the supervisors immediately of lost nodes and fencing; without this alert they poll every second -->
   <change operation="create" path="/cib/configuration" position="5">

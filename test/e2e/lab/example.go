@@ -53,7 +53,7 @@ func example(text, cloud string, remotes int, power [][2]string) string {
 	for _, of := range []string{
 		`(?m)^primitive ipmi-compute-3 (.*\\\n)+.*\n`,
 		`;compute-3:compute-3`,
-		` \\\n    compute-3: ipmi-compute-3,fence-nova`,
+		` \\\n    compute-3: (fence-patience )?ipmi-compute-3,fence-nova`,
 		`(?m)^primitive compute-3 (.*\\\n)+.*\n`,
 	} {
 		pattern := regexp.MustCompile(of)
@@ -69,5 +69,10 @@ func example(text, cloud string, remotes int, power [][2]string) string {
 			return all
 		})
 	}
-	return text
+	hosts := `pcmk_host_list="compute-1 compute-2 compute-3` // of fence-patience, which older examples lack
+	all := hosts
+	for n := 4; n <= remotes; n++ {
+		all += fmt.Sprintf(" compute-%d", n)
+	}
+	return strings.Replace(text, hosts, all, 1)
 }
