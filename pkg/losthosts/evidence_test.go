@@ -21,7 +21,7 @@ func TestEvidenceRules(t *testing.T) {
 		recorded change = func(r *rack) {
 			r.Records = []cib.Stored{{Record: record.NewlyRebooted("c1", "", record.Outage{From: died, To: died}, 1, record.Stamp{At: died})}}
 		}
-		silent     change = func(r *rack) { r.services[0].Up = false }
+		down       change = func(r *rack) { r.services[0].Up = false }
 		offline    change = func(r *rack) { r.View.Nodes["c1"] = cluster.Node{Remote: true} }
 		novaIsDown change = func(r *rack) { r.services, r.NovaErr = nil, errors.New("refused") }
 		guestsOff  change = func(r *rack) { r.Memory["c1"].guests.off = []nova.Server{{}} }
@@ -34,13 +34,14 @@ func TestEvidenceRules(t *testing.T) {
 		changes []change
 		want    condition
 	}{
-		{[]change{recorded, silent, offline}, lost},
+		{[]change{down, func(r *rack) { r.Memory["c1"].sparedAt = r.Now.Add(-gatherTime) }}, silent},
+		{[]change{recorded, down, offline}, lost},
 		{[]change{recorded, mayBeOff}, guestsMayBeOff},
 		{[]change{recorded}, recovering},
 		{[]change{guestsOff, func(r *rack) { g := &r.Memory["c1"].guests; g.offFoundAt, g.outage.booted = r.Now, true }}, pending},
 		{[]change{guestsOff}, rebooted},
-		{[]change{silent, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, inMaintenance},
-		{[]change{maintained, silent, offline}, lost},
+		{[]change{down, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, inMaintenance},
+		{[]change{maintained, down, offline}, lost},
 		{[]change{func(r *rack) { r.services[0] = nova.Service{Host: "c1", ForcedDown: true} }}, unused},
 		{[]change{novaIsDown, func(r *rack) { r.Memory["c1"].gateWaits = true }}, awaitsBootRecord},
 		{[]change{novaIsDown, offline}, lost},
@@ -48,7 +49,7 @@ func TestEvidenceRules(t *testing.T) {
 		{[]change{func(r *rack) { r.services = r.services[1:] }}, unknownToNova},
 		{[]change{func(r *rack) { r.services[0].Partial = true }}, cellDown},
 		{[]change{mayBeOff, func(r *rack) { r.Memory["c1"].wasOverdue = true }}, guestsMayBeOff},
-		{[]change{silent, offline}, lost},
+		{[]change{down, offline}, lost},
 		{[]change{offline}, notMonitored},
 		{[]change{func(r *rack) { r.Memory["c1"].guests = inspection{} }}, uninspected},
 		{[]change{maintained}, inMaintenance},

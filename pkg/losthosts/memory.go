@@ -137,7 +137,7 @@ func (h host) needsProbe() bool {
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
-	if h.isSpared() && h.unreachable() && result.On() {
+	if h.isSpared() && !h.machineIsOn() && result.On() {
 		h.returnedAt = h.now
 	}
 	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {

@@ -402,7 +402,8 @@ func (m *Monitor) classify(fencings []cluster.Fencing) Account {
 	}
 	for _, f := range slices.Backward(fencings) {
 		delete(a.PowerCuts, f.Target)
-		if !f.Failed && !f.Confirmed && m.facts.Coverage.Nodes[f.Target].StaysOff {
+		wasSparing := f.Completed.Equal(m.facts.memoryOf(f.Target).lastSparing)
+		if !f.Failed && !f.Confirmed && !wasSparing && m.facts.Coverage.Nodes[f.Target].StaysOff {
 			a.PowerCuts[f.Target] = f
 		}
 	}

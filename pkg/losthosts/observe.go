@@ -87,9 +87,9 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	}
 	m.readVerdicts(ctx, hosts)
 	for _, h := range hosts {
+		h.settleFencings(m.facts.Began)
 		h.noteSparing()
 		h.noteHeartbeats(m.facts.Cloud.Services)
-		h.settleFencings(m.facts.Began)
 		h.noteSession(m.facts.Began)
 		h.noteAbsence()
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/silence"
 )
@@ -29,8 +30,12 @@ const (
 type sparing struct {
 	// sparedAt is the first poll that found the remote node spared; zero once it is connected or recorded.
 	sparedAt time.Time
-	// returnedAt is when its machine last answered again while it was spared.
+	// returnedAt is when its machine last answered again while it was spared, or was back within its wait.
 	returnedAt time.Time
+	// answersSince is since when it has answered while it was spared, and the cluster was free to connect to it.
+	answersSince time.Time
+	// lastSparing is the end of the last fencing that is known to have cut no power.
+	lastSparing time.Time
 	// verdict is the last one that a fence agent has published.
 	verdict silence.Verdict
 }
@@ -38,19 +43,28 @@ type sparing struct {
 func (h host) isSpared() bool { return !h.sparedAt.IsZero() }
 
 // noteSparing follows a sparing. Pacemaker's history shows its beginning, and the node's state in the CIB shows a new
-// supervisor that it lasts.
+// supervisor that it lasts. It has to follow settleFencings: the history also has the fencings of earlier outages.
 func (h host) noteSparing() {
 	c := h.cover.Connection
 	last, fenced := h.fenced()
 	applies := h.cover.SparesSilent && !h.cover.Member && !h.cover.RemoteWatchdog
+	wasCutWithoutHook := h.cover.Gap && h.verdict.Outcome == silence.Cut
+	isConnected := c.State == cluster.Connected && h.node.Live() && h.probe != cluster.Unreachable
+	wasConnectedSince := !c.Fenced && len(h.fencings) == 0
 	switch {
-	case !applies, h.recorded(), h.isOutOfService(), h.handledByOperator():
+	case !applies, h.recorded(), h.isOutOfService(), h.handledByOperator(), wasCutWithoutHook:
 		h.sparedAt = time.Time{}
-	case c.State == cluster.Connected && h.node.Live() && h.probe != cluster.Unreachable:
+	case isConnected, wasConnectedSince:
 		h.sparedAt = time.Time{}
 	case c.Banned: // its power was cut, or is about to be
 	case fenced && !last.Confirmed, c.Fenced && len(h.fencings) == 0:
 		h.sparedAt = cmp.Or(h.sparedAt, h.now)
+	}
+	mayConnect := h.quorum && h.vetoes.Allow(permit.Reconnect) && !h.mayHaveLeft()
+	if h.isSpared() && h.machineIsOn() && mayConnect {
+		h.answersSince = cmp.Or(h.answersSince, h.now)
+	} else {
+		h.answersSince = time.Time{}
 	}
 }
 
@@ -71,8 +85,11 @@ func (h host) judgeSpared() condition {
 
 // isJoining reports whether fence_nova_rejoin has just failed the member's fencing in order to spare it.
 func (h host) isJoining() bool {
-	wasSpared := h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
-	return h.cover.Member && wasSpared && h.now.Sub(h.failed()) < joinTime
+	return h.cover.Member && h.verdictSpares() && h.now.Sub(h.failed()) < joinTime
+}
+
+func (h host) verdictSpares() bool {
+	return h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
 }
 
 // hasRejoinedBefore reports whether a member's failed fencings precede a time, and it has been back since. Pacemaker would
@@ -85,8 +102,7 @@ func (h host) hasRejoinedBefore(at time.Time) bool {
 
 // answersInVain reports whether a spared host has answered for goneTimeout, and the cluster still cannot connect to it.
 func (h host) answersInVain() bool {
-	waited := min(h.now.Sub(h.sparedAt), h.now.Sub(h.returnedAt))
-	return h.isSpared() && h.probe.On() && waited >= goneTimeout && !h.mayHaveLeft()
+	return !h.answersSince.IsZero() && h.now.Sub(h.answersSince) >= goneTimeout
 }
 
 // mayBeStraggler reports whether the host is spared, and another one has just returned.
@@ -97,10 +113,10 @@ func (f Facts) hasSparedHosts() bool {
 	return slices.ContainsFunc(f.nodeNames(), func(node string) bool { return !f.memoryOf(node).sparedAt.IsZero() })
 }
 
-// readVerdicts reads the agents' verdicts after a fencing, and reports each host that was back within its wait. Only
-// messages depend on them, so an error leaves the last ones.
+// readVerdicts reads the agents' verdicts after a fencing, and reports each host that was back within its wait. No
+// fencing depends on them, so an error leaves the last ones.
 func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
-	wasJudged := func(h host) bool { return h.cover.SparesSilent && len(h.fencings) > 0 }
+	wasJudged := func(h host) bool { return h.cover.SparesSilent && (len(h.fencings) > 0 || h.isSpared()) }
 	if m.Attribute == nil || !slices.ContainsFunc(hosts, wasJudged) {
 		return
 	}
@@ -113,9 +129,14 @@ func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 		v := verdicts[h.name]
 		isNews := v != h.verdict && v.At.After(m.facts.Began) && !m.facts.Final
 		h.verdict = v
-		if !isNews || v.Outcome != silence.SparedBack || v.Repeated {
+		last, fenced := h.fenced()
+		if fenced && h.verdictSpares() { // an agent publishes its verdict before the fencing ends
+			h.lastSparing = last.Completed
+		}
+		if !isNews || v.Outcome != silence.SparedBack || v.Repeated || h.isSpared() {
 			continue
 		}
+		h.returnedAt = h.now
 		m.Log.WithField("host", h.novaName()).Warnf("the host was silent, and is back after a wait of %v: it keeps its power",
 			v.At.Sub(v.Since))
 		if m.Observer != nil {
@@ -139,29 +160,43 @@ func (s subject) silentSince() time.Time {
 	return since
 }
 
-// areSilent reports a failure of the network, or of the hosts' power and their BMCs'.
+// areSilent reports a failure of the network, or of the hosts' power and their BMCs'. It offers to declare a host off
+// only if that host's own BMC is known to be silent.
 func (s subject) areSilent() record.Message {
 	m := record.Message{
 		Reason: record.ReasonNotRecorded, Next: s.sparedOutlook(),
 		Problem: fmt.Sprintf("Silent since %s UTC: %s. The guests may well be running.",
 			s.silentSince().UTC().Format(time.TimeOnly), s),
 	}
-	bmcIsSilent := func(h host) bool { return h.verdict.Power == cluster.PowerUnknown }
-	if slices.ContainsFunc(s, bmcIsSilent) {
-		m.Problem += " BMCs are silent too: this may be a power failure."
-		m.Action = "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + s.arguments()
-	} else {
+	m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
+	withoutBMC := s.withPower(cluster.PowerUnknown)
+	switch {
+	case len(withoutBMC) > 0:
+		which := "BMCs"
+		if len(withoutBMC) < len(s) {
+			which = "Some BMCs"
+		}
+		m.Problem += " " + which + " are silent too: this may be a power failure."
+		m.Action = "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + withoutBMC.arguments()
+	case len(s.withPower(cluster.ReportedOn)) == len(s):
 		m.Problem += " The power is on."
-		m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
 	}
 	return m
 }
 
+// withPower returns the hosts that were spared as silent with this answer of their BMCs.
+func (s subject) withPower(power cluster.PowerStatus) subject {
+	return slices.DeleteFunc(slices.Clone(s), func(h host) bool {
+		return h.verdict.Outcome != silence.SparedSilent || h.verdict.Power != power
+	})
+}
+
 // sparedOutlook is like outlook. It names a veto only once that matters, since a rack often has an empty or disabled host.
 func (s subject) sparedOutlook() string {
-	if slices.ContainsFunc(s, host.isOverdue) {
-		return s.outlook()
+	overdue := slices.DeleteFunc(slices.Clone(s), func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
+	if len(overdue) > 0 {
+		return overdue.outlook()
 	}
-	return fmt.Sprintf("After %d minutes without a heartbeat they are fenced, unless too many are down.",
+	return fmt.Sprintf("After %d minutes without a heartbeat a host is fenced, unless too many are down.",
 		int(goneTimeout.Minutes()))
 }
