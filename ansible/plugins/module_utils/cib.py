@@ -5,6 +5,8 @@ from xml.etree.ElementTree import Element
 
 # The description of the fence devices that the collection may change.
 OWN_DEVICE = "created by nova_evac.ha"
+# nova-evac setup owns the devices of these agents. None of them switches any power.
+OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience", "fence_nova_rejoin")
 
 
 def has_record(cib: Element, node: str) -> bool:

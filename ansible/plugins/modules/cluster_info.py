@@ -5,7 +5,7 @@ import re
 from xml.etree import ElementTree
 
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
-from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, has_record
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, OWN_FENCE_AGENTS, has_record
 
 DOCUMENTATION = """
 module: cluster_info
@@ -49,7 +49,6 @@ confine:
 remove: {description: Those that delete its stopped resources., type: list, returned: success}
 """
 
-OWN_FENCE_AGENTS = ("fence_nova_evac", "fence_nova_patience")
 NO_SUCH_ATTRIBUTE = 78
 YES = ("1", "yes", "on", "true")  # as in pkg/config/values.go
 # These may run on compute hosts: the probes that pkg/cibconfig/probes.go knows, and our own, which setup places.

@@ -6,14 +6,14 @@ import re
 import shlex
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from itertools import combinations, groupby
+from itertools import chain, combinations, count, groupby
 from pathlib import Path
 from typing import Any
 from xml.etree.ElementTree import Element, SubElement, fromstring, tostring
 
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
 from ansible_collections.nova_evac.ha.plugins.module_utils import bmc
-from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, has_record
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, OWN_FENCE_AGENTS, has_record
 
 DOCUMENTATION = """
 module: fencing
@@ -183,13 +183,19 @@ class Cluster:
     def levels_of(self, node: str) -> list[Element]:
         return sorted((e for e in self.levels if e.get("target") == node), key=lambda e: int(e.attrib["index"]))
 
+    def free_level_id(self, device: str) -> str:
+        """setup moves devices to the next level, so the level that is named after a device may hold another one."""
+        taken = {level.get("id") for level in self.levels}
+        names = chain([f"fl-{device}"], (f"fl-{device}.{n}" for n in count(2)))
+        return next(name for name in names if name not in taken)
+
     def is_ours_to_write(self, device: bmc.Device) -> bool:
         """A BMC gets no device if the operator fences its node in another way."""
         return device.level > 1 or self.own(device) is not None or not self.foreign(device.node)
 
 
 def is_hook(primitive: Element) -> bool:
-    return primitive.get("type") in ("fence_nova_evac", "fence_nova_patience", "fence_compute", "fence_evacuate")
+    return primitive.get("type") in (*OWN_FENCE_AGENTS, "fence_compute", "fence_evacuate")
 
 
 def new_id(device: bmc.Device) -> str:
@@ -435,15 +441,18 @@ def new_levels(cluster: Cluster, node: str, devices: list[bmc.Device]) -> list[E
         raise Failure(f"{node} has a fence device of yours, but no level. Give it a first level, and run again.")
     in_use = {name for level in existing for name in level.attrib["devices"].split(",")}
     hooks = [p.attrib["id"] for p in cluster.devices if p.get("type") == "fence_nova_evac" and p.get("id") in in_use]
+    rejoins = [p.attrib["id"] for p in cluster.devices if p.get("type") == "fence_nova_rejoin"]
     index = max((int(level.attrib["index"]) for level in existing), default=0)
     for ids in wanted:
         found = next((e for e in existing if set(e.attrib["devices"].split(",")) & set(ids)), None)
         if found is None:
             index += 1
-            levels.append(Element("fencing-level", id=f"fl-{ids[0]}", target=node, index=str(index),
+            levels.append(Element("fencing-level", id=cluster.free_level_id(ids[0]), target=node, index=str(index),
                                   devices=",".join(ids + hooks[:1])))
         elif lacking := [name for name in ids if name not in found.attrib["devices"].split(",")]:
-            levels.append(Element("fencing-level", found.attrib, devices=",".join([*lacking, found.attrib["devices"]])))
+            # An outlet before fence_nova_rejoin would be switched off although the member is spared.
+            names = sorted(lacking + found.attrib["devices"].split(","), key=lambda name: name not in rejoins)
+            levels.append(Element("fencing-level", found.attrib, devices=",".join(names)))
     return levels
 
 

@@ -106,6 +106,43 @@ class Devices(unittest.TestCase):
                 site_of(machine("a", "192.0.2.1", **given))
 
 
+class Sparing(unittest.TestCase):
+    """setup has put its agents before the power devices."""
+    AGENTS = "".join(f"""<primitive id="{name}" class="stonith" type="fence_nova_{name.rstrip('2')}">
+        <instance_attributes><nvpair name="pcmk_host_list" value="a"/></instance_attributes></primitive>"""
+                     for name in ("patience", "rejoin", "rejoin2"))
+    REMOTE = ["patience", "ipmi-a,hook", "fence-a-2-1,hook"]
+    MEMBER = ["rejoin,ipmi-a,hook", "rejoin2,fence-a-2-1,hook"]
+
+    def cluster(self, levels):
+        rows = enumerate(zip(["fl-ipmi-a", "fl-fence-a-2-1", "fl-a-3"], levels), start=1)
+        return cluster(ipmi("192.0.2.1") + self.AGENTS, "".join(
+            f'<fencing-level id="{name}" target="a" index="{n}" devices="{devices}"/>' for n, (name, devices) in rows))
+
+    def test_the_agents_are_no_devices_of_the_operator(self):
+        self.assertEqual(self.cluster(self.MEMBER).foreign("a"), [])
+
+    def test_new_levels(self):
+        outlet = {"agent": "fence_apc_snmp", "ip": "192.0.2.8", "plug": 7}
+        for levels, outlets, want in [
+            (self.REMOTE, 1, []),
+            (self.MEMBER, 1, []),
+            (self.REMOTE[:2], 1, [("fl-fence-a-2-1.2", "3", "fence-a-2-1,hook")]),
+            (self.MEMBER, 2, [("fl-fence-a-2-1", "2", "rejoin2,fence-a-2-2,fence-a-2-1,hook")]),
+        ]:
+            with self.subTest(levels=levels, outlets=outlets):
+                devices = site_of(machine("a", "192.0.2.1", levels=[[outlet] * outlets])).devices
+                got = fencing.new_levels(self.cluster(levels), "a", devices)
+                self.assertEqual([(level.get("id"), level.get("index"), level.get("devices")) for level in got], want)
+
+    def test_an_uninstallation_leaves_the_power_devices(self):
+        for levels, deleted in [(self.REMOTE, 1), (self.MEMBER, 0)]:
+            commands = cluster_info.unhook(self.cluster(levels).cib.find("configuration"))
+            self.assertEqual([command[1] for command in commands], ["--delete"] * deleted + ["--modify"] * 2)
+            self.assertEqual([fromstring(command[-1]).get("devices") for command in commands[deleted:]],
+                             ["ipmi-a", "fence-a-2-1"])
+
+
 class Filters(unittest.TestCase):
     CONF = "nodelist {\n    node {\n        name: a\n        nodeid: 4\n        ring0_addr: 192.0.2.1\n    }\n}\n"
 

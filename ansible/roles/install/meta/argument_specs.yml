@@ -20,6 +20,11 @@ argument_specs:
         description: The nodes whose fence devices are to be corrected from the inventory, although nothing proves it right.
         type: list
         elements: str
+      nova_evac_spare_silent_hosts:
+        description: >-
+          Whether hosts keep their power in a network failure. By default, that is on for a cluster that has no hook yet,
+          and any other cluster stays as it is.
+        type: bool
       nova_evac_transport_url:
         description: Nova's transport_url, as in nova.conf. Needed only if the controllers have no nova.conf.
         no_log: true

@@ -5,6 +5,14 @@
 
 - name: Configure the cluster
   block:
+    # A new image would need Kolla's role, which restarts the cluster. Only that role replaces the container.
+    - name: Link the agent that an older image lacks
+      ansible.builtin.command:
+        argv: "{{ nova_evac_prefix + ['sh', '-c', nova_evac_script, '/usr/sbin/fence_nova_rejoin'] }}"
+      vars: {nova_evac_script: '[ -L "$0" ] || ln -sv /opt/nova-evac/nova-evac "$0"'}
+      register: nova_evac_linked
+      changed_when: nova_evac_linked.stdout != ''
+      when: nova_evac_under_kolla and nova_evac_is_controller and not ansible_check_mode
     - name: Try the fence devices that could not be tried at first
       ansible.builtin.include_tasks: late_trial.yml
       when: nova_evac_trial.lacks != ''
@@ -40,7 +48,9 @@
         nova_evac_options: >-
           {{ nova_evac_login.keys() | map('replace', '_', '-') | map('regex_replace', '^', '--')
              | zip(nova_evac_login.values()) | map('join', '=') | list + ['--password-file=/etc/nova-evac/password']
-             + (['--transport-url-file=/etc/nova-evac/transport.conf'] if nova_evac_transport_url is defined else []) }}
+             + (['--transport-url-file=/etc/nova-evac/transport.conf'] if nova_evac_transport_url is defined else [])
+             + (['--spare-silent-hosts=' ~ nova_evac_spare_silent_hosts | bool | lower]
+                if nova_evac_spare_silent_hosts is defined else []) }}
         nova_evac_set: >-
           {{ ({'log_file': '/var/log/kolla/hacluster/nova-evac.log'} if nova_evac_under_kolla else {})
              | combine({} if nova_evac_cluster.has_supervisor else {'instance_monitor': 'yes'}, nova_evac_parameters) }}
