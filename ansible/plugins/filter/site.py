@@ -25,23 +25,30 @@ def corosync_nodes(conf: str) -> dict[str, dict[str, str]]:
     """Returns the settings of each node in a corosync.conf that can take or lose a node while the cluster runs."""
     nodes = [dict(re.findall(r"^\s*(\w+)\s*:\s*(\S+)", block, re.MULTILINE)) for block in NODE.findall(conf)]
     has_fixed_votes = re.search(r"^\s*(two_node\s*:\s*1|expected_votes|device\s*\{)", conf, re.MULTILINE)
-    if has_fixed_votes or not nodes or any(set(node) != {"name", "nodeid", "ring0_addr"} for node in nodes):
-        raise AnsibleFilterError("corosync.conf has settings that the collection does not know, such as a second link "
+    is_plain = all(set(node) - {"ring1_addr"} == {"name", "nodeid", "ring0_addr"} for node in nodes)
+    if has_fixed_votes or not nodes or not is_plain:
+        raise AnsibleFilterError("corosync.conf has settings that the collection does not know, such as a third link "
                                  "or special votes. Change its list of nodes yourself.")
     return {node["name"]: node for node in nodes}
 
 
-def with_corosync_node(conf: str, name: str, address: str) -> str:
-    nodes = corosync_nodes(conf)
+def with_corosync_node(conf: str, name: str, address: str, second_address: str = "") -> str:
+    """corosync requires all nodes to have the same links, so the cluster decides whether second_address is used."""
+    nodes, links = corosync_nodes(conf), {"ring0_addr": address}
+    if any("ring1_addr" in node for node in nodes.values()):
+        if not second_address:
+            raise AnsibleFilterError(f"The cluster has a second link, so {name} needs a nova_evac_second_address.")
+        links["ring1_addr"] = second_address
     if name in nodes:
-        if nodes[name]["ring0_addr"] != address:
-            raise AnsibleFilterError(f"{name} has the address {nodes[name]['ring0_addr']} in the cluster. "
-                                     "Remove that node first, with the playbook remove.")
+        for link, wanted in links.items():
+            if nodes[name].get(link) != wanted:
+                raise AnsibleFilterError(f"{name} has the address {nodes[name].get(link)} in the cluster. "
+                                         "Remove that node first, with the playbook remove.")
         return conf
     number = max(int(node["nodeid"]) for node in nodes.values()) + 1
     end = list(NODE.finditer(conf))[-1].end()
-    block = f"    node {{\n        name: {name}\n        nodeid: {number}\n        ring0_addr: {address}\n    }}\n"
-    return conf[:end] + block + conf[end:]
+    settings = "".join(f"        {key}: {value}\n" for key, value in {"name": name, "nodeid": number, **links}.items())
+    return f"{conf[:end]}    node {{\n{settings}    }}\n{conf[end:]}"
 
 
 def without_corosync_node(conf: str, name: str) -> str:

@@ -152,9 +152,20 @@ class Filters(unittest.TestCase):
         self.assertEqual(site.with_corosync_node(grown, "b", "192.0.2.2"), grown)
         self.assertEqual(site.without_corosync_node(grown, "b"), self.CONF)
 
+    def test_a_new_node_has_the_links_of_the_cluster(self):
+        self.assertNotIn("ring1", site.with_corosync_node(self.CONF, "b", "192.0.2.2", "198.51.100.2"))
+        conf = self.CONF.replace("nodeid", "ring1_addr: 198.51.100.1\nnodeid")
+        grown = site.with_corosync_node(conf, "b", "192.0.2.2", "198.51.100.2")
+        self.assertEqual(site.corosync_nodes(grown)["b"]["ring1_addr"], "198.51.100.2")
+        self.assertEqual(site.with_corosync_node(grown, "b", "192.0.2.2", "198.51.100.2"), grown)
+        self.assertEqual(site.without_corosync_node(grown, "b"), conf)
+        for second, why in [("", "needs a nova_evac_second_address"), ("198.51.100.9", "has the address 198.51.100.2")]:
+            with self.assertRaisesRegex(AnsibleFilterError, why):
+                site.with_corosync_node(grown, "b", "192.0.2.2", second)
+
     def test_what_corosync_could_not_reload(self):
         for conf, address in [(self.CONF, "192.0.2.9"), (self.CONF + "quorum {\n  two_node: 1\n}\n", "192.0.2.1"),
-                              (self.CONF.replace("nodeid", "ring1_addr: x\nnodeid"), "192.0.2.1")]:
+                              (self.CONF.replace("nodeid", "ring2_addr: x\nnodeid"), "192.0.2.1")]:
             with self.assertRaises(AnsibleFilterError):
                 site.with_corosync_node(conf, "a", address)
 

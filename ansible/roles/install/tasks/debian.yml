@@ -37,6 +37,19 @@
     - name: Write corosync.conf
       ansible.builtin.template: {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: false}
 
+- name: Compare the second link with the inventory
+  when: nova_evac_is_controller and nova_evac_second_addresses | length > 0 and not nova_evac_machine.is_bare
+  block:
+    - name: Read corosync.conf
+      ansible.builtin.slurp: {src: /etc/corosync/corosync.conf}
+      register: nova_evac_conf
+    - name: Warn at the end
+      ansible.builtin.set_fact:
+        nova_evac_unknown: >-
+          {{ nova_evac_unknown + ['WARNING: nova_evac_second_address of ' ~ inventory_hostname ~ ' has no effect. '
+                                  ~ 'The playbook changes no link of a cluster that exists.'] }}
+      when: nova_evac_second_address not in (nova_evac_conf.content | b64decode).split()
+
 - name: Read the cluster, if it runs
   nova_evac.ha.cluster_info:
   register: nova_evac_existing

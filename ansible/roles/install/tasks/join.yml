@@ -13,7 +13,9 @@
   vars:
     nova_evac_new: "{{ hostvars[nova_evac_joining].nova_evac_machine }}"
     nova_evac_old_conf: "{{ hostvars[nova_evac_leader if nova_evac_is_joining else inventory_hostname].nova_evac_conf.content | b64decode }}"
-    nova_evac_new_conf: "{{ nova_evac_old_conf | nova_evac.ha.with_corosync_node(nova_evac_new.node, nova_evac_new.address) }}"
+    nova_evac_new_conf: >-
+      {{ nova_evac_old_conf
+         | nova_evac.ha.with_corosync_node(nova_evac_new.node, nova_evac_new.address, nova_evac_new.second_address) }}
     nova_evac_online: "{{ nova_evac_cluster.members | intersect(nova_evac_cluster.online) }}"
   when: nova_evac_is_controller
   block:

@@ -13,6 +13,12 @@
       otherwise: Without nova_evac_engine, set nova_evac_dist, and use the playbook install.
     - holds: "{{ not nova_evac_under_kolla or nova_evac_program is defined and nova_evac_kolla_image is defined }}"
       otherwise: Under Kolla, set nova_evac_program and nova_evac_kolla_image.
+    - holds: "{{ not nova_evac_under_kolla or nova_evac_second_addresses | length == 0 }}"
+      otherwise: Kolla writes its own corosync.conf, so nova_evac_second_address would have no effect.
+    - holds: >-
+        {{ nova_evac_second_addresses | length == 0 or nova_evac_controllers | length
+           == nova_evac_second_addresses | difference(nova_evac_machines | map(attribute='address') | list) | length }}
+      otherwise: Give every controller a nova_evac_second_address that is not used otherwise, or give none.
   loop_control: {label: "{{ item.holds }}"}
   run_once: true
 

@@ -9,6 +9,8 @@ nova_evac_all_fencing: >-
 nova_evac_has_cluster: "{{ nova_evac_bare != nova_evac_controllers }}"
 nova_evac_is_joining: "{{ nova_evac_has_cluster and inventory_hostname in nova_evac_bare }}"
 nova_evac_controller_nodes: "{{ nova_evac_machines | selectattr('is_controller') | map(attribute='node') | list }}"
+nova_evac_second_addresses: >-
+  {{ nova_evac_machines | selectattr('is_controller') | map(attribute='second_address') | select | list }}
 nova_evac_is_new_host: "{{ not nova_evac_is_controller and nova_evac_machine.node not in nova_evac_cluster.nodes }}"
 # With the tag of Kolla's image: after an upgrade of Kolla, its role does not find an outdated one.
 nova_evac_image_name: localhost/nova-evac/hacluster-pacemaker

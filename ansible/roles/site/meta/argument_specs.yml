@@ -10,6 +10,8 @@ argument_specs:
         description: This machine's name in the cluster. The default is its C(uname -n).
       nova_evac_address:
         description: The address at which the cluster reaches this machine. The default is C(ansible_host).
+      nova_evac_second_address:
+        description: This controller's address on corosync's second link, in a cluster that the playbook builds.
       nova_evac_bmc:
         description: The address of this machine's BMC.
       nova_evac_bmc_agent:

@@ -36,4 +36,5 @@
           is_compute: "{{ nova_evac_is_compute }}"
           is_bare: "{{ nova_evac_is_controller and not nova_evac_cib.stat.exists }}"
           address: "{{ nova_evac_address }}"
+          second_address: "{{ nova_evac_second_address }}"
           shared_disks: "{{ nova_evac_shared_disks }}"
