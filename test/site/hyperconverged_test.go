@@ -88,12 +88,16 @@ func patchMember(s *site) {
 	s.run(host, "test $(wc -l </root/checks) = 2")
 }
 
-// recoverFromPowerCut requires that a host's instances run elsewhere, and that it returns to service unaided.
 func (s *site) recoverFromPowerCut(host string) {
+	s.recoverFrom(host, func() { s.switchPower("off", host) })
+}
+
+// recoverFrom requires that a failed host's instances run elsewhere, and that it returns to service unaided.
+func (s *site) recoverFrom(host string, fail func()) {
 	s.addInstances(batchOn(host))
 	instances := slices.DeleteFunc(s.instances(), func(i instance) bool { return i.Host != host })
 	before := s.evacuationRequests()
-	s.must(s.Power(s.Context(), "off", host))
+	fail()
 	s.awaitWithin(5*time.Minute, "its return to service", func() error {
 		if h := s.host(host); !inService(h) || len(h.Guests) > 0 {
 			return fmt.Errorf("%+v", h)

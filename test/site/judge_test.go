@@ -52,7 +52,8 @@ func (d *day) operate(ctx context.Context) {
 		var now []string
 		for _, h := range hosts {
 			advice := adviceOf(h)
-			if advice == "" || slices.Contains(now, advice) {
+			// The page about silent hosts first says to check the network, and the operator finds the cause there.
+			if advice == "" || h.Cause == status.Silent || slices.Contains(now, advice) {
 				continue
 			}
 			if now = append(now, advice); !slices.Contains(before, advice) {

@@ -217,7 +217,7 @@ func restartContainer(s *site) {
 func upgradeProgram(s *site) {
 	s.runLocally(`cd "$SOURCE"; make bin/nova-evac; cp bin/nova-evac "$DIR/old-nova-evac"`,
 		"DIR="+s.Shared(), "SOURCE="+older.Source(s.T, oldRelease))
-	s.run("ctl1", "nova-evac setup --apply --yes --set metrics= --set metrics_expose=")
+	s.run("ctl1", "nova-evac setup --apply --yes --spare-silent-hosts=false --set metrics= --set metrics_expose=")
 	s.runOnAll(slices.Concat(controllers, computes), "install old-nova-evac /opt/nova-evac/nova-evac")
 	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone")
 	s.awaitOldSupervisors()

@@ -53,7 +53,7 @@ type operationKind struct {
 	weight int
 	// targets are the machines of which it concerns one; nil if it concerns the whole site.
 	targets []string
-	// shortest and longest bound its duration, if it has one: the time in the firmware, or without power.
+	// shortest and longest bound its duration, if it has one: the time in the firmware, without power or cut off.
 	shortest, longest time.Duration
 	run               func(d *day, ctx context.Context, o operation) error
 }
@@ -65,6 +65,9 @@ var (
 
 	maintenance = operationKind{"a maintenance", 4, remoteNodes, 2 * time.Minute, 5 * time.Minute, (*day).maintain}
 
+	linkFailure  = operationKind{"a link fails", 4, machinesWithGuests, 15 * time.Second, linkOutage, (*day).loseNetwork}
+	switchReboot = operationKind{"the remote nodes' switch reboots", 1, nil, time.Minute, 4 * time.Minute, (*day).loseNetwork}
+
 	operationKinds = []operationKind{
 		{"a reboot", 7, remoteNodes, 10 * time.Second, time.Minute, (*day).reboot},
 		longReboot,
@@ -75,6 +78,8 @@ var (
 		{"a change of the CIB", 5, controllers, 0, 0, (*day).changeCIB},
 		powerFailure,
 		maintenance,
+		linkFailure,
+		switchReboot,
 	}
 )
 
@@ -86,7 +91,7 @@ type operation struct {
 }
 
 // drawOperations draws n operations. Among them are at least one firmware update, one maintenance with a power cut
-// elsewhere, and exactly one shutdown of the site.
+// elsewhere, one of each network failure, and exactly one shutdown of the site.
 func drawOperations(seed uint64, n int) []operation {
 	random := rand.New(rand.NewPCG(seed, 0))
 	between := func(shortest, longest time.Duration) time.Duration {
@@ -96,7 +101,7 @@ func drawOperations(seed uint64, n int) []operation {
 	for _, kind := range operationKinds {
 		weighted = append(weighted, slices.Repeat([]operationKind{kind}, kind.weight)...)
 	}
-	kinds := []operationKind{siteShutdown, longReboot}
+	kinds := []operationKind{siteShutdown, longReboot, linkFailure, switchReboot}
 	for len(kinds) < n-2 {
 		kinds = append(kinds, weighted[random.IntN(len(weighted))])
 	}
@@ -341,6 +346,27 @@ func restartOf(unit string) func(*day, context.Context, operation) error {
 func (d *day) changeCIB(ctx context.Context, o operation) error {
 	_, err := d.exec(ctx, time.Minute, o.target, "crm_attribute --node "+o.target+" --name rack --update $RANDOM")
 	return err
+}
+
+// loseNetwork cuts one machine off, or all remote nodes. Nova keeps their heartbeats, as over another network.
+func (d *day) loseNetwork(ctx context.Context, o operation) error {
+	nodes := remoteNodes
+	if o.target != "" {
+		nodes = []string{o.target}
+	}
+	// Pacemaker fences a host that it has not reached since its own start. And two outages in a row would be one long one.
+	awaitProtection := func() error {
+		return lab.Wait(ctx, 10*time.Minute, fmt.Sprint(nodes, " to be protected"), func(ctx context.Context) error {
+			_, controller := d.readStatus(ctx)
+			_, err := d.exec(ctx, time.Minute, cmp.Or(controller, "ctl1"),
+				"nova-evac status --wait-protected 20s "+strings.Join(nodes, " "))
+			return err
+		})
+	}
+	if err := awaitProtection(); err != nil {
+		return err
+	}
+	return errors.Join(d.CutOff(ctx, nodes...), pause(ctx, o.duration), d.Reconnect(d.Context(), nodes...), awaitProtection())
 }
 
 // cutPower is a real failure. Nobody powers the host on but nova-evac, or an operator whom status has paged.

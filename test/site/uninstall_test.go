@@ -34,7 +34,7 @@ func unconfigure(s *site) {
 	s.follow(s.manual.quickStart)
 	s.follow(s.manual.unconfigure)
 	configuration := s.run("ctl1", printConfiguration)
-	for _, leftover := range []string{"fence-nova", "nova-evacuate", "nova-evac-alert", "stonith-action"} {
+	for _, leftover := range []string{"fence-nova", "fence-patience", "nova-evacuate", "nova-evac-alert", "stonith-action"} {
 		if strings.Contains(configuration, leftover) {
 			s.Errorf("%s remains:\n%s", leftover, configuration)
 		}

@@ -20,9 +20,10 @@ const (
 	sampleInterval = 5 * time.Second
 )
 
-// watcher is the site's monitoring during one step. It samples the first controller's status and metrics.
+// watcher is the site's monitoring during one step. It samples one controller's status and metrics.
 type watcher struct {
 	site   *site
+	node   string
 	cancel context.CancelFunc
 	done   chan struct{}
 
@@ -33,10 +34,16 @@ type watcher struct {
 // watch begins once all hosts are protected and the cluster is idle, so that the previous step has no effect on this one.
 func (s *site) watch() *watcher {
 	s.Helper()
+	return s.watchFrom("ctl1")
+}
+
+// watchFrom is watch on another controller.
+func (s *site) watchFrom(node string) *watcher {
+	s.Helper()
 	s.awaitScript("all hosts to be protected", "ctl1", `nova-evac status | grep -E '\b([0-9]+) of \1 hosts are protected'`)
-	s.awaitIdle(allHosts...)
+	s.awaitIdle(s.novaHosts...)
 	ctx, cancel := context.WithCancel(s.Context())
-	w := &watcher{site: s, cancel: cancel, done: make(chan struct{})}
+	w := &watcher{site: s, node: node, cancel: cancel, done: make(chan struct{})}
 	go w.run(ctx)
 	return w
 }
@@ -55,11 +62,11 @@ func (w *watcher) run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		// A controller that is off says nothing.
-		if said, _ := w.site.Exec(ctx, "ctl1", "nova-evac", "status"); said != "" && varying.ReplaceAllString(said, "") != last {
+		if said, _ := w.site.Exec(ctx, w.node, "nova-evac", "status"); said != "" && varying.ReplaceAllString(said, "") != last {
 			last = varying.ReplaceAllString(said, "")
 			w.timeline += fmt.Sprintf("\n--- %.0f s\n%s", time.Since(began).Seconds(), strings.TrimSpace(said))
 		}
-		if page, err := w.site.Exec(ctx, "ctl1", "bash", "-ec", scrape); err == nil {
+		if page, err := w.site.Exec(ctx, w.node, "bash", "-ec", scrape); err == nil {
 			values := map[string]string{}
 			for _, match := range sample.FindAllStringSubmatch(page, -1) {
 				values[match[1]] = match[2]
