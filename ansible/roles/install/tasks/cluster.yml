@@ -13,6 +13,12 @@
       register: nova_evac_linked
       changed_when: nova_evac_linked.stdout != ''
       when: nova_evac_under_kolla and nova_evac_is_controller and not ansible_check_mode
+    - name: Have Pacemaker start the devices that have lacked it
+      ansible.builtin.command:
+        argv: "{{ nova_evac_prefix + ['crm_resource', '--cleanup', '--resource', item] }}"
+      loop: "{{ nova_evac_cluster.rejoin_devices }}"
+      changed_when: true
+      when: nova_evac_linked is changed  # noqa: no-handler
     - name: Try the fence devices that could not be tried at first
       ansible.builtin.include_tasks: late_trial.yml
       when: nova_evac_trial.lacks != ''

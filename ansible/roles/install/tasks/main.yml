@@ -60,7 +60,9 @@
 - name: Note what needs attention
   ansible.builtin.set_fact:
     nova_evac_warnings: >-
-      {{ nova_evac_warnings | default([]) + nova_evac_trial.notes + ([] if nova_evac_controllers == groups.hacluster else
+      {{ nova_evac_warnings | default([]) + nova_evac_trial.notes
+         + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared') | list
+         + ([] if nova_evac_controllers == groups.hacluster else
          ['WARNING: run this playbook again when these are back, which may have old secrets: '
           ~ groups.hacluster | difference(nova_evac_controllers) | join(', ')]) }}
   run_once: true
