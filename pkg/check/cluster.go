@@ -35,6 +35,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkACLs(c, h)
 	ck.checkStickiness(c.Config, h)
 	ck.checkPatience(c, h)
+	ck.checkSilence(c, h)
 	ck.checkReconnect(c, h, f.Version)
 	ck.checkPatching(c, h)
 	ck.checkLeftovers(c.Config)

@@ -173,10 +173,10 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 			func(p cibconfig.Primitive) bool { return !p.IsConnection() })
 		state.Access, state.AccessErr = cluster.AccessOf(ctx, text, cibconfig.IDs(connections))
 	}
-	hasPatience := len(state.Config.OfType(cibconfig.Patience)) > 0
-	if hasPatience || len(foreignResources(state.Config, nil)) > 0 {
+	risksSplitBrain := state.Config.MaySpareSingleton()
+	if risksSplitBrain || len(foreignResources(state.Config, nil)) > 0 {
 		scores, err := cluster.Pacemaker{}.Scores(ctx)
-		if err != nil && hasPatience { // the scheduler may time out in a large cluster, and only this risks split brain
+		if err != nil && risksSplitBrain { // otherwise it is tolerable that the scheduler times out in a large cluster
 			return state, err
 		}
 		state.MayRun = scores.May
