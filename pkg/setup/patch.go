@@ -92,7 +92,27 @@ func Undo(undo, cib []byte) (Patch, error) {
 			return Patch{}, err
 		}
 	}
+	if err := t.checkLevelDevices(newTree(before)); err != nil {
+		return Patch{}, err
+	}
 	return Patch{before: before, after: t.root, isUndo: true}, nil
+}
+
+// checkLevelDevices returns ErrChanged if a fencing level still has a device that an undo deletes. That level would
+// always fail. A level that the undo itself restores is as the operator had it.
+func (t *tree) checkLevelDevices(before *tree) error {
+	for _, level := range t.root.Find("configuration", "fencing-topology", "fencing-level") {
+		devices := level.Attr("devices")
+		if before.byID[level.Attr("id")].Attr("devices") != devices {
+			continue
+		}
+		for id := range strings.SplitSeq(devices, ",") {
+			if before.byID[id] != nil && t.byID[id] == nil {
+				return fmt.Errorf("the fencing level %s needs %s: %w", level.Attr("id"), id, ErrChanged)
+			}
+		}
+	}
+	return nil
 }
 
 // undo applies one change of an undo file.

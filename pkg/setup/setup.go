@@ -55,7 +55,7 @@ type Proposal struct {
 	Tested bool
 
 	protected []string // the compute hosts that have, or will get, a level with a power device and the hook
-	hooks     []string // the hooks that started in the simulation
+	hooks     []string // the hooks and rejoin devices that started in the simulation
 	// supervised lists the controllers on which each supervisor resource would run, by resource ID.
 	supervised map[string][]string
 	// splitBrainRisks are the resources that may run only once, and that the simulation allows on a spared host.

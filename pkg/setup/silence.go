@@ -199,7 +199,11 @@ func (b *builder) planSilenceDevices(levelSteps []Step) (unused []string) {
 func (b *builder) planSilenceDevice(id, agent string, nodes []string, waits bool) {
 	device, exists := b.cfg.Primitive(id)
 	parameters := []Pair{{"pcmk_host_check", "static-list"}, {"pcmk_host_list", strings.Join(nodes, " ")}}
-	timeout := cmp.Or(fence.SilenceTimeoutOf(device), silence.DefaultTimeout)
+	timeout := fence.SilenceTimeoutOf(device)
+	for _, other := range b.cfg.OfType(agent) { // the device may replace one that an operator has named
+		timeout = cmp.Or(timeout, fence.SilenceTimeoutOf(other))
+	}
+	timeout = cmp.Or(timeout, silence.DefaultTimeout)
 	if waits {
 		value := cmp.Or(device.Parameters[cibconfig.SilenceTimeout], fmt.Sprint(timeout.Seconds()))
 		parameters = append(parameters, Pair{cibconfig.SilenceTimeout, value})

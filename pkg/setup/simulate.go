@@ -36,7 +36,7 @@ func (p *Proposal) Simulate(c cibconfig.Config, simulator Simulator) error {
 	if err := p.checkSplitBrain(c, simulator); err != nil {
 		return err
 	}
-	hooks := c.OfType(hookType)
+	hooks := append(c.OfType(hookType), c.OfType(cibconfig.Rejoin)...) // a level fails without either
 	var failing []string
 	for _, hook := range hooks {
 		on := up.Where(hook.ID)
@@ -95,11 +95,7 @@ func (p *Proposal) expectSupervisors(c cibconfig.Config, up cluster.Simulation) 
 // checkSplitBrain blocks the proposal for each resource that Pacemaker would start on a second node when it considers a
 // spared compute host fenced.
 func (p *Proposal) checkSplitBrain(c cibconfig.Config, simulator Simulator) error {
-	// The scores take long in a large cluster, and setup itself keeps the supervisors off remote nodes.
-	hasSingleton := slices.ContainsFunc(c.Primitives, func(p cibconfig.Primitive) bool {
-		return c.IsSingleton(p) && p.Type != agentType
-	})
-	if !hasSingleton || len(c.OfType(cibconfig.Patience)) == 0 {
+	if !c.MaySpareSingleton() { // the scores take long in a large cluster
 		return nil
 	}
 	scores, err := simulator.Scores()

@@ -34,6 +34,8 @@ func exampleWithoutNovaEvac(t *testing.T, remotes int) string {
 	for _, r := range [][2]string{
 		{`(?m)^primitive fence-nova (.*\\\n)+.*\n`, ``},
 		{`,fence-nova`, ``},
+		{`(?m)^primitive fence-patience (.*\\\n)+.*\n`, ``},
+		{`: fence-patience `, `: `},
 		{`(?m)^primitive nova-evacuate (.*\\\n)+.*\n`, ``},
 		{`(?m)^clone nova-evacuate-clone .*\n.*\n`, ``},
 		{`(?m)^location nova-evacuate-.*\n.*\n`, ``},
@@ -132,6 +134,9 @@ func compareRenderings(c *cluster) {
 	}{
 		{"the lab's own", c.cib(), nil, 0},
 		{"made by crmsh", readFile(c, "crmsh.xml"), nil, 0},
+		{"with a controller that computes", readFile(c, "crmsh.xml"), []string{"--host-map", "ctl1=compute-3", "--host-map", "compute-3="}, 0},
+		{"with a resource that keeps hosts from being spared", strings.Replace(readFile(c, "crmsh.xml"), "</resources>",
+			`<primitive id="once" class="ocf" provider="pacemaker" type="Dummy"/></resources>`, 1), nil, 0},
 		{"made by pcs", readFile(c, "pcs.xml"), nil, 0},
 		{"without levels", readFile(c, "nolevels.xml"), nil, 1},
 		{"of the field", readFile(c, "field.xml"), nil, 1},

@@ -16,6 +16,8 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 		pacemakerDown, refused  bool
 		// compat is true if nova-evac-compat is installed, and olderRuns if the supervisors run as NovaEvacuate.
 		compat, olderRuns bool
+		// onlyRejoin is true if nothing remains but a rejoin device, which runs nowhere.
+		onlyRejoin, warned bool
 	}{
 		{name: "dpkg removes it", action: "remove", node: "ctl2", pkg: "nova-evac", refused: true},
 		{name: "rpm erases it", action: "0", node: "ctl2", refused: true},
@@ -28,6 +30,11 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 		{name: "rpm goes on after nova-evac-compat has refused", action: "0", node: "ctl2",
 			compat: true, olderRuns: true, refused: true},
 		{name: "the older agents themselves run", action: "0", node: "ctl2", olderRuns: true},
+		{name: "a rejoin device remains", action: "remove", node: "ctl2", onlyRejoin: true, refused: true},
+		{name: "a compute host needs no rejoin device", action: "remove", node: "compute-1", onlyRejoin: true},
+		{name: "a downgrade loses its agent", action: "upgrade 0.5.1-1", node: "ctl2", onlyRejoin: true, warned: true},
+		{name: "an upgrade keeps it", action: "upgrade 0.6.0-1", node: "ctl2", onlyRejoin: true},
+		{name: "a downgrade without one", action: "upgrade 0.5.1-1", node: "ctl2"},
 		{name: "Pacemaker is stopped", action: "remove", node: "ctl2", pkg: "nova-evac", pacemakerDown: true},
 	} {
 		for _, version := range []string{"2.1.5", "3.0.0"} {
@@ -40,6 +47,12 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 				if tt.olderRuns {
 					tools["crm_mon"] += " | sed 's/:nova-evacuate/:NovaEvacuate/; s/:fence_nova_evac/:fence_compute/'"
 				}
+				needed := " nova-evacuate"
+				if tt.onlyRejoin {
+					needed = " fence-rejoin"
+					tools["crm_mon"] += ` | sed 's/nova.evac/other/g; s,<resources>,&\n` +
+						`<resource id="fence-rejoin" resource_agent="stonith:fence_nova_rejoin"/>,'`
+				}
 				if tt.pacemakerDown {
 					tools["crm_mon"] = "exit 102"
 				}
@@ -49,10 +62,14 @@ func TestRemovalIsRefusedWhileAResourceRuns(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				prerm := exec.CommandContext(t.Context(), filepath.Join(repository, "cmd/nova-evac/packaging/refuse-removal.sh"), tt.action)
+				prerm := exec.CommandContext(t.Context(), filepath.Join(repository, "cmd/nova-evac/packaging/refuse-removal.sh"),
+					strings.Fields(tt.action)...)
 				prerm.Env = []string{"PATH=" + dir + ":/usr/bin:/bin", "DPKG_MAINTSCRIPT_PACKAGE=" + tt.pkg}
 				out, err := prerm.CombinedOutput()
-				if (err != nil) != tt.refused || strings.Contains(string(out), " nova-evacuate") != tt.refused {
+				if strings.Contains(string(out), "WARNING") != tt.warned {
+					t.Errorf("expected a warning: %v; got: %s", tt.warned, out)
+				}
+				if (err != nil) != tt.refused || strings.Contains(string(out), needed) != tt.refused {
 					t.Errorf("expected a refusal: %v; got %v: %s", tt.refused, err, out)
 				}
 			})
