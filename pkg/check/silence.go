@@ -50,7 +50,8 @@ func (ck *checker) checkRejoinLevels(c cibconfig.Config, member string) {
 	if !slices.ContainsFunc(levels, func(l cibconfig.Level) bool { return slices.ContainsFunc(l.Devices, isRejoin) }) {
 		return
 	}
-	const remedy = "put a " + cibconfig.Rejoin + " device of its own first in each level; '" + spareCommand + "' does that"
+	const remedy = "put a " + cibconfig.Rejoin + " device of its own first in each level; '" +
+		spareCommand + "' does that"
 	var earlier []string
 	for _, level := range levels {
 		where := fmt.Sprintf("Level %d (%s)", level.Index, strings.Join(level.Devices, ", "))
@@ -58,17 +59,20 @@ func (ck *checker) checkRejoinLevels(c cibconfig.Config, member string) {
 		switch {
 		case at < 0 && !hasPower: // it harms no member that is back
 		case at < 0:
-			ck.add(Warning, Level, member, where+" has no "+cibconfig.Rejoin+": it powers off a member that is back", remedy)
+			ck.add(Warning, Level, member,
+				where+" has no "+cibconfig.Rejoin+": it powers off a member that is back", remedy)
 		case !hasPower:
 			ck.add(Broken, Level, member,
-				where+" cuts no power after "+level.Devices[at]+": a running member would count as fenced (split brain)",
+				where+" cuts no power after "+level.Devices[at]+
+					": a running member would count as fenced (split brain)",
 				"put its fence device after "+level.Devices[at])
 		case slices.Contains(earlier, level.Devices[at]):
 			ck.add(Broken, Level, member,
 				where+" may never run: an earlier level has "+level.Devices[at]+
 					", and a controller runs a device only once in a fencing", remedy)
 		case at > 0:
-			ck.add(Warning, Level, member, where+" waits for a lost member only after another device has acted", remedy)
+			ck.add(Warning, Level, member,
+				where+" waits for a lost member only after another device has acted", remedy)
 		}
 		earlier = append(earlier, level.Devices...)
 	}

@@ -114,7 +114,8 @@ func (b *builder) remoteBlocker(levels []cibconfig.Level) string {
 		return fmt.Sprintf("%s may run there, and could then run twice. Ban each from remote nodes%s. For example: %s",
 			abridged(b.singletons), thenSpare, banFromRemotes(b.singletons[0]))
 	case len(levels) > 0 && levels[len(levels)-1].Index >= maxLevel && !hasDevice(levels, device.ID):
-		return fmt.Sprintf("Pacemaker allows no fencing level after %d. Number the levels from 1%s", maxLevel, thenSpare)
+		return fmt.Sprintf("Pacemaker allows no fencing level after %d. Number the levels from 1%s",
+			maxLevel, thenSpare)
 	}
 	return ""
 }
@@ -123,8 +124,8 @@ func hasDevice(levels []cibconfig.Level, id string) bool {
 	return slices.ContainsFunc(levels, func(l cibconfig.Level) bool { return slices.Contains(l.Devices, id) })
 }
 
-// rejoinID names the device of a member's nth level, counted from 0. Each level needs its own, because a controller runs
-// a device only once in a fencing.
+// rejoinID names the device of a member's nth level, counted from 0. Each level needs its own, because a controller
+// runs a device only once in a fencing.
 func rejoinID(n int) string {
 	if n == 0 {
 		return "fence-rejoin"
@@ -225,8 +226,8 @@ func (b *builder) planSilenceDevice(id, agent string, nodes []string, waits bool
 	b.optIn(id+"-opt-in", id)
 }
 
-// removeDevices deletes fence devices with their location constraints. It also takes them out of the levels that no step
-// has changed, such as those of a host that Nova has lost: a level with a missing device always fails.
+// removeDevices deletes fence devices with their location constraints. It also takes them out of the levels that no
+// step has changed, such as those of a host that Nova has lost: a level with a missing device always fails.
 func (b *builder) removeDevices(ids []string) {
 	isRemoved := func(id string) bool { return slices.Contains(ids, id) }
 	for _, l := range b.levelsAfter(b.Steps) {
