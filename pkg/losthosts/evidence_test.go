@@ -74,3 +74,18 @@ func TestEvidenceRules(t *testing.T) {
 		t.Errorf("a healthy host has the condition %d", got)
 	}
 }
+
+func TestAWindowThatEndsWhileNovaIsDownRenewsTheGracePeriod(t *testing.T) {
+	r := newRack()
+	r.NovaErr = errors.New("refused")
+	h := r.hosts()[0]
+	h.cover.Connection.State = cluster.Connected
+	h.wasDisarmed, h.left, h.gateWaits, h.doubtedSince = true, true, true, r.Now.Add(-time.Hour)
+	h.noteAbsence()
+	for after, want := range map[time.Duration]condition{0: pending, gracePeriod: awaitsBootRecord} {
+		h.now = r.Now.Add(after)
+		if got := h.judgeEvidence(); got != want {
+			t.Errorf("after %v the condition is %d, want %d", after, got, want)
+		}
+	}
+}

@@ -197,7 +197,7 @@ func (h host) settleFencings(began time.Time) {
 // noteAbsence updates the host's absence. One that has a record ends only with that record.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
-	if h.wasDisarmed && !h.disarmed && h.machineIsOn() {
+	if h.wasDisarmed && !h.disarmed && h.isOnOrConnected() {
 		h.armedAt = h.now
 	}
 	h.wasDisarmed = h.disarmed
