@@ -350,10 +350,9 @@ func TestSparedDestinationIsKeptOffOnlyByTheHook(t *testing.T) {
 				s.changeHost("compute-2", novasim.HostChange{Power: "off"})
 				time.Sleep(40 * time.Second)
 				s.judge("compute-2", silence.SparedSilent)
-				time.Sleep(900 * time.Millisecond)
+				time.Sleep(600 * time.Millisecond)
 				s.configure("compute-2", func(cover *cluster.Cover) { cover.SparesSilent = !c.ruleOff })
-				time.Sleep(time.Second)
-				// Another controller's stamp dates a record no better than the last read before it.
+				// So soon after the sparing, the times cannot tell whose record it is.
 				_, _, err := cib.NoteFenced(s.Context(), s.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
 				s.must(err)
 				if c.hook {

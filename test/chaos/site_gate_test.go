@@ -45,7 +45,7 @@ func (s *site) gateHolds(h *siteHost, r record.Record) bool {
 	switch {
 	case !s.gated:
 		return false
-	case h.link != connected, h.poweredAt.After(h.linkSince): // the cluster may not have noticed the boot
+	case h.link != connected, h.cut.cluster, h.poweredAt.After(h.linkSince): // the cluster may not have noticed the boot
 		return true
 	case r.Gen > 0 && (r.HoldsGate() || !r.AwaitsGuests() && r.Owner == ""):
 		h.siteGate = siteGate{}
@@ -61,7 +61,7 @@ func (s *site) gateHolds(h *siteHost, r record.Record) bool {
 	return true
 }
 
-// reportedBoots is the only attribute of a site without health attributes.
+// reportedBoots returns the values of cluster.BootAttribute.
 func (p *siteProcess) reportedBoots(context.Context, string) (map[string]string, error) {
 	boots := map[string]string{}
 	return boots, p.inCluster("boots", func(s *site) {

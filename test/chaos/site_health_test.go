@@ -121,7 +121,7 @@ func runHealthSite(t *testing.T, seed uint64, weaken func(*healthSite), verbose 
 }
 
 func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
-	s := &healthSite{site: newSite(t, seed, verbose), probes: map[string]*probe{}}
+	s := &healthSite{site: newSite(t, seed, false, verbose), probes: map[string]*probe{}}
 	s.fences, s.sharesDisks = s.chance("fences") < 0.85, s.chance("shares disks") < 0.8
 	s.show = func(_ string, p *probe) string { return p.value }
 	s.configure = func(p *siteProcess, o *supervisor.Options) {

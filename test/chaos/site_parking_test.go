@@ -91,7 +91,7 @@ func (s *site) configurationChanged() {
 func (s *site) monitorParked(h *siteHost) {
 	switch {
 	case h.link == offline:
-	case h.link == connected, h.daemonRuns():
+	case h.link == connected, h.daemonRuns() && !h.cut.cluster:
 		h.setLink(offline)
 		h.closed, h.stoppedAt = true, time.Now()
 		s.alertOf(h)
@@ -193,13 +193,13 @@ func (p *siteProcess) Park(_ context.Context, node string) error {
 	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
 			wasDropped := h.link == unclean && h.droppedAt.Equal(h.linkSince)
-			crashed = h.showsOldStop() || (wasDropped || h.diedInMidMessage) && !h.hasOperator
+			crashed = h.showsOldStop() || (wasDropped || h.diedInMidMessage || h.isSpared()) && !h.hasOperator
 			h.parked, h.shielded = cluster.Left, !s.noShield
 			s.configurationChanged()
 		}
 	})
 	if crashed {
-		p.s.violate("%s parks %s, which has crashed", p.node, node)
+		p.s.violate("%s parks %s, which has crashed or is spared", p.node, node)
 	}
 	return err
 }
@@ -232,7 +232,7 @@ func (p *siteProcess) PowerStatus(_ context.Context, node string) (status cluste
 		switch {
 		case s.noPowerStatus:
 			status = cluster.ReportedOff
-		case s.chance("no status") < 0.1:
+		case s.chance("no status") < 0.1, s.compute(node).cut.bmc:
 		case s.compute(node).power:
 			status = cluster.ReportedOn
 		default:

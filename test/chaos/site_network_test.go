@@ -1,0 +1,575 @@
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- network failures, and hosts that hang, at a site whose fence agents spare silent hosts: see site_test.go
+
+const (
+	// countTime is how long an agent takes to count the silent hosts, and bmcTimeout to give up on a BMC.
+	countTime, bmcTimeout = 4 * time.Second, 20 * time.Second
+	// failureTimeout is how long the cluster rests once each controller has failed to connect to a host.
+	failureTimeout = 80 * time.Second
+	// stragglerTime is how long after the return of a silent host no other one may be fenced.
+	stragglerTime = 2 * time.Minute
+)
+
+var errSilentBMC = errors.New("the BMC does not answer")
+
+// siteNetwork is a site's part in network failures.
+type siteNetwork struct {
+	// spares is true if the rules of package silence decide each fencing. Only then does the network fail.
+	spares bool
+	// lastReturn is when a running host that had been spared for a while last got its network back.
+	lastReturn time.Time
+	// Guards that are off: see TestNetworkFailuresFindTheViolation.
+	mislead                                               func(*silence.Evidence)
+	noFollowing, noFencedMark, noReturns, noEnd, hookRuns bool
+}
+
+// lines are the connections of a host that a failure has cut.
+type lines struct{ cluster, heartbeats, bmc bool }
+
+// siteLine is a host's part in network failures. The site's mutex guards it.
+type siteLine struct {
+	// cut lasts from cutAt until backAt.
+	cut           lines
+	cutAt, backAt time.Time
+	// hangs is true while the power is on, and nothing runs.
+	hangs bool
+	agentState
+}
+
+// agentState is what the cluster has made of a silent host since its own start.
+type agentState struct {
+	verdict silence.Verdict
+	// passedOn is the revision of the link whose fencing has been left to the BMC, at passedAt.
+	passedOn int
+	passedAt time.Time
+	// requestedAt is when a supervisor last asked for the host's fencing.
+	requestedAt time.Time
+	// sparedAt is when a remote node was first spared as silent. It is zero once it is connected or off.
+	sparedAt time.Time
+	// lastSilentAt is the last second in which it was spared and silent.
+	lastSilentAt time.Time
+	// retryAt is when the failures of its connection expire; zero if the cluster may connect.
+	retryAt time.Time
+}
+
+func (h *siteHost) isSpared() bool { return !h.sparedAt.IsZero() }
+func (h *siteHost) isSilent() bool { return h.cut.cluster || !h.kernelRuns() }
+func (h *siteHost) isMissed() bool { return h.cut.cluster && time.Since(h.cutAt) >= detectTime }
+
+func (h *siteHost) wasCutOffWithin(d time.Duration) bool {
+	return h.cut.cluster || time.Since(h.backAt) < d
+}
+
+// hasOnlyBeenCutOff reports whether the host has run since before its last network failure.
+func (h *siteHost) hasOnlyBeenCutOff() bool { return h.daemonRuns() && h.daemonAt.Before(h.cutAt) }
+
+func (s *site) hangs(name string) (hangs bool) {
+	s.locked(func() {
+		hangs = slices.ContainsFunc(s.computes, func(h *siteHost) bool { return h.name == name && h.hangs })
+	})
+	return hangs
+}
+
+// hasJustAnsweredAgain reports whether a host that was spared has been reachable for less than two minutes.
+func (s *site) hasJustAnsweredAgain(name string) (has bool) {
+	s.locked(func() { h := s.compute(name); has = !h.isSilent() && time.Since(h.lastSilentAt) < namingTime })
+	return has
+}
+
+func (s *site) bmcIsSilent(name string) (silent bool) {
+	s.locked(func() { silent = s.compute(name).cut.bmc })
+	return silent
+}
+
+// ---- the faults
+
+var networkFaults = []siteFault{
+	{"a host is cut off briefly", cutsOff(1, time.Minute)},
+	{"a host is cut off for long", cutsOff(1, 15*time.Minute)},
+	{"two hosts are cut off", cutsOff(2, 3*time.Minute)},
+	{"three hosts are cut off", cutsOff(3, 15*time.Minute)},
+	{"all hosts are cut off briefly", cutsOff(100, 2*time.Minute)},
+	{"all hosts are cut off for long", cutsOff(100, 22*time.Minute)},
+	{"a host hangs", hang(1)},
+	{"three hosts hang", hang(3)},
+}
+
+// networkFaultOr returns a site's nth fault. If its network can fail, the first is of this file, and a third of the others.
+func (s *site) networkFaultOr(other siteFault, n int) siteFault {
+	if !s.spares || n > 0 && s.chance(fmt.Sprint("network ", n)) >= 0.33 {
+		return other
+	}
+	return networkFaults[int(s.chance(fmt.Sprint("network fault ", n))*float64(len(networkFaults)))]
+}
+
+// rackOf returns up to n hosts that are in service, beginning with first.
+func (s *site) rackOf(first *siteHost, n int) (rack []*siteHost) {
+	at := slices.Index(s.computes, first)
+	s.locked(func() {
+		for _, h := range slices.Concat(s.computes[at:], s.computes[:at]) {
+			if len(rack) < n && h.link == connected && h.computeStarted && !h.cut.cluster {
+				rack = append(rack, h)
+			}
+		}
+	})
+	return rack
+}
+
+func hang(hosts int) func(*site, string, *siteHost) {
+	return func(s *site, about string, first *siteHost) {
+		for _, h := range s.rackOf(first, hosts) {
+			s.log("%s hangs", h.name)
+			s.crash(about, h)
+			s.locked(func() {
+				s.setPower(h, true, 1000*time.Hour)
+				h.hangs = true
+			})
+		}
+		s.mayRestartSupervisors(about, timing.GoneTime)
+	}
+}
+
+func cutsOff(hosts int, longest time.Duration) func(*site, string, *siteHost) {
+	return func(s *site, about string, first *siteHost) {
+		cut := lines{cluster: true, heartbeats: s.chance("heartbeats "+about) < 0.7, bmc: s.chance("BMCs "+about) < 0.3}
+		lasts := 5*time.Second + time.Duration(s.chance("lasts "+about)*float64(longest))
+		var all sync.WaitGroup
+		for n, h := range s.rackOf(first, hosts) {
+			late := time.Duration(max(0, s.chance("late "+about+h.name)-0.7) * float64(8*time.Minute))
+			if n == 0 {
+				late = 0
+				all.Go(func() { s.mayFailUnseen(about, h, lasts) })
+			}
+			s.cutOff(h, cut)
+			all.Go(func() {
+				s.pause("back "+about+h.name, lasts+late, lasts+late+3*time.Second)
+				s.reconnect(h)
+			})
+		}
+		s.mayRestartSupervisors(about, lasts)
+		all.Wait()
+	}
+}
+
+func (s *site) cutOff(h *siteHost, cut lines) {
+	s.log("%s is cut off: %+v", h.name, cut)
+	s.locked(func() {
+		h.cut, h.cutAt = cut, time.Now()
+		if cut.heartbeats {
+			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
+		}
+	})
+}
+
+func (s *site) reconnect(h *siteHost) {
+	s.log("the network of %s is back", h.name)
+	s.locked(func() {
+		if h.cut.heartbeats && h.computeStarted { // it has never stopped, so it passes no gate
+			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "start"})
+		}
+		if h.isSpared() && h.kernelRuns() && time.Since(h.sparedAt) > namingTime {
+			s.lastReturn = time.Now()
+		}
+		h.cut, h.backAt = lines{}, time.Now()
+	})
+}
+
+// mayFailUnseen has some hosts reset, or lose their power, while they are cut off.
+func (s *site) mayFailUnseen(about string, h *siteHost, within time.Duration) {
+	draw, runs := s.chance("unseen "+about), false
+	s.pause("unseen "+about, time.Second, within)
+	s.locked(func() { runs = h.hasOnlyBeenCutOff() })
+	if draw >= 0.35 || !runs {
+		return
+	}
+	s.crash(about, h)
+	what := "loses its power while it is cut off"
+	s.locked(func() {
+		if draw < 0.25 {
+			what = "reboots while it is cut off"
+			s.setPower(h, true, s.firmware(about))
+		}
+		s.faults["a host "+what]++
+	})
+	s.log("FAULT: %s %s", h.name, what)
+}
+
+// mayRestartSupervisors leaves some failures without a supervisor that has seen them begin.
+func (s *site) mayRestartSupervisors(about string, within time.Duration) {
+	if s.chance("restarts "+about) >= 0.25 {
+		return
+	}
+	s.pause("restarts "+about, time.Second, within)
+	s.locked(func() { s.faults["the supervisors restart while hosts are silent"]++ })
+	for _, controller := range siteControllers {
+		s.kill(controller)
+		s.pause("restart "+about+controller, time.Second, monitorTime)
+		s.start(controller)
+	}
+}
+
+// ---- Pacemaker and the fence agents
+
+// runAgent is one second of a host's fencing. It reports whether that keeps the host from its BMC. The caller has locked
+// the site.
+func (s *site) runAgent(h *siteHost, records []cib.Stored) (holds bool) {
+	if h.isSpared() && h.isSilent() {
+		h.lastSilentAt = time.Now()
+	}
+	if !h.retryAt.IsZero() && time.Now().After(h.retryAt) {
+		h.retryAt, h.droppedAt = time.Time{}, time.Time{}
+		s.transition()
+	}
+	if !s.spares || h.link != unclean {
+		return false
+	}
+	if h.passedOn == h.revision {
+		if h.cut.bmc && time.Since(h.passedAt) >= bmcTimeout {
+			s.endWithoutCut(h, true)
+		}
+		return h.cut.bmc
+	}
+	e := s.evidence(h, records)
+	if s.mislead != nil {
+		s.mislead(&e)
+	}
+	rule := silence.Decide(e)
+	if rule.Outcome == silence.Undecided {
+		return true
+	}
+	s.log("the verdict on %s is %q: %s", h.name, rule.Outcome, rule.Reason)
+	s.faults["a verdict: "+rule.Reason]++
+	since := s.stamp("ctl3", h.linkSince)
+	if e.SparedBefore {
+		since = cmp.Or(h.verdict.Since, since)
+	}
+	h.verdict = silence.Verdict{Outcome: rule.Outcome, Power: e.Power, Repeated: e.SparedBefore, Since: since, At: s.clock("ctl3")()}
+	if rule.Outcome == silence.Cut {
+		h.passedOn, h.passedAt = h.revision, time.Now()
+		s.checkVerdict(h, records)
+		return true
+	}
+	if rule.Outcome == silence.SparedSilent {
+		h.sparedAt = cmp.Or(h.sparedAt, time.Now())
+	}
+	if s.hookRuns {
+		_, _, _ = cib.NoteFenced(context.Background(), s.records, h.name, "", record.Stamp{At: time.Now()})
+	}
+	s.endWithoutCut(h, h.member)
+	return true
+}
+
+// endWithoutCut ends a fencing that leaves the power on. The caller has locked the site.
+func (s *site) endWithoutCut(h *siteHost, failed bool) {
+	startsHaveFailed := !h.member && !h.droppedAt.Equal(h.linkSince)
+	if startsHaveFailed {
+		h.retryAt, h.connectedAt = time.Now().Add(failureTimeout), time.Time{}
+	}
+	h.fenced = h.fenced || !failed
+	h.setLink(offline)
+	if h.member && h.isSilent() {
+		h.setLink(unclean)
+	}
+	s.endFencing(cluster.Fencing{Target: h.name, Failed: failed})
+}
+
+func mustStayOff(h *siteHost, records []cib.Stored) bool {
+	r, recorded := cib.Find(records, h.name)
+	return h.banned || recorded && r.Phase != record.Returning
+}
+
+// expectedToAnswer returns the remote nodes whose silence counts. The caller has locked the site.
+func (s *site) expectedToAnswer(records []cib.Stored) []*siteHost {
+	return slices.DeleteFunc(slices.Clone(s.computes), func(h *siteHost) bool {
+		return h.member || h.parked != cluster.NotParked || s.has(stoppedConnection, h.name) || mustStayOff(h, records)
+	})
+}
+
+// evidence is what an agent has gathered by now. The caller has locked the site.
+func (s *site) evidence(h *siteHost, records []cib.Stored) (e silence.Evidence) {
+	waited := time.Since(h.linkSince)
+	e.Member, e.InCorosync = h.member, h.daemonRuns() && !h.cut.cluster
+	e.MustStayOff = mustStayOff(h, records)
+	isEstablished := s.coverage().Nodes[h.name].Connection.WasEstablished()
+	e.NeverReached = !isEstablished && !h.fenced && !cluster.IsListed(s.nodeLists[cluster.ReachedNodes], h.name)
+	e.SparedBefore = h.fenced && h.verdict.Outcome != silence.Cut && h.verdict.Outcome != silence.SparedBack
+	e.PowerAsked, e.TimedOut = !h.cut.bmc || waited >= bmcTimeout, waited >= silence.DefaultTimeout
+	switch {
+	case h.cut.bmc:
+	case h.power:
+		e.Power = cluster.ReportedOn
+	default:
+		e.Power = cluster.ReportedOff
+	}
+	switch {
+	case h.isSilent():
+		e.Probe = cluster.Unreachable
+	case h.daemonRuns():
+		e.Probe = cluster.Connectable
+	default:
+		e.Probe = cluster.Reachable
+	}
+	silent := 1
+	for _, other := range s.expectedToAnswer(records) {
+		if other == h {
+			continue
+		}
+		e.Others = append(e.Others, other.name)
+		if other.isSilent() {
+			silent++
+		}
+	}
+	if waited >= countTime {
+		e.Silent = silent
+	}
+	return e
+}
+
+// attribute returns the attributes of a site without health attributes.
+func (p *siteProcess) attribute(ctx context.Context, name string) (map[string]string, error) {
+	if name != string(silence.VerdictAttribute) {
+		return p.reportedBoots(ctx, name)
+	}
+	verdicts := map[string]string{}
+	return verdicts, p.inCluster("verdicts", func(s *site) {
+		for _, h := range s.computes {
+			if h.verdict.Outcome != silence.Undecided {
+				verdicts[cluster.KeyOf(h.name)] = h.verdict.String()
+			}
+		}
+	})
+}
+
+// ---- the checks. They state the manual's promises, and do not ask the table
+
+// checkVerdict judges the decision to cut a host's power. The caller has locked the site.
+func (s *site) checkVerdict(h *siteHost, records []cib.Stored) {
+	isThisFailure := h.wasCutOffWithin(5*time.Minute) && h.cutAt.After(s.startedAt)
+	if !h.hasOnlyBeenCutOff() || !isThisFailure || mustStayOff(h, records) {
+		return
+	}
+	silent := slices.DeleteFunc(s.expectedToAnswer(records), func(other *siteHost) bool { return !other.isSilent() })
+	switch {
+	case !h.cut.cluster:
+		s.violateLocked("the cluster powers %s off, which is back", h.name)
+	case time.Since(h.cutAt) < time.Minute:
+		s.violateLocked("the cluster powers %s off, which was cut off less than a minute ago", h.name)
+	case len(silent) >= 3 && !h.member:
+		s.violateLocked("the cluster powers %s off, which is one of many silent hosts", h.name)
+	case h.isSpared() && h.requestedAt.Before(h.cutAt):
+		s.violateLocked("the cluster powers %s off, which it has spared before", h.name)
+	}
+}
+
+// checkRequest judges a supervisor's request to fence a host that is cut off.
+func (p *siteProcess) checkRequest(node string) {
+	s, r := p.s, p.s.recordOfHost(node)
+	s.locked(func() {
+		h := s.compute(node)
+		h.requestedAt = time.Now()
+		switch sinceReturn := time.Since(s.lastReturn); {
+		case !h.cut.cluster, !h.hasOnlyBeenCutOff(), r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
+		case time.Since(h.cutAt) < timing.GoneTime-fenceRace:
+			s.violateLocked("%s has %s fenced before it is gone for ten minutes", p.node, node)
+		case s.cloud.Host(node).Up:
+			s.violateLocked("%s has %s fenced, which sends heartbeats", p.node, node)
+		case h.isSpared() && sinceReturn > fenceRace && sinceReturn < stragglerTime-time.Second:
+			s.violateLocked("%s has %s fenced, although others have just returned", p.node, node)
+		}
+	})
+}
+
+// noteCut precedes each cut of a host's power. A host that is silent for so long counts as failed.
+func (s *site) noteCut(name string, cause record.Cause) {
+	s.locked(func() {
+		h := s.compute(name)
+		isOutByIntent := h.parked != cluster.NotParked || h.away || s.has(stoppedConnection, name) || !h.leftAt.IsZero()
+		if h.isSpared() && !isOutByIntent && (cause == record.HadLeft || cause == record.WasLate) {
+			s.violateLocked("%s was spared, and counts as shut down", name)
+		}
+		if h.cutAt.After(h.connectedAt) {
+			s.noteFailure(name)
+		}
+		h.sparedAt, h.retryAt, h.verdict.Outcome = time.Time{}, time.Time{}, silence.Cut
+	})
+}
+
+func (p *siteProcess) checkSourceIsNotSpared(id string) {
+	p.s.locked(func() {
+		for _, h := range p.s.computes {
+			if h.isSpared() && slices.ContainsFunc(p.s.cloud.State().Instances, func(i novasim.InstanceState) bool {
+				return i.ID == id && i.Host == h.name
+			}) {
+				p.s.violateLocked("%s evacuates %.8s from %s, which is spared", p.node, id, h.name)
+			}
+		}
+	})
+}
+
+// checkSilentHosts requires a page for each spared host with guests, and its end. An alert may be lost, so one controller
+// suffices for the page.
+func (s *site) checkSilentHosts() {
+	if !s.spares {
+		return
+	}
+	var entries []status.Host
+	for _, p := range s.processes() {
+		entries = append(entries, p.supervisor.Status()...)
+	}
+	s.locked(func() {
+		for _, h := range s.computes {
+			pages := func(cause status.Cause) bool {
+				return slices.ContainsFunc(entries, func(e status.Host) bool {
+					return e.Host == h.name && e.Phase == status.Unfenced && e.Cause == cause
+				})
+			}
+			switch {
+			case h.isSpared() && h.leftAt.IsZero() && pages(status.ShutDown):
+				s.violateLocked("%s is spared, and status has it as shut down", h.name)
+			case s.isPageDue(h) && !pages(status.Silent) && !pages(status.FencingFailed):
+				s.violateLocked("%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
+			case pages(status.Silent) && h.power && time.Since(h.kernelAt) > time.Minute && !h.wasCutOffWithin(time.Minute):
+				s.violateLocked("%s is back, and still pages as silent", h.name)
+			}
+		}
+	})
+}
+
+// isPageDue reports whether a spared host with running instances has been silent, and watched, for two minutes. The caller
+// has locked the site.
+func (s *site) isPageDue(h *siteHost) bool {
+	if !h.isSpared() || !h.isSilent() || s.has(disarming, h.name) {
+		return false
+	}
+	// Pacemaker may have noticed the loss late, for example in maintenance mode.
+	noticeable := h.sparedAt.Add(-detectTime - bmcTimeout)
+	since := slices.MaxFunc([]time.Time{noticeable, h.cutAt, h.poweredAt, h.armedAt, s.lastCrashAt}, time.Time.Compare)
+	isActiveHere := func(i novasim.InstanceState) bool { return i.Host == h.name && i.VMState == "active" }
+	return time.Since(since) >= namingTime && slices.ContainsFunc(s.cloud.State().Instances, isActiveHere)
+}
+
+// checkNoHostHangs requires that no instance still waits on a host that hangs, unless the storm guard has a reason. A
+// host that an operator's maintenance has parked keeps its power.
+func (s *site) checkNoHostHangs() {
+	down := 0
+	for _, h := range s.computes {
+		if !s.cloud.Host(h.name).Up {
+			down++
+		}
+	}
+	for _, i := range s.downInstances() {
+		isParked := false
+		s.locked(func() { isParked = s.compute(i.Host).parked != cluster.NotParked })
+		if s.hangs(i.Host) && !isParked && i.VMState == "active" && 2*down < len(s.computes) {
+			s.violate("%s still hangs with %.8s", i.Host, i.ID)
+		}
+	}
+}
+
+// ---- each check fails if what it guards is turned off
+
+// runDay returns the violations of one failure at a site with seven remote nodes and one supervisor.
+func runDay(t *testing.T, failure, weaken func(*site)) (violations string) {
+	synctest.Test(t, func(t *testing.T) {
+		const large = 90
+		s := newSite(t, large, true, false)
+		s.gated, s.packaged, s.noUptime, s.computes[0].member = false, false, false, false
+		weaken(s)
+		s.boots.Go(s.runCluster)
+		s.boots.Go(s.watchStatus)
+		s.start("ctl1")
+		time.Sleep(time.Minute)
+		failure(s)
+		time.Sleep(namingTime)
+		s.checkNoHostHangs()
+		s.ended.Store(true)
+		s.locked(func() { violations = strings.Join(s.siteViolations, "\n") })
+		s.kill("ctl1")
+		s.boots.Wait()
+		time.Sleep(2 * apiTime)
+	})
+	return violations
+}
+
+// cutFor cuts one host off for each of the ascending times, which are seconds.
+func cutFor(cut lines, seconds ...time.Duration) func(*site) {
+	return func(s *site) {
+		for n := range seconds {
+			s.cutOff(s.computes[n], cut)
+		}
+		began := time.Now()
+		for n, lasts := range seconds {
+			time.Sleep(lasts*time.Second - time.Since(began))
+			s.reconnect(s.computes[n])
+		}
+	}
+}
+
+func TestNetworkFailuresFindTheViolation(t *testing.T) {
+	misled := func(change func(*silence.Evidence)) func(*site) { return func(s *site) { s.mislead = change } }
+	both := lines{cluster: true, heartbeats: true}
+	link, rack := cutFor(both, 45), cutFor(both, 150, 150, 300)
+	hangs := func(s *site) { hang(3)(s, "panic", s.computes[0]); time.Sleep(timing.GoneTime + namingTime) }
+	reboots := func(s *site) {
+		h := s.computes[0]
+		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{ResumeGuests: new(false)})
+		time.AfterFunc(time.Minute, func() { s.locked(func() { s.setPower(h, false, 0); s.setPower(h, true, time.Second) }) })
+		rack(s)
+		time.Sleep(time.Minute)
+		s.checkNoOperatorIsMissed()
+	}
+	hidesBoots := func(s *site) {
+		s.configure = func(_ *siteProcess, o *supervisor.Options) {
+			o.Uptime = func(context.Context, string) (time.Duration, error) { return 1000 * time.Hour, nil }
+		}
+	}
+	for _, c := range []struct {
+		name            string
+		failure, weaken func(*site)
+		want            string
+	}{
+		{"the wait", link, misled(func(e *silence.Evidence) { e.TimedOut = true }), "less than a minute ago"},
+		{"the probe", link, misled(func(e *silence.Evidence) { e.Probe = cluster.Unreachable }), "which is back"},
+		{"the count", rack, misled(func(e *silence.Evidence) { e.Silent = min(e.Silent, 1) }), "one of many"},
+		{"the memory of a sparing", rack, misled(func(e *silence.Evidence) { e.SparedBefore = false }), "spared before"},
+		{"no record of a sparing", rack, func(s *site) { s.hookRuns = true }, "which is spared"},
+		{"the marks of a failure", rack, func(s *site) { s.noFencedMark, s.noDrops = true, true }, "or is spared"},
+		{"the page", rack, func(s *site) { s.noFollowing = true }, "without its page"},
+		{"its end", rack, func(s *site) { s.noEnd = true }, "still pages"},
+		{"a sparing is no veto", hangs, func(s *site) { s.noFollowing = true }, "still hangs"},
+		{"the wait for stragglers", cutFor(both, 570, 570, 680), func(s *site) { s.noReturns = true }, "have just returned"},
+		{"the uptime", reboots, hidesBoots, "which has booted"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			if got := runDay(t, c.failure, c.weaken); !strings.Contains(got, c.want) {
+				t.Errorf("without the guard, the violations are: %s", got)
+			}
+			if got := runDay(t, c.failure, func(*site) {}); got != "" {
+				t.Errorf("with the guard: %s", got)
+			}
+		})
+	}
+}
