@@ -115,6 +115,9 @@ func (h host) noteSession(monitorBegan time.Time) {
 		*g = inspection{session: now, began: h.now, interruptedAt: monitorBegan,
 			unseenSince: monitorBegan.Add(-unseenOutage), clearedAt: monitorBegan.Add(-oldestBoot)}
 	}
+	if g.complete { // the next session must not inherit the time from before the last poll's inspection
+		g.dueSince = time.Time{}
+	}
 	wasFine := g.complete && len(g.off) == 0
 	if wasFine {
 		g.interruptedAt = h.now

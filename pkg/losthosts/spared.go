@@ -75,7 +75,7 @@ func (h host) isSilentAndSpared() bool {
 
 func (h host) judgeSpared() condition {
 	switch {
-	case !h.final && h.now.Sub(h.sparedAt) < gatherTime:
+	case !h.final && !h.wasOverdue && h.now.Sub(h.sparedAt) < gatherTime:
 		return pending
 	case h.count.provesNoneDown() && !h.isUp():
 		return emptyAndDown
@@ -92,12 +92,12 @@ func (h host) verdictSpares() bool {
 	return h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
 }
 
-// hasRejoinedBefore reports whether a member's failed fencings precede a time, and it has been back since. Pacemaker would
-// otherwise still have it as unclean.
+// hasRejoinedBefore reports whether a host's failed fencings precede a time, and it has been back since. Pacemaker would
+// otherwise still have a member as unclean, and a remote node would not be parked.
 func (h host) hasRejoinedBefore(at time.Time) bool {
 	last := h.fencings[0]
 	isOver := last.Completed.Before(at) && !h.node.Unclean && h.heartbeatAfter(last)
-	return h.cover.Member && last.Failed && !last.Requested && isOver
+	return (h.cover.Member || h.isParked()) && last.Failed && !last.Requested && isOver
 }
 
 // answersInVain reports whether a spared host has answered for goneTimeout, and the cluster still cannot connect to it.

@@ -266,17 +266,24 @@ func TestSparedHostThatHasRebootedGetsItsGuestsStarted(t *testing.T) {
 }
 
 func TestSparedInAnEarlierOutageAndShutDownNow(t *testing.T) {
-	newSparingSite(t, func(s *sparingSite) {
-		s.cutOff("compute-1")
-		time.Sleep(time.Minute)
-		s.bringBack("compute-1")
-		time.Sleep(time.Minute)
-		s.park("compute-1", cluster.Left)
-		s.shutDown("compute-1")
-		s.restartSupervisor()
-		time.Sleep(2 * time.Minute)
-		s.expectListed("compute-1 unfenced shut_down")
-	})
+	for name, earlier := range map[string]func(s *sparingSite){
+		"by the agent":    func(s *sparingSite) { s.cutOff("compute-1") },
+		"by a silent BMC": func(s *sparingSite) { s.complete(cluster.Fencing{Target: "compute-1", Failed: true}, silence.Cut) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			newSparingSite(t, func(s *sparingSite) {
+				earlier(s)
+				time.Sleep(time.Minute)
+				s.bringBack("compute-1")
+				time.Sleep(time.Minute)
+				s.park("compute-1", cluster.Left)
+				s.shutDown("compute-1")
+				s.restartSupervisor()
+				time.Sleep(2 * time.Minute)
+				s.expectListed("compute-1 unfenced shut_down")
+			})
+		})
+	}
 }
 
 func TestSparedWithinTheWaitIsOneEventAndNoPage(t *testing.T) {
@@ -308,6 +315,17 @@ func TestSparedWithinTheWaitIsOneEventAndNoPage(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestSparedLateAHostKeepsPaging(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+		time.Sleep(3 * time.Minute)
+		s.expectListed("compute-1 unfenced lost")
+		s.judge("compute-1", silence.SparedSilent)
+		time.Sleep(time.Second)
+		s.expectListed("compute-1 unfenced silent")
+	})
 }
 
 func TestSparedAgainAndAgainIsOneEvent(t *testing.T) {

@@ -449,6 +449,8 @@ func (s *site) checkSilentHosts() {
 			switch {
 			case h.isSpared() && h.leftAt.IsZero() && pages(status.ShutDown):
 				s.violateLocked("%s is spared, and status has it as shut down", h.name)
+			case pages(status.Unknown) && s.hasOnlyHadABlip(h):
+				s.violateLocked("%s pages, although it was back within its wait", h.name)
 			case s.isPageDue(h) && !pages(status.Silent) && !pages(status.FencingFailed):
 				s.violateLocked("%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
 			case pages(status.Silent) && h.power && time.Since(h.kernelAt) > time.Minute && !h.wasCutOffWithin(time.Minute):
@@ -456,6 +458,13 @@ func (s *site) checkSilentHosts() {
 			}
 		}
 	})
+}
+
+// hasOnlyHadABlip reports whether a host has just been spared within its wait, and nothing else has happened to it or to
+// Nova. The caller has locked the site.
+func (s *site) hasOnlyHadABlip(h *siteHost) bool {
+	isUntouched := h.poweredAt.IsZero() && h.lastSilentAt.IsZero() && s.lastFaultAt.IsZero()
+	return isUntouched && h.verdict.Outcome == silence.SparedBack && time.Since(h.cutAt) < 90*time.Second
 }
 
 // isPageDue reports whether a spared host with running instances has been silent, and watched, for two minutes. The caller
@@ -571,5 +580,16 @@ func TestNetworkFailuresFindTheViolation(t *testing.T) {
 				t.Errorf("with the guard: %s", got)
 			}
 		})
+	}
+}
+
+// The poll that notices the loss is the first since the hosts' guests were last inspected.
+func TestABlipAfterAQuietTimeIsNoPage(t *testing.T) {
+	blip := func(s *site) {
+		time.Sleep(2*time.Minute + 3*time.Second)
+		cutFor(lines{cluster: true, heartbeats: true}, 14, 14, 20)(s)
+	}
+	if got := runDay(t, blip, func(*site) {}); got != "" {
+		t.Error(got)
 	}
 }
