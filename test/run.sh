@@ -202,6 +202,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab ansible-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_a12" "${site[@]}" -run '^TestAnsibleOnDebian12$'
     lab second-day env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_day2" "${site[@]}" -run '^TestAnsibleOnTheSecondDay$'
     lab three env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_three" "${site[@]}" -run '^TestHyperconverged'
+    lab network env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_net" "${site[@]}" -run '^TestNetwork'
     lab boots env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_boots" "${site[@]}" -run '^TestBoots$'
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
@@ -227,6 +228,7 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 12: the Ansible collection with ansible-core 2.14" outcome ansible-12
     part "Debian 13: other fence devices, mistakes, and replaced machines" outcome second-day
     part "Debian 13: three hyperconverged machines" outcome three
+    part "Debian 13: network failures of full members, and under Kolla" outcome network
     part "Debian 13: an upgrade, and boots without an uptime" outcome boots
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, emulated machines, and Debian 13: they need root"

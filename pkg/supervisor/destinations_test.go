@@ -60,7 +60,7 @@ func TestDestinationDiesWithQueuedRequests(t *testing.T) {
 		"the cluster may power it on":            {},
 		"an operator powers hosts on":            {staysOff: true, keepOff: true},
 		"an operator has confirmed it to be off": {staysOff: true, fencing: cluster.Fencing{Confirmed: true}},
-		"fence_nova_patience may have spared it": {staysOff: true, fencing: cluster.Fencing{MayRun: true}},
+		"the hook has recorded it after a wait":  {staysOff: true, fencing: cluster.Fencing{MayRun: true}, quick: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateWithPower(t, 12, func(w *world, h *fakePower) {

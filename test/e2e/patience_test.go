@@ -18,8 +18,7 @@ import (
 // for 90 s, and no compute host loses its power. Then three hosts really die together.
 func TestPatience(t *testing.T) {
 	c := startLab(t, lab.Novasim, 8)
-	c.applySetup("--spare-silent-hosts=false")
-	c.applySetup("--patience")
+	c.applySetup("--patience", "--spare-silent-hosts=false")
 	with := map[string]int{}
 	for n := range 8 {
 		with[fmt.Sprintf("compute-%d", n+1)] = 5
