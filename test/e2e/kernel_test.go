@@ -86,7 +86,7 @@ func TestKernelPanics(t *testing.T) {
 	c.runOnKernel("NFSv4 ends the dead host's lock", host, lockEndsWithLease)
 	c.awaitServing(host)
 	c.must(c.LoadConfig(c.Context(), exampleWith(t,
-		"fencing_topology", kdumpDevices+"fencing_topology", "compute-1: ipmi-compute-1,fence-nova", kdumpLevels)))
+		"fencing_topology", kdumpDevices+"fencing_topology", "ipmi-compute-1,fence-nova", kdumpLevels)))
 	c.runOnKernel("kdump's levels spare a dump", host, dumpIsSpared)
 	c.runOnKernel("kdump's levels do not wait without a dump", host, func(c *cluster, host string) {
 		began := time.Now()
@@ -161,7 +161,7 @@ primitive bmc-1-late stonith:fence_ipmilan \
     params ip=@NET@.254 ipport=7101 username=fence password_script=/usr/sbin/ipmi-password lanplus=1 \
            pcmk_host_list=compute-1 delay=300 pcmk_off_timeout=360
 `
-	kdumpLevels = "compute-1: kdump,bmc-1-late,fence-nova ipmi-compute-1,fence-nova"
+	kdumpLevels = "kdump,bmc-1-late,fence-nova ipmi-compute-1,fence-nova"
 )
 
 // dumpIsSpared has a host panic into a crash kernel, which saves a dump and then reboots.

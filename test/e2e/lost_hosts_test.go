@@ -178,8 +178,8 @@ func TestLostWithoutRecord(t *testing.T) {
 	})
 	run("a level has no hook, and a host dies", func(c *cluster) {
 		c.reset(map[string]int{"compute-3": 5})
-		c.mustRun("cibadmin", "--replace", "--xpath", "//fencing-level[@target='compute-3']", "--xml-text",
-			`<fencing-level id="no-hook" target="compute-3" index="1" devices="ipmi-compute-3"/>`)
+		c.mustRun("cibadmin", "--replace", "--xpath", "//fencing-level[@target='compute-3'][@index='2']", "--xml-text",
+			`<fencing-level id="no-hook" target="compute-3" index="2" devices="ipmi-compute-3"/>`)
 		c.awaitListed("compute-3", status.Unprotected, status.NoHook)
 		c.must(c.Kill(c.Context(), "compute-3", "power"))
 		c.awaitListed("compute-3", status.Unfenced, status.NoHook)

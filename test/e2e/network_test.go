@@ -122,6 +122,18 @@ func TestSilentHostsThatAreDead(t *testing.T) {
 		c.awaitRecovery(6*time.Minute, host)
 		c.requireUnharmed(host)
 	})
+	c.run("a rack loses its power with its BMCs", func(c networkLab) {
+		c.silenceBMCs(time.Hour, rack...)
+		for _, host := range rack {
+			c.must(c.Kill(c.Context(), host, "power"))
+		}
+		command := "nova-evac host --i-have-powered-it-off " + strings.Join(rack, " ")
+		c.awaitPage(command, rack...)
+		c.shell(command + " --detach")
+		c.awaitRecovery(2*time.Minute, rack...)
+		c.silenceBMCs(0, rack...)
+		c.requireUnharmed(rack...)
+	})
 	c.run("three panics", func(c networkLab) {
 		c.hang(rack...)
 		c.awaitPage("host --fence", rack...)

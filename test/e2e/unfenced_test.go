@@ -64,7 +64,8 @@ func operatorConfirmsFencing(c *cluster) {
 	heal := c.breakBMC("die", "compute-1")
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
 	// The longer nothing changes, the less often awaitHost polls. This command polls without a pause.
-	_, err := c.execOnAnyController("timeout", "50", "sh", "-c", "until nova-evac status --output json compute-1 | grep -q '\"unfenced\"'; do :; done")
+	_, err := c.Exec(c.Context(), "ctl1", "timeout", "100", "sh", "-c",
+		"until nova-evac status --output json compute-1 | grep -q fencing_failed; do :; done")
 	named := time.Now()
 	c.must(err)
 	h := c.awaitHost("compute-1", 2*time.Minute, "to be unfenced", func(h status.Host) bool { return h.Phase == status.Unfenced })

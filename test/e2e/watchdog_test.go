@@ -45,7 +45,7 @@ func TestKernelOfRemoteNodeWithSBD(t *testing.T) {
 	c := startLabWith(t, lab.Options{IPMI: true})
 	c.relyOnWatchdog(host, 5*time.Second,
 		"pcmk_off_retries=20 pcmk_host_list=compute-1", "pcmk_off_retries=1 pcmk_host_list=compute-1",
-		"compute-1: ipmi-compute-1,fence-nova", "compute-1: ipmi-compute-1,fence-nova watchdog")
+		"compute-1: fence-patience ipmi-compute-1,fence-nova", "compute-1: ipmi-compute-1,fence-nova watchdog")
 	c.runOnKernel("maintenance is refused", host, func(c *cluster, host string) {
 		out, err := c.Exec(c.Context(), "ctl1", "sh", "-c", "! nova-evac maintenance --reason work "+host+" 2>&1")
 		isParked := strings.Contains(c.cib(), "nova-evac-parked")
