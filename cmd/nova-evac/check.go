@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -83,9 +84,9 @@ func checkOutput(findings []check.Finding, facts check.Facts) printout {
 		Findings []check.Finding `json:"findings"`
 		// Losses has an entry for each host, and Tolerance applies to the whole cloud. Both are null if placement did
 		// not respond.
-		Losses    []check.Loss     `json:"losses"`
-		Tolerance *check.Tolerance `json:"bears"`
-	}{Worst: check.Worst(findings), Findings: append([]check.Finding{}, findings...), Losses: check.Losses(facts)}
+		Losses    []forecast.Loss     `json:"losses"`
+		Tolerance *forecast.Tolerance `json:"bears"`
+	}{Worst: check.Worst(findings), Findings: append([]check.Finding{}, findings...), Losses: forecast.Losses(facts.ForForecast())}
 	if tolerance, ok := check.FailureTolerance(facts); ok {
 		result.Tolerance = &tolerance
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
@@ -74,7 +74,7 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
 	options := supervisor.Options{
 		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Power: conn.power, Probe: cluster.Probe, Forecast: check.NewForecaster(conn.nova, conn.cfg.Supervisor).Of,
+		Power: conn.power, Probe: cluster.Probe, Forecast: forecast.NewForecaster(conn.nova, conn.cfg.Supervisor).Of,
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -65,7 +66,7 @@ func makePlan(c *cli.Context, name string) (plan check.Forecast, err error) {
 	}
 	facts.Cloud.QueryInventory(c.Context, conn.nova, settings.Policy.Rules)
 	predictions, err := evacuate.Predict(c.Context, conn.nova, host, settings.Policy, time.Now,
-		evacuate.Destinations{Unhealthy: facts.Unhealthy, Forecast: check.NewScheduler(facts).Forecast()})
+		evacuate.Destinations{Unhealthy: facts.Unhealthy, Forecast: forecast.NewScheduler(facts.ForForecast()).Forecast()})
 	if err != nil {
 		return plan, err
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rehearsal"
 	"github.com/nova-evac/nova-evac/pkg/report"
@@ -158,16 +159,16 @@ func cloudFacts(
 		f.Instances[host] = instances.Value
 	}
 	f.Refusals, f.Faults = map[string]string{}, map[string]string{}
-	for id, o := range check.Obstacles(&cloud, f.FailingHosts...) {
+	for id, o := range forecast.Obstacles(&cloud.Cloud, f.FailingHosts...) {
 		switch o.Outcome {
-		case check.Refused:
+		case forecast.Refused:
 			f.Refusals[id] = o.Cause
-		case check.Fails:
+		case forecast.Fails:
 			f.Faults[id] = o.Cause
 		}
 	}
 	facts := check.Facts{Cloud: &cloud, Supervisor: configured}
-	if s := check.NewScheduler(facts); s != nil {
+	if s := forecast.NewScheduler(facts.ForForecast()); s != nil {
 		f.Fits = s.Fits
 	}
 	return check.Caveats(facts, f.FailingHosts...), nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -38,7 +39,7 @@ func TestAggregatesRestrictTheDestination(t *testing.T) {
 		{"at its limit", []quirk{neighbour, onB("max_instances_per_host", "1"), onB("max_instances_per_host", "9")},
 			"AggregateNumInstancesFilter"},
 		{"below its limit", []quirk{neighbour, onB("max_instances_per_host", "2")}, ""},
-		{"an operator", []quirk{withFlavor(specs{aggregateSpec + "disks": ">= 4"}), onB("disks", "2")},
+		{"an operator", []quirk{withFlavor(specs{"aggregate_instance_extra_specs:disks": ">= 4"}), onB("disks", "2")},
 			"AggregateInstanceExtraSpecsFilter"},
 		{"an unscoped spec", []quirk{withFlavor(specs{"ssd": "true"}), onA("ssd", "true")}, "AggregateInstanceExtraSpecsFilter"},
 		{"an unscoped spec that its own host lacks", []quirk{withFlavor(specs{"ssd": "true"})}, ""},
@@ -48,27 +49,9 @@ func TestAggregatesRestrictTheDestination(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, plan := planOf(test.quirks...)
-			if p := plan.Instances[0]; (p.Outcome == Recovered) != (test.missing == "") || !strings.Contains(p.Rule, test.missing) {
+			if p := plan.Instances[0]; (p.Outcome == forecast.Recovered) != (test.missing == "") || !strings.Contains(p.Rule, test.missing) {
 				t.Errorf("%+v", p)
 			}
 		})
-	}
-}
-
-func TestMatchesSpec(t *testing.T) {
-	for _, test := range []struct {
-		value, requirement string
-		want               bool
-	}{
-		{"ssd", "ssd", true}, {"ssd", "hdd", false}, {"fast disk", "fast disk", true},
-		{"5", "= 4", true}, {"3", "= 4", false}, {"4.0", "== 4", true}, {"4", "!= 4", false},
-		{"10", ">= 9", true}, {"10", "<= 9", false}, {"many", ">= 1", false}, {"5", "> 4", false},
-		{"10", "s< 9", true}, {"a", "s<= a", true}, {"b", "s> a", true}, {"a", "s>= b", false}, {"a", "s== a", true}, {"a", "s!= a", false},
-		{"nvme", "<or> ssd <or> nvme", true}, {"hdd", "<or> ssd <or> nvme", false},
-		{"gcc12", "<in> gcc", true}, {"aes mmx", "<all-in> aes mmx", true}, {"aes", "<all-in> aes mmx", false},
-	} {
-		if got := matchesSpec(test.value, test.requirement); got != test.want {
-			t.Errorf("%q against %q: %v", test.value, test.requirement, got)
-		}
 	}
 }

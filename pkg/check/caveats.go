@@ -4,20 +4,21 @@ import (
 	"cmp"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Caveats returns a sentence for each thing that a forecast or a rehearsal of the hosts cannot judge.
 func Caveats(f Facts, hosts ...string) (caveats []string) {
 	c := f.Cloud
-	factsOf, demandOf, local := c.hostFacts(), c.demands(), c.Placement.Value.localDisks()
+	factsOf, demandOf, local := c.HostFacts(), c.Demands(), c.Placement.Value.LocalDisks()
 	uncertain := byObstacle{}
 	var undeclared []string
 	for _, host := range hosts {
 		on := factsOf(host)
 		for _, i := range c.Instances[host].Value {
-			o := demandOf(host, i).obstacle()
-			if i.Partial || o.prevents() || evacuate.SkipReason(i, on, f.Supervisor.Policy) != evacuate.NoReason {
+			o := demandOf(host, i).Obstacle()
+			if i.Partial || o.Prevents() || evacuate.SkipReason(i, on, f.Supervisor.Policy) != evacuate.NoReason {
 				continue
 			}
 			name := cmp.Or(i.Name, i.ID)
@@ -29,7 +30,7 @@ func Caveats(f Facts, hosts ...string) (caveats []string) {
 			}
 		}
 	}
-	uncertain.each(func(_ *Obstacle, sentence string) { caveats = append(caveats, sentence+".") })
+	uncertain.each(func(_ *forecast.Obstacle, sentence string) { caveats = append(caveats, sentence+".") })
 	if len(undeclared) > 0 {
 		caveats = append(caveats, undeclaredDisks(undeclared, hosts)+". 'nova-evac check' shows how to declare them.")
 	}

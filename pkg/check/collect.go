@@ -67,7 +67,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	}
 	cloud := queryCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Rules)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
-	listed := listedInstances(cloud)
+	listed := cloud.ListedInstances()
 	for n, u := range users {
 		if account := &cloud.Accounts[n]; u.evacuates && account.Err == nil {
 			account.OtherProjectsErr = clients[n].MayShowOtherProjects(ctx, listed)
@@ -81,15 +81,6 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	}
 	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
-}
-
-// listedInstances returns the instances of all hosts, in the order of the hosts' names.
-func listedInstances(cloud Cloud) []nova.Server {
-	var all []nova.Server
-	for _, host := range slices.Sorted(maps.Keys(cloud.Instances)) {
-		all = append(all, cloud.Instances[host].Value...)
-	}
-	return all
 }
 
 // login is a configuration with which the command, a resource or a fence device logs in.

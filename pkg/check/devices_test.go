@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 )
 
 // hyperconverged returns the facts of a cluster whose members are the compute hosts, each with an instance.
@@ -56,7 +57,7 @@ func TestDevicesThatFenceTooLittleOrTooMuch(t *testing.T) {
 func TestHyperconvergedHostsMayFailOnlyWhileAQuorumIsLeft(t *testing.T) {
 	for hosts, want := range map[string]int{"a b c": 1, "a b c d": 1, "a b c d e": 2} {
 		got, _ := FailureTolerance(hyperconverged(t, "fence_ipmilan", strings.Fields(hosts)...))
-		if got.Hosts != want || joinShortages(got.Shortages) != "the cluster's quorum" {
+		if got.Hosts != want || forecast.JoinShortages(got.Shortages) != "the cluster's quorum" {
 			t.Errorf("%s: %+v", hosts, got)
 		}
 	}
@@ -67,7 +68,7 @@ func TestAnOfflineMemberHasUsedUpAVote(t *testing.T) {
 		f := hyperconverged(t, "fence_ipmilan", "a", "b", "c", "d")
 		f.Cluster.Config.Nodes = append(f.Cluster.Config.Nodes, cibconfig.Node{Name: "ctl"})
 		f.Cluster.View.Nodes = map[string]cluster.Node{"ctl": {Online: online}}
-		if got, _ := FailureTolerance(f); got.Hosts != want || joinShortages(got.Shortages) != "the cluster's quorum" {
+		if got, _ := FailureTolerance(f); got.Hosts != want || forecast.JoinShortages(got.Shortages) != "the cluster's quorum" {
 			t.Errorf("online=%v: %+v", online, got)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -35,7 +36,7 @@ func EvacuationDurations(ctx context.Context, n EvacuationHistory) ([]time.Durat
 	}
 	durations := make([]time.Duration, len(records))
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentQueries)
+	group.SetLimit(forecast.MaxConcurrentQueries)
 	for i, m := range records {
 		durations[i] = unknownDuration
 		switch m.Status {

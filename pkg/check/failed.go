@@ -1,49 +1,42 @@
 package check
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // The status of a host sends operators here when the evacuation of an instance keeps failing. The obstacles and the
 // capacity explain most failures. This file reports the rest.
 
-// failedToEvacuate reports whether an instance is in error, with a fault, on a host that is being evacuated.
-func failedToEvacuate(i nova.Server, host nova.Service) bool {
-	return host.ForcedDown && i.VMState == "error" && i.Fault != ""
-}
-
-// foundNoHost reports whether the instance's last fault is the scheduler's NoValidHost. The API has only its text.
-func foundNoHost(i nova.Server) bool { return strings.HasPrefix(i.Fault, "No valid host") }
-
 // checkFailedEvacuations reports the instances in error on hosts that are down, by their faults. It omits those that
 // another finding explains: an obstacle that prevents the evacuation, or a lack of capacity.
-func (ck *checker) checkFailedEvacuations(c *Cloud, losses []Loss) {
+func (ck *checker) checkFailedEvacuations(c *Cloud, losses []forecast.Loss) {
 	unplaced := map[string]bool{}
 	for _, loss := range losses {
-		for id := range loss.shortagesByID {
+		for id := range loss.ShortagesByID {
 			unplaced[id] = true
 		}
 	}
-	demandOf := c.demands()
+	demandOf := c.Demands()
 	for _, service := range c.Services.Value {
 		var rejected []string
 		byFault := map[string][]string{}
 		for _, i := range c.Instances[service.Host].Value {
-			if !failedToEvacuate(i, service) {
+			if !forecast.FailedToEvacuate(i, service) {
 				continue
 			}
 			switch d := demandOf(service.Host, i); {
-			case d.obstacle().prevents():
-			case !foundNoHost(i):
+			case d.Obstacle().Prevents():
+			case !forecast.FoundNoHost(i):
 				fault := record.Foreign(strings.ReplaceAll(i.FaultCause(), i.ID, "ID"))
-				byFault[fault] = append(byFault[fault], d.name())
+				byFault[fault] = append(byFault[fault], cmp.Or(i.Name, i.ID))
 			case !unplaced[i.ID]:
-				rejected = append(rejected, d.name())
+				rejected = append(rejected, cmp.Or(i.Name, i.ID))
 			}
 		}
 		ck.addForInstances(Warning, Instances, service.Host, rejected,

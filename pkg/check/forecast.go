@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	reports "github.com/nova-evac/nova-evac/pkg/report"
 )
@@ -23,7 +24,7 @@ type Forecast struct {
 	// Instances lists those that would be evacuated, in order, followed by those that would not.
 	Instances []InstanceForecast `json:"instances"`
 	// Capacity shows whether the evacuated instances fit elsewhere. It is nil if placement provides no data.
-	Capacity *Loss `json:"room"`
+	Capacity *forecast.Loss `json:"room"`
 	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
 	Time *Estimate `json:"time"`
 	// Notes describe anything unusual about the host's current state, and any facts that are missing.
@@ -48,8 +49,8 @@ type InstanceForecast struct {
 	Rule string `json:"rule"`
 	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
 	// hosts lack capacity, and if the result is unknown only because placement did not answer.
-	Outcome  Outcome   `json:"outcome"`
-	Obstacle *Obstacle `json:"obstacle,omitempty"`
+	Outcome  forecast.Outcome   `json:"outcome"`
+	Obstacle *forecast.Obstacle `json:"obstacle,omitempty"`
 }
 
 // Estimate is how long an evacuation would take, from the fencing until the last instance is recovered.
@@ -70,27 +71,27 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
-	f.Unhealthy = f.avoidedHosts(host)
+	f.Unhealthy = f.ForForecast().AvoidedHosts(host)
 	if len(f.Unhealthy) > 0 {
 		c.Notes = append(c.Notes, "A health check fails on "+abridged(f.Unhealthy)+
 			". Capacity there is not counted, and is used only for instances that no other host accepts.")
 	}
-	obstacleOf := Obstacles(f.Cloud, host)
+	obstacleOf := forecast.Obstacles(&f.Cloud.Cloud, host)
 	var sent []string
 	for _, i := range predictions {
-		if i.Turn > 0 && !obstacleOf[i.ID].prevents() {
+		if i.Turn > 0 && !obstacleOf[i.ID].Prevents() {
 			sent = append(sent, i.ID)
 		}
 	}
 	c.Evacuated, c.Remaining = len(sent), len(predictions)-len(sent)
-	loss, hosts, ok := LossOf(f, host, sent)
+	loss, hosts, ok := forecast.LossOf(f.ForForecast(), host, sent)
 	var remaining []InstanceForecast
 	for _, i := range predictions {
 		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule,
-			Outcome: Skipped}
+			Outcome: forecast.Skipped}
 		switch o := obstacleOf[i.ID]; {
-		case o.prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
-			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.explanation()
+		case o.Prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
+			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Explanation()
 			remaining = append(remaining, p)
 		case i.Turn == 0:
 			remaining = append(remaining, p)
@@ -101,7 +102,7 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 			}
 			p.setOutcome(loss, o)
 			if i.MayRunOn != "" {
-				p.Outcome, p.Obstacle, p.Rule = Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
+				p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
 			}
 			c.Instances = append(c.Instances, p)
 		}
@@ -119,18 +120,18 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 }
 
 // setOutcome sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
-func (p *InstanceForecast) setOutcome(loss Loss, o *Obstacle) {
-	switch missing, unplaced := loss.shortagesByID[p.ID]; {
+func (p *InstanceForecast) setOutcome(loss forecast.Loss, o *forecast.Obstacle) {
+	switch missing, unplaced := loss.ShortagesByID[p.ID]; {
 	case unplaced:
-		p.Outcome, p.Rule = NoHost, "down until a host accepts it. Missing: "+joinShortages(missing)
-	case o != nil && o.Outcome == Delayed:
-		p.Outcome, p.Obstacle, p.Rule = Delayed, o, "evacuated late: "+o.explanation()
+		p.Outcome, p.Rule = forecast.NoHost, "down until a host accepts it. Missing: "+forecast.JoinShortages(missing)
+	case o != nil && o.Outcome == forecast.Delayed:
+		p.Outcome, p.Obstacle, p.Rule = forecast.Delayed, o, "evacuated late: "+o.Explanation()
 	case o != nil:
-		p.Outcome, p.Obstacle, p.Rule = Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
+		p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
 	case p.Hosts == nil:
-		p.Outcome = Unknown
+		p.Outcome = forecast.Unknown
 	default:
-		p.Outcome = Recovered
+		p.Outcome = forecast.Recovered
 	}
 }
 

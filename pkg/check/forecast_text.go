@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
@@ -35,9 +36,9 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 			position, tier, style = fmt.Sprint(i.Position), fmt.Sprint(i.Tier), screen.Plain
 		}
 		switch i.Outcome {
-		case Refused, Fails, NoHost:
+		case forecast.Refused, forecast.Fails, forecast.NoHost:
 			style = screen.Red
-		case Delayed, Unknown:
+		case forecast.Delayed, forecast.Unknown:
 			style = screen.Yellow
 		}
 		row := []string{position, cmp.Or(i.Name, i.ID), i.fitsOn(), i.Rule}
@@ -75,7 +76,7 @@ func (c Forecast) capacityNote() string {
 		return "Capacity: unknown."
 	case c.Capacity.Unplaced > 0:
 		return fmt.Sprintf("Capacity: no host for %d of them. Missing: %s%s. To fix this: %s.", c.Capacity.Unplaced,
-			joinShortages(c.Capacity.Shortages), c.Capacity.otherZoneNote(), c.Capacity.Remedy())
+			forecast.JoinShortages(c.Capacity.Shortages), c.Capacity.OtherZoneNote(), c.Capacity.Remedy())
 	case c.Capacity.Uncertain > 0:
 		return fmt.Sprintf("Capacity: placement has enough, but the result is unknown for %d of them.",
 			c.Capacity.Uncertain)
@@ -98,9 +99,9 @@ func (i InstanceForecast) fitsOn() string {
 	switch {
 	case i.Position == 0:
 		return "-"
-	case i.Outcome == NoHost:
+	case i.Outcome == forecast.NoHost:
 		return "no host"
-	case i.Outcome == Unknown, i.Outcome == Delayed && i.Hosts == nil:
+	case i.Outcome == forecast.Unknown, i.Outcome == forecast.Delayed && i.Hosts == nil:
 		return "unknown"
 	case i.To != "":
 		return i.To

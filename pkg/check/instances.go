@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
@@ -52,8 +53,8 @@ func (ck *checker) checkInstances(f Facts) {
 	var hidden, amphorae []string             // without details in Nova; Octavia's
 	var atRisk, atRiskHosts []string          // might lose the data on their disks; their hosts
 	undecided := false                        // an instance's destination depends on aggregates that could not be read
-	obstructed, demandOf := byObstacle{}, c.demands()
-	factsOf, localDisks := c.hostFacts(), c.Placement.Value.localDisks()
+	obstructed, demandOf := byObstacle{}, c.Demands()
+	factsOf, localDisks := c.HostFacts(), c.Placement.Value.LocalDisks()
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		facts := factsOf(host)
 		for _, i := range c.Instances[host].Value {
@@ -68,11 +69,11 @@ func (ck *checker) checkInstances(f Facts) {
 			case reason != evacuate.NoReason:
 				skipped[reason] = append(skipped[reason], name)
 			default:
-				o := demandOf(host, i).obstacle()
+				o := demandOf(host, i).Obstacle()
 				if o != nil {
 					obstructed.add(o, name)
 				}
-				if o.prevents() {
+				if o.Prevents() {
 					continue
 				}
 				if strings.HasPrefix(i.Name, amphoraPrefix) {
@@ -91,9 +92,9 @@ func (ck *checker) checkInstances(f Facts) {
 		severity, why, remedy := explainState(state)
 		ck.addForInstances(severity, Instances, state, inState[state], "would not be evacuated: "+why, remedy)
 	}
-	obstructed.each(func(o *Obstacle, sentence string) {
+	obstructed.each(func(o *forecast.Obstacle, sentence string) {
 		severity := Hint // an operator can do little about it, and check must be able to pass
-		if o.Outcome != Unknown {
+		if o.Outcome != forecast.Unknown {
 			severity = Warning
 		}
 		ck.add(severity, Instances, o.ID, sentence, o.Remedy)
@@ -115,7 +116,7 @@ func (ck *checker) checkInstances(f Facts) {
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
 	ck.addForInstances(Hint, Disks, "left", skipped[evacuate.LocalDisk],
 		"would remain on their hosts to keep their disks (local_disks=leave)",
-		"if the hosts share their disks: "+declareShared)
+		"if the hosts share their disks: "+forecast.DeclareShared)
 	if undecided {
 		ck.addQueryError(c.Aggregates.Err, Broken,
 			"Instances with a local disk or a rule about aggregates would wait until the aggregates can be read",
@@ -138,40 +139,19 @@ func undeclaredDisks(names, hosts []string) string {
 
 const undeclaredDisksRemedy = "if they are shared, " +
 	"put the hosts of each Ceph pool or NFS export into an aggregate, then: " +
-	declareShared + ". If they are local, local_disks=leave keeps the data"
+	forecast.DeclareShared + ". If they are local, local_disks=leave keeps the data"
 
 // hasUndeclaredDisk reports whether an instance has a disk in its host's instance storage, and nothing shows that other
-// hosts can reach it. local is the result of Placement.localDisks.
+// hosts can reach it. local is the result of Placement.LocalDisks.
 func hasUndeclaredDisk(i nova.Server, facts rules.HostFacts, local map[string]bool) bool {
 	has, _ := facts.HasDiskOf(i)
 	return has && !facts.SharesDisks() && local[i.ID]
 }
 
-// declareShared is the command with which an operator declares that hosts share their disks.
-const declareShared = "openstack aggregate set --property " + rules.SharedDisks + "=true AGGREGATE"
-
 // addForInstances adds a finding about the named instances, if there are any.
 func (ck *checker) addForInstances(s Severity, t Topic, addForInstances string, names []string, found, remedy string) {
 	if len(names) > 0 {
 		ck.add(s, t, addForInstances, describeInstances(names)+" "+found, remedy)
-	}
-}
-
-// hostFacts returns a lookup of the facts about a host that decide, with its instances, which of them are evacuated.
-func (c *Cloud) hostFacts() func(host string) rules.HostFacts {
-	services := map[string]nova.Service{}
-	for _, s := range slices.Backward(c.Services.Value) { // the first service of a host wins
-		services[s.Host] = s
-	}
-	cloud := rules.CloudFacts{Images: c.Images.Value, RootOnVolume: c.RootOnVolume.Value,
-		CanEvacuateStopped: c.StopsEvacuated}
-	if c.Aggregates.Err == nil {
-		cloud = cloud.WithAggregates(c.Aggregates.Value)
-	}
-	return func(host string) rules.HostFacts {
-		service := services[host]
-		service.Host = host // even if Nova does not list its service
-		return cloud.Of(service)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -14,8 +15,8 @@ import (
 const migrationSilence = 10 * time.Minute
 
 // guestElsewhere is the obstacle of an instance whose guest a live migration may have left on dest.
-func guestElsewhere(dest, id string) *Obstacle {
-	return &Obstacle{ID: "guest-elsewhere", Outcome: Unknown, Evidence: []string{dest},
+func guestElsewhere(dest, id string) *forecast.Obstacle {
+	return &forecast.Obstacle{ID: "guest-elsewhere", Outcome: forecast.Unknown, Evidence: []string{dest},
 		Cause: "a live migration may have moved its guest to " + dest + " without Nova's knowledge",
 		Remedy: "do not start or reboot it, and follow 'Live migrations' in the manual. To look for the guest, on " +
 			dest + ": virsh domstate " + id}

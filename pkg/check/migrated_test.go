@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -46,7 +47,7 @@ func TestAPlanPromisesNoRecoveryOfAGuestThatMayHaveMigrated(t *testing.T) {
 	p := foreseen("vm-compute-1", "active", "", 1)
 	p.To, p.MayRunOn = "compute-2", "compute-2"
 	got := NewForecast(sound(t, nil), "compute-1", []evacuate.Prediction{p}, nil).Instances[0]
-	if got.Outcome != Unknown || got.Obstacle == nil || got.Obstacle.ID != "guest-elsewhere" || got.To != "compute-2" {
+	if got.Outcome != forecast.Unknown || got.Obstacle == nil || got.Obstacle.ID != "guest-elsewhere" || got.To != "compute-2" {
 		t.Errorf("%+v", got)
 	}
 }

@@ -8,26 +8,11 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 )
-
-// hasHealthyDestination reports whether a host other than failed is usable and healthy.
-func (f Facts) hasHealthyDestination(failed string) bool {
-	isHealthy := func(host string) bool { return !slices.Contains(f.Unhealthy, host) }
-	return slices.ContainsFunc(history.Destinations(f.Cloud.Services.Value, failed), isHealthy)
-}
-
-// avoidedHosts returns the hosts whose capacity does not count if a host fails, which may be "": the unhealthy ones,
-// unless there is no other.
-func (f Facts) avoidedHosts(failed string) []string {
-	if len(f.Unhealthy) == 0 || !f.hasHealthyDestination(failed) {
-		return nil
-	}
-	return slices.DeleteFunc(slices.Clone(f.Unhealthy), func(host string) bool { return host == failed })
-}
 
 // WhyNotMovable returns what would go wrong if a running host were fenced now, as a clause that can follow "because".
 // It returns "" only if every running instance would be recovered on a host that is not among unhealthy, and no instance
@@ -39,7 +24,8 @@ func WhyNotMovable(
 	if err != nil {
 		return "", err
 	}
-	cloud := &Cloud{Reached: true, Services: result(client.Services(ctx))}
+	cloud := &Cloud{Reached: true}
+	cloud.Services = forecast.ResultOf(client.Services(ctx))
 	cloud.QueryInventory(ctx, client, s.Policy.Rules)
 	mayBeOnVolume := map[string]nova.Server{}
 	for _, i := range predictions {
@@ -47,7 +33,7 @@ func WhyNotMovable(
 			mayBeOnVolume[i.ID] = i.Server
 		}
 	}
-	roots := queryInstances(ctx, mayBeOnVolume, client.RootOnVolume)
+	roots := forecast.QueryInstances(ctx, mayBeOnVolume, client.RootOnVolume)
 	err = cmp.Or(cloud.Services.Err, cloud.Instances[host].Err, cloud.Placement.Err, cloud.Aggregates.Err,
 		cloud.Groups.Err, roots.Err, ctx.Err())
 	if err != nil {
@@ -60,18 +46,18 @@ func WhyNotMovable(
 // whyNotMovable is the decision of WhyNotMovable. rootOnVolume is as in rules.HostFacts.
 func whyNotMovable(f Facts, host string, predictions []evacuate.Prediction, rootOnVolume map[string]bool) string {
 	switch gaps := f.Cloud.gaps(); {
-	case !f.hasHealthyDestination(host):
+	case !f.ForForecast().HasHealthyDestination(host):
 		return "no healthy host could take its instances"
 	case !slices.ContainsFunc(predictions, func(i evacuate.Prediction) bool { return i.Server.Running() }):
 		return "Nova has no running instance on it"
 	case len(gaps) > 0:
 		return "'nova-evac plan " + host + "' cannot judge all of its instances"
 	}
-	outcomes := map[string]Outcome{}
+	outcomes := map[string]forecast.Outcome{}
 	for _, i := range NewForecast(f, host, predictions, nil).Instances {
 		outcomes[i.ID] = i.Outcome
 	}
-	facts := f.Cloud.hostFacts()(host)
+	facts := f.Cloud.HostFacts()(host)
 	facts.RootOnVolume = rootOnVolume
 	for _, i := range predictions {
 		instance := "the instance " + record.QuoteName(cmp.Or(i.Name, i.ID))
@@ -81,8 +67,8 @@ func whyNotMovable(f Facts, host string, predictions []evacuate.Prediction, root
 			return instance + " would lose its local disk"
 		case task == "migrating", strings.HasPrefix(task, "resize"):
 			return instance + " is being migrated"
-		case !i.Server.Running() && !i.Server.HasGuest(), outcomes[i.ID] == Recovered:
-		case outcomes[i.ID] == NoHost:
+		case !i.Server.Running() && !i.Server.HasGuest(), outcomes[i.ID] == forecast.Recovered:
+		case outcomes[i.ID] == forecast.NoHost:
 			return instance + " fits on no healthy host"
 		default:
 			return "'nova-evac plan " + host + "' does not show " + instance + " as recovered"

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
@@ -74,8 +75,8 @@ func TestCapacityOfUnhealthyHosts(t *testing.T) {
 		f.Cloud.boot("a", "web", 1, 1000)
 		f.Cloud.boot("c", "other", 1, 1000)
 		plan := NewForecast(*f, "a", []evacuate.Prediction{foreseen("db", "active", "", 1)}, nil)
-		losses := Losses(*f)
-		loss := losses[slices.IndexFunc(losses, func(l Loss) bool { return l.Host == "a" })]
+		losses := forecast.Losses(f.ForForecast())
+		loss := losses[slices.IndexFunc(losses, func(l forecast.Loss) bool { return l.Host == "a" })]
 		if strings.Join(plan.Instances[0].Hosts, " ") != want.fitsOn || len(plan.Notes) != want.notes || loss.Unplaced != want.unplaced {
 			t.Errorf("with %q unhealthy: %+v, %q, and %+v; want %+v", unhealthy, plan.Instances[0], plan.Notes, loss, want)
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
@@ -81,7 +82,7 @@ func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
 	skipped := foreseen("vm", "active", "it stays", 0)
 	skipped.Reason = evacuate.UnsupportedHypervisor
 	p := NewForecast(f, "a", []evacuate.Prediction{skipped}, nil).Instances[0]
-	if p.Outcome != Fails || p.Obstacle == nil || p.Obstacle.ID != "hypervisor" {
+	if p.Outcome != forecast.Fails || p.Obstacle == nil || p.Obstacle.ID != "hypervisor" {
 		t.Errorf("%+v", p)
 	}
 }
@@ -98,91 +99,91 @@ func TestObstacles(t *testing.T) {
 		name    string
 		quirks  []quirk
 		id      string
-		outcome Outcome
+		outcome forecast.Outcome
 	}{
-		{"a plain instance", nil, "", Recovered},
-		{"vTPM by flavor", []quirk{withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", Refused},
-		{"vTPM by image", []quirk{withImage(nova.Image{Properties: tpm})}, "vtpm", Refused},
-		{"vTPM by boot volume", []quirk{withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "vtpm", Refused},
-		{"a data volume's metadata is ignored", []quirk{withVolumes(nova.VolumeSummary{ImageProperties: tpm}, plain)}, "", Recovered},
+		{"a plain instance", nil, "", forecast.Recovered},
+		{"vTPM by flavor", []quirk{withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", forecast.Refused},
+		{"vTPM by image", []quirk{withImage(nova.Image{Properties: tpm})}, "vtpm", forecast.Refused},
+		{"vTPM by boot volume", []quirk{withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "vtpm", forecast.Refused},
+		{"a data volume's metadata is ignored", []quirk{withVolumes(nova.VolumeSummary{ImageProperties: tpm}, plain)}, "", forecast.Recovered},
 		{"an image overrides the boot volume",
-			[]quirk{withImage(nova.Image{}), withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "", Recovered},
-		{"a refusal comes before a failure", []quirk{deleted, withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", Refused},
-		{"accelerator port", []quirk{withPort("accelerator-direct")}, "accelerator-port", Refused},
-		{"share", []quirk{func(c *Cloud, _ *nova.Server) { c.Shares.Value = map[string]bool{"vm": true} }}, "share", Refused},
-		{"SEV", []quirk{withFlavor(specs{"hw:mem_encryption": "true"})}, "", Recovered},
+			[]quirk{withImage(nova.Image{}), withVolumes(plain, nova.VolumeSummary{ImageProperties: tpm})}, "", forecast.Recovered},
+		{"a refusal comes before a failure", []quirk{deleted, withFlavor(specs{"hw:tpm_version": "2.0"})}, "vtpm", forecast.Refused},
+		{"accelerator port", []quirk{withPort("accelerator-direct")}, "accelerator-port", forecast.Refused},
+		{"share", []quirk{func(c *Cloud, _ *nova.Server) { c.Shares.Value = map[string]bool{"vm": true} }}, "share", forecast.Refused},
+		{"SEV", []quirk{withFlavor(specs{"hw:mem_encryption": "true"})}, "", forecast.Recovered},
 		{"VMware", []quirk{func(c *Cloud, _ *nova.Server) {
 			c.Placement.Value.Hypervisors[0].Type = "VMware vCenter Server"
-		}}, "hypervisor", Fails},
-		{"volume in error", []quirk{withVolumes(nova.VolumeSummary{Status: "error_extending"}, plain)}, "volume-error", Fails},
-		{"volume in use", []quirk{withData(nova.VolumeSummary{Status: "in-use"})}, "", Recovered},
-		{"volume reserved", []quirk{withData(nova.VolumeSummary{Status: "reserved"})}, "", Recovered},
-		{"volume backing up", []quirk{withData(nova.VolumeSummary{Status: "backing-up"})}, "volume-busy", Delayed},
-		{"volume detaching", []quirk{withData(nova.VolumeSummary{Status: "detaching"})}, "volume-busy", Delayed},
-		{"volume in maintenance", []quirk{withData(nova.VolumeSummary{Status: "maintenance"})}, "volume-busy", Delayed},
+		}}, "hypervisor", forecast.Fails},
+		{"volume in error", []quirk{withVolumes(nova.VolumeSummary{Status: "error_extending"}, plain)}, "volume-error", forecast.Fails},
+		{"volume in use", []quirk{withData(nova.VolumeSummary{Status: "in-use"})}, "", forecast.Recovered},
+		{"volume reserved", []quirk{withData(nova.VolumeSummary{Status: "reserved"})}, "", forecast.Recovered},
+		{"volume backing up", []quirk{withData(nova.VolumeSummary{Status: "backing-up"})}, "volume-busy", forecast.Delayed},
+		{"volume detaching", []quirk{withData(nova.VolumeSummary{Status: "detaching"})}, "volume-busy", forecast.Delayed},
+		{"volume in maintenance", []quirk{withData(nova.VolumeSummary{Status: "maintenance"})}, "volume-busy", forecast.Delayed},
 		{"a failure comes before a delay",
-			[]quirk{withData(nova.VolumeSummary{Status: "backing-up", Attachments: twice})}, "volume-attached-twice", Fails},
-		{"second attachment", []quirk{withData(nova.VolumeSummary{Attachments: twice})}, "volume-attached-twice", Fails},
+			[]quirk{withData(nova.VolumeSummary{Status: "backing-up", Attachments: twice})}, "volume-attached-twice", forecast.Fails},
+		{"second attachment", []quirk{withData(nova.VolumeSummary{Attachments: twice})}, "volume-attached-twice", forecast.Fails},
 		{"only another instance's attachment", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) {
 			c.Volumes.Value["data"].Attachments[0].Server = "other"
-		}}, "volume-attached-twice", Fails},
-		{"second attachment with multiattach", []quirk{withData(nova.VolumeSummary{Attachments: twice, Multiattach: true})}, "", Recovered},
+		}}, "volume-attached-twice", forecast.Fails},
+		{"second attachment with multiattach", []quirk{withData(nova.VolumeSummary{Attachments: twice, Multiattach: true})}, "", forecast.Recovered},
 		{"second attachment during a migration", []quirk{withData(nova.VolumeSummary{Attachments: twice}),
-			func(_ *Cloud, vm *nova.Server) { vm.TaskState = "migrating" }}, "volume-migrating", Unknown},
-		{"encrypted volume", []quirk{withData(nova.VolumeSummary{Encrypted: true})}, "volume-encrypted", Unknown},
+			func(_ *Cloud, vm *nova.Server) { vm.TaskState = "migrating" }}, "volume-migrating", forecast.Unknown},
+		{"encrypted volume", []quirk{withData(nova.VolumeSummary{Encrypted: true})}, "volume-encrypted", forecast.Unknown},
 		{"unlisted volume", []quirk{withData(plain), func(c *Cloud, _ *nova.Server) { delete(c.Volumes.Value, "data") }},
-			"volume-missing", Unknown},
-		{"cinder-volume elsewhere", []quirk{withBackends(backend("ctl@rbd", "", true))}, "", Recovered},
+			"volume-missing", forecast.Unknown},
+		{"cinder-volume elsewhere", []quirk{withBackends(backend("ctl@rbd", "", true))}, "", forecast.Recovered},
 		{"cinder-volume on the host", []quirk{withBackends(backend("a.example.org@lvm", "", true), backend("b@lvm", "", true))},
-			"volume-on-host", Fails},
-		{"cinder-volume has failed with the host", []quirk{withBackends(backend("a@lvm", "", false))}, "volume-on-host", Fails},
-		{"cinder-volume on the host, services unknown", []quirk{withData(nova.VolumeSummary{Pool: "a@lvm#lvm"})}, "volume-on-host", Fails},
-		{"cinder-volume in a cluster", []quirk{withBackends(backend("a@rbd", "ceph", true), backend("b@rbd", "ceph", true))}, "", Recovered},
+			"volume-on-host", forecast.Fails},
+		{"cinder-volume has failed with the host", []quirk{withBackends(backend("a@lvm", "", false))}, "volume-on-host", forecast.Fails},
+		{"cinder-volume on the host, services unknown", []quirk{withData(nova.VolumeSummary{Pool: "a@lvm#lvm"})}, "volume-on-host", forecast.Fails},
+		{"cinder-volume in a cluster", []quirk{withBackends(backend("a@rbd", "ceph", true), backend("b@rbd", "ceph", true))}, "", forecast.Recovered},
 		{"the rest of its cluster is down", []quirk{withBackends(backend("a@rbd", "ceph", true), backend("b@rbd", "ceph", false))},
-			"volume-on-host", Fails},
+			"volume-on-host", forecast.Fails},
 		{"cinder-volume down", []quirk{withBackends(backend("ctl@rbd", "", false), backend("b@rbd", "", true))},
-			"volume-service-down", Delayed},
+			"volume-service-down", forecast.Delayed},
 		{"cinder-volume down in a cluster", []quirk{withBackends(backend("ctl@rbd", "ceph", false), backend("b@rbd", "ceph", true))},
-			"", Recovered},
-		{"a full source", []quirk{withMemory(func(*nova.Inventory) {})}, "", Recovered},
-		{"a source over its capacity", []quirk{withMemory(func(i *nova.Inventory) { i.Reserved++ })}, "over-capacity", NoHost},
+			"", forecast.Recovered},
+		{"a full source", []quirk{withMemory(func(*nova.Inventory) {})}, "", forecast.Recovered},
+		{"a source over its capacity", []quirk{withMemory(func(i *nova.Inventory) { i.Reserved++ })}, "over-capacity", forecast.NoHost},
 		{"a child provider over its capacity", []quirk{func(c *Cloud, _ *nova.Server) {
 			c.part("a", "gpu", specs64{"VGPU": 1}, map[string]specs64{"vm": {"VGPU": 1}, "migration": {"VGPU": 1}})
-		}}, "over-capacity", NoHost},
+		}}, "over-capacity", forecast.NoHost},
 		{"over capacity in a class that it does not use", []quirk{func(c *Cloud, _ *nova.Server) {
 			c.part("a", "disk", specs64{"DISK_GB": 1}, map[string]specs64{"other": {"DISK_GB": 2}})
-		}}, "", Recovered},
+		}}, "", forecast.Recovered},
 		{"a Nova whose placement accepts that", []quirk{withMemory(func(i *nova.Inventory) { i.Reserved++ }),
-			func(c *Cloud, _ *nova.Server) { c.NewerThanFlamingo = true }}, "", Recovered},
+			func(c *Cloud, _ *nova.Server) { c.NewerThanFlamingo = true }}, "", forecast.Recovered},
 		{"a one-time-use device", []quirk{withFlavor(specs{"pci_passthrough:alias": "nvme:1"}), func(c *Cloud, _ *nova.Server) {
 			c.part("a", "used", specs64{"NVME": 1}, map[string]specs64{"vm": {"NVME": 1}})
 			c.part("b", "free", specs64{"NVME": 1}, nil)
-			c.traits("used", oneTimeUseTrait)
+			c.traits("used", "HW_PCI_ONE_TIME_USE")
 			c.inventory("used", "NVME", func(i *nova.Inventory) { i.Reserved = 1 })
-		}}, "pci", Unknown},
+		}}, "pci", forecast.Unknown},
 		{"no allocation", []quirk{func(c *Cloud, _ *nova.Server) { clear(c.Placement.Value.Usage["pa"].Allocations) }},
-			"no-allocation", Unknown},
-		{"an allocation above max_unit", []quirk{withMemory(func(i *nova.Inventory) { i.MaxUnit = 4095 })}, "allocation-size", NoHost},
-		{"deleted image", []quirk{deleted}, "image-deleted", Fails},
+			"no-allocation", forecast.Unknown},
+		{"an allocation above max_unit", []quirk{withMemory(func(i *nova.Inventory) { i.MaxUnit = 4095 })}, "allocation-size", forecast.NoHost},
+		{"deleted image", []quirk{deleted}, "image-deleted", forecast.Fails},
 		{"deleted image, shared disks", []quirk{deleted, withAggregate(specs{rules.SharedDisks: "true"}, "a", "b")},
-			"image-unknown", Unknown},
+			"image-unknown", forecast.Unknown},
 		{"deleted image, disk in a pool of placement", []quirk{deleted, func(c *Cloud, _ *nova.Server) {
 			c.part("pool", "pool", specs64{"DISK_GB": 100}, map[string]specs64{"vm": {"DISK_GB": 1}})
-		}}, "image-unknown", Unknown},
+		}}, "image-unknown", forecast.Unknown},
 		{"deleted image, root on a volume", []quirk{deleted, func(c *Cloud, _ *nova.Server) {
 			c.RootOnVolume.Value = map[string]bool{"vm": true}
-		}}, "image-unknown", Unknown},
+		}}, "image-unknown", forecast.Unknown},
 		{"Glance fails", []quirk{func(c *Cloud, vm *nova.Server) { vm.Image, c.Images.Err = "i", errors.New("503") }},
-			"image-unknown", Unknown},
+			"image-unknown", forecast.Unknown},
 		{"Cinder fails", []quirk{func(c *Cloud, vm *nova.Server) { vm.Volumes, c.Volumes.Err = []string{"v"}, errors.New("503") }},
-			"image-unknown", Unknown},
-		{"huge pages", []quirk{withFlavor(specs{"hw:mem_page_size": "1GB"})}, "huge-pages", Unknown},
-		{"small pages", []quirk{withFlavor(specs{"hw:mem_page_size": "small"})}, "numa", Unknown},
-		{"pinning by image", []quirk{withImage(nova.Image{Properties: specs{"hw_cpu_policy": "dedicated"}})}, "numa", Unknown},
-		{"shared CPUs", []quirk{withFlavor(specs{"hw:cpu_policy": "shared"})}, "", Recovered},
-		{"PCI alias", []quirk{withFlavor(specs{"pci_passthrough:alias": "gpu:1"})}, "pci", Unknown},
-		{"vDPA port", []quirk{withPort("vdpa")}, "pci", Unknown},
-		{"capabilities", []quirk{withFlavor(specs{"capabilities:cpu_info:vendor": "AMD"})}, "capabilities", Unknown},
+			"image-unknown", forecast.Unknown},
+		{"huge pages", []quirk{withFlavor(specs{"hw:mem_page_size": "1GB"})}, "huge-pages", forecast.Unknown},
+		{"small pages", []quirk{withFlavor(specs{"hw:mem_page_size": "small"})}, "numa", forecast.Unknown},
+		{"pinning by image", []quirk{withImage(nova.Image{Properties: specs{"hw_cpu_policy": "dedicated"}})}, "numa", forecast.Unknown},
+		{"shared CPUs", []quirk{withFlavor(specs{"hw:cpu_policy": "shared"})}, "", forecast.Recovered},
+		{"PCI alias", []quirk{withFlavor(specs{"pci_passthrough:alias": "gpu:1"})}, "pci", forecast.Unknown},
+		{"vDPA port", []quirk{withPort("vdpa")}, "pci", forecast.Unknown},
+		{"capabilities", []quirk{withFlavor(specs{"capabilities:cpu_info:vendor": "AMD"})}, "capabilities", forecast.Unknown},
 	} {
 		seen[test.id] = true
 		t.Run(test.name, func(t *testing.T) {
@@ -191,17 +192,17 @@ func TestObstacles(t *testing.T) {
 			if p.Obstacle != nil {
 				id = p.Obstacle.ID
 			}
-			stays := test.outcome == Refused || test.outcome == Fails || test.outcome == NoHost
+			stays := test.outcome == forecast.Refused || test.outcome == forecast.Fails || test.outcome == forecast.NoHost
 			if id != test.id || p.Outcome != test.outcome || stays != (plan.Remaining == 1) || stays != (p.Position == 0) {
 				t.Errorf("obstacle %q: %+v", id, plan)
 			}
-			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == Unknown) {
+			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == forecast.Unknown) {
 				t.Errorf("notes: %q", plan.Notes)
 			}
-			if late := strings.Contains(strings.Join(plan.Notes, " "), "(vm) would be recovered late"); late != (test.outcome == Delayed) {
+			if late := strings.Contains(strings.Join(plan.Notes, " "), "(vm) would be recovered late"); late != (test.outcome == forecast.Delayed) {
 				t.Errorf("notes: %q", plan.Notes)
 			}
-			if fits := NewScheduler(f).Fits("vm", "b", nil); fits == (test.outcome == NoHost) {
+			if fits := forecast.NewScheduler(f.ForForecast()).Fits("vm", "b", nil); fits == (test.outcome == forecast.NoHost) {
 				t.Errorf("fits in a rehearsal: %v", fits)
 			}
 			var got []string
@@ -209,16 +210,16 @@ func TestObstacles(t *testing.T) {
 				readable(t, finding)
 				got = append(got, brief(finding))
 			}
-			want := cmp.Or(map[Outcome]string{Recovered: "fine n+1 ", Unknown: "hint instances " + id}[test.outcome],
+			want := cmp.Or(map[forecast.Outcome]string{forecast.Recovered: "fine n+1 ", forecast.Unknown: "hint instances " + id}[test.outcome],
 				"warning instances "+id)
-			if !slices.Contains(got, want) || slices.Contains(got, "fine n+1 ") != (test.outcome == Recovered || test.outcome == Delayed) {
+			if !slices.Contains(got, want) || slices.Contains(got, "fine n+1 ") != (test.outcome == forecast.Recovered || test.outcome == forecast.Delayed) {
 				t.Errorf("findings %q, want %q", got, want)
 			}
 		})
 	}
-	for _, o := range obstacles {
-		if !seen[o.id] {
-			t.Errorf("no case has the obstacle %s", o.id)
+	for _, id := range forecast.ObstacleIDs() {
+		if !seen[id] {
+			t.Errorf("no case has the obstacle %s", id)
 		}
 	}
 }
@@ -230,11 +231,11 @@ func TestObstaclesThatPreventAnEvacuationFreeCapacity(t *testing.T) {
 	f.Cloud.boot("a", "windows", 1, 3000).ExtraSpecs = specs{"hw:tpm_version": "2.0"}
 	f.Cloud.boot("a", "web", 1, 1000)
 	f.Cloud.boot("b", "db", 1, 3000)
-	if _, hosts, _ := LossOf(*f, "a", []string{"web"}); len(hosts["web"]) != 1 {
+	if _, hosts, _ := forecast.LossOf(f.ForForecast(), "a", []string{"web"}); len(hosts["web"]) != 1 {
 		t.Errorf("web fits on %v", hosts)
 	}
-	at := slices.IndexFunc(Losses(*f), func(l Loss) bool { return l.Host == "a" })
-	if l := Losses(*f)[at]; l.Instances != 2 || l.Blocked != 1 || l.Unplaced != 0 {
+	at := slices.IndexFunc(forecast.Losses(f.ForForecast()), func(l forecast.Loss) bool { return l.Host == "a" })
+	if l := forecast.Losses(f.ForForecast())[at]; l.Instances != 2 || l.Blocked != 1 || l.Unplaced != 0 {
 		t.Errorf("%+v", l)
 	}
 }
@@ -256,7 +257,7 @@ func TestObstaclesNameTheirEvidenceOnce(t *testing.T) {
 
 func TestADelayedInstanceNeedsCapacity(t *testing.T) {
 	busy := withData(nova.VolumeSummary{Status: "backing-up"})
-	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Instances[0].Outcome != NoHost {
+	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Instances[0].Outcome != forecast.NoHost {
 		t.Errorf("in a full cloud: %+v", plan)
 	}
 	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Capacity.Uncertain != 1 {

@@ -7,11 +7,13 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/common/expfmt"
+
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 )
 
 // WriteMetrics writes the findings of a check in the Prometheus text format. losses and bears are nil if
 // placement did not respond; their metrics are then omitted rather than 0.
-func WriteMetrics(w io.Writer, at time.Time, findings []Finding, losses []Loss, bears *Tolerance) error {
+func WriteMetrics(w io.Writer, at time.Time, findings []Finding, losses []forecast.Loss, bears *forecast.Tolerance) error {
 	registry := prometheus.NewRegistry()
 	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)

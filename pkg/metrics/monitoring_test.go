@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/check"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -83,7 +84,7 @@ func checkMetrics(t *testing.T) string {
 	if err := check.WriteMetrics(&b, time.Unix(1_800_000_000, 0),
 		[]check.Finding{{Severity: check.Broken, Topic: check.Level}, {Severity: check.Broken, Topic: check.Level},
 			{Severity: check.Fine, Topic: check.NPlusOne}},
-		[]check.Loss{{Host: "compute-1", Instances: 20, Unplaced: 3}}, &check.Tolerance{Hosts: 1}); err != nil {
+		[]forecast.Loss{{Host: "compute-1", Instances: 20, Unplaced: 3}}, &forecast.Tolerance{Hosts: 1}); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()

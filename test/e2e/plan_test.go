@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/check"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -22,7 +23,7 @@ const failingHost = "compute-1"
 // instanceKind is an instance of some kind, with the outcome that plan has to predict.
 type instanceKind struct {
 	name string
-	want check.Outcome
+	want forecast.Outcome
 	// specs are the extra specs of a flavor of its own. image has the properties of an image of its own, and volume the
 	// image metadata of a boot volume.
 	specs, image, volume object
@@ -90,21 +91,21 @@ func TestPlanComesTrue(t *testing.T) {
 		id := ids[kind.name]
 		p := plan.Instances[slices.IndexFunc(plan.Instances, func(p check.InstanceForecast) bool { return p.ID == id })]
 		want := kind.want
-		if want == check.Unknown {
-			want = check.NoHost // placement has capacity for it, yet only its own host has huge pages
+		if want == forecast.Unknown {
+			want = forecast.NoHost // placement has capacity for it, yet only its own host has huge pages
 		}
 		if p.Outcome != kind.want || happened[id] != want {
 			t.Errorf("%s: the plan has %q, and the result is %q; expected %q and %q", kind.name, p.Outcome, happened[id],
 				kind.want, want)
 		}
 		host := cloud.server(c, id).Host
-		if p.Outcome == check.Recovered && !slices.Equal(p.Hosts, []string{host}) {
+		if p.Outcome == forecast.Recovered && !slices.Equal(p.Hosts, []string{host}) {
 			t.Errorf("%s is on %s, and the plan has %v", kind.name, host, p.Hosts)
 		}
 		moved := slices.ContainsFunc(rehearsed[0].Instances, func(i arrival) bool {
 			return i.ID == id && i.On != "" && i.On != failingHost
 		})
-		if p.Outcome != check.Unknown && moved != (host != failingHost) {
+		if p.Outcome != forecast.Unknown && moved != (host != failingHost) {
 			t.Errorf("%s is on %s; moved in the rehearsal: %v", kind.name, host, moved)
 		}
 	}
@@ -160,27 +161,27 @@ func (a planCloud) kinds() []instanceKind {
 		}
 	}
 	return []instanceKind{
-		{name: "plain", want: check.Recovered},
-		{name: "on-volume", want: check.Recovered, volume: object{}},
-		{name: "stopped", want: check.Recovered, after: act("os-stop", "SHUTOFF")},
-		{name: "ubuntu", want: check.Recovered, image: object{"os_distro": "ubuntu"}},
-		{name: "old-enough", want: check.Recovered, specs: object{"aggregate_instance_extra_specs:generation": ">= 4"}},
-		{name: "paused", want: check.Skipped, after: act("pause", "PAUSED")},
-		{name: "vtpm-flavor", want: check.Refused, specs: object{"hw:tpm_version": "2.0"}},
-		{name: "vtpm-image", want: check.Refused, image: tpm},
-		{name: "vtpm-volume", want: check.Refused, volume: tpm},
-		{name: "image-deleted", want: check.Fails, image: object{}, after: func(_, image string) {
+		{name: "plain", want: forecast.Recovered},
+		{name: "on-volume", want: forecast.Recovered, volume: object{}},
+		{name: "stopped", want: forecast.Recovered, after: act("os-stop", "SHUTOFF")},
+		{name: "ubuntu", want: forecast.Recovered, image: object{"os_distro": "ubuntu"}},
+		{name: "old-enough", want: forecast.Recovered, specs: object{"aggregate_instance_extra_specs:generation": ">= 4"}},
+		{name: "paused", want: forecast.Skipped, after: act("pause", "PAUSED")},
+		{name: "vtpm-flavor", want: forecast.Refused, specs: object{"hw:tpm_version": "2.0"}},
+		{name: "vtpm-image", want: forecast.Refused, image: tpm},
+		{name: "vtpm-volume", want: forecast.Refused, volume: tpm},
+		{name: "image-deleted", want: forecast.Fails, image: object{}, after: func(_, image string) {
 			c.expectEqual("delete the image", a.glance.do(c, http.MethodDelete, "/images/"+image, ""), http.StatusNoContent)
 		}},
-		{name: "volume-error", want: check.Fails, volume: object{}, after: func(id, _ string) { c.must(c.SetVolumeStatus(id, "error")) }},
-		{name: "other-project", want: check.NoHost, otherProject: true},
-		{name: "other-flavor", want: check.NoHost, specs: object{}},
-		{name: "fedora", want: check.NoHost, image: object{"os_distro": "fedora"}},
-		{name: "too-new", want: check.NoHost, specs: object{"aggregate_instance_extra_specs:generation": ">= 5"}},
-		{name: "unscoped", want: check.NoHost, specs: object{"generation": "5"}},
-		{name: "volume-trait", want: check.NoHost, volume: object{"trait:HW_CPU_X86_AVX512F": "required"}},
-		{name: "affinity", want: check.NoHost, group: "affinity"},
-		{name: "huge-pages", want: check.Unknown, specs: object{"hw:mem_page_size": "2MB"}},
+		{name: "volume-error", want: forecast.Fails, volume: object{}, after: func(id, _ string) { c.must(c.SetVolumeStatus(id, "error")) }},
+		{name: "other-project", want: forecast.NoHost, otherProject: true},
+		{name: "other-flavor", want: forecast.NoHost, specs: object{}},
+		{name: "fedora", want: forecast.NoHost, image: object{"os_distro": "fedora"}},
+		{name: "too-new", want: forecast.NoHost, specs: object{"aggregate_instance_extra_specs:generation": ">= 5"}},
+		{name: "unscoped", want: forecast.NoHost, specs: object{"generation": "5"}},
+		{name: "volume-trait", want: forecast.NoHost, volume: object{"trait:HW_CPU_X86_AVX512F": "required"}},
+		{name: "affinity", want: forecast.NoHost, group: "affinity"},
+		{name: "huge-pages", want: forecast.Unknown, specs: object{"hw:mem_page_size": "2MB"}},
 	}
 }
 
@@ -248,8 +249,8 @@ func (a planCloud) inNewProject(name string) novaAPI {
 }
 
 // awaitOutcomes waits until the evacuation has tried each instance, and returns what happened, by id.
-func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check.Outcome {
-	c, happened := a.c, map[string]check.Outcome{}
+func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]forecast.Outcome {
+	c, happened := a.c, map[string]forecast.Outcome{}
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "a result for each instance that Nova accepts", func(context.Context) (open error) {
 		for _, p := range plan {
 			var shown struct { // Nova's list may lack the fault
@@ -263,13 +264,13 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check
 			switch s := shown.Server; {
 			case s.Task != nil:
 			case s.Host != failingHost:
-				happened[s.ID] = check.Recovered
+				happened[s.ID] = forecast.Recovered
 			case strings.HasPrefix(s.Fault.Message, "No valid host") && !a.wasScheduled(s.ID):
-				happened[s.ID] = check.NoHost
+				happened[s.ID] = forecast.NoHost
 			case s.Status == "ERROR" && s.Fault.Message != "":
-				happened[s.ID] = check.Fails
+				happened[s.ID] = forecast.Fails
 			}
-			if happened[p.ID] == "" && p.Outcome != check.Refused && p.Outcome != check.Skipped {
+			if happened[p.ID] == "" && p.Outcome != forecast.Refused && p.Outcome != forecast.Skipped {
 				open = fmt.Errorf("%s has none", p.Name)
 			}
 		}
@@ -283,9 +284,9 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]check
 		code, answer := a.send(c, http.MethodPost, "/servers/"+p.ID+"/action", `{"evacuate": {}}`)
 		c.Logf("evacuate %s: %d %s", p.Name, code, answer)
 		if strings.Contains(string(answer), "vm_state") {
-			happened[p.ID] = check.Skipped
+			happened[p.ID] = forecast.Skipped
 		} else if code >= http.StatusBadRequest {
-			happened[p.ID] = check.Refused
+			happened[p.ID] = forecast.Refused
 		}
 	}
 	return happened

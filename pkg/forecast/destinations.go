@@ -1,4 +1,4 @@
-package check
+package forecast
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
-// This file lends the capacity check to an evacuation that has to name its destinations.
+// This file serves an evacuation that has to name its destinations.
 
 // Forecast returns the forecast by which an evacuation orders its destinations. It is nil if s is.
 func (s *Scheduler) Forecast() evacuate.Forecast {
@@ -100,7 +100,7 @@ func (f *Forecaster) Of(ctx context.Context, host string) (evacuate.Forecast, er
 		}
 		cloud.Instances[h.Host] = others
 	}
-	cloud.Instances[host] = result(servers, nil)
+	cloud.Instances[host] = ResultOf(servers, nil)
 	cloud.queryImages(ctx, f.client)
 	cloud.Volumes.Err = errNotQueried
 	cloud.StopsEvacuated, _ = f.client.CanEvacuateStopped(ctx) // Nova's version is known by now
@@ -118,7 +118,7 @@ func (f *Forecaster) recentCapacity(ctx context.Context) (Cloud, error) {
 	if time.Since(f.queriedAt) < capacityMaxAge {
 		return f.capacity, nil
 	}
-	cloud := Cloud{Reached: true, Services: result(f.client.Services(ctx))}
+	cloud := Cloud{Services: ResultOf(f.client.Services(ctx))}
 	cloud.queryCapacity(ctx, f.client)
 	if err := errors.Join(cloud.Services.Err, cloud.Placement.Err); err != nil {
 		return Cloud{}, fmt.Errorf("query the capacity of the hosts: %w", err)

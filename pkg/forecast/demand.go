@@ -1,4 +1,4 @@
-package check
+package forecast
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// demand is an instance with all that Nova considers when it evacuates it: flavor, image, ports, volumes and shares.
-type demand struct {
+// Demand is an instance with all that Nova considers when it evacuates it: flavor, image, ports, volumes and shares.
+type Demand struct {
 	nova.Server
 	// image has the properties of its image, or the image metadata of its boot volume. Nova uses the copy that it made
 	// when it created the instance (nova/compute/manager.py, rebuild_instance), so a later change misleads us.
@@ -27,17 +27,17 @@ type demand struct {
 	evidence     evidence // from Cinder and placement
 }
 
-// demands returns a lookup of the demand of an instance on a host.
-func (c *Cloud) demands() func(host string, i nova.Server) demand {
-	factsOf, pooled := c.hostFacts(), c.Placement.Value.pooledDisks()
+// Demands returns a lookup of the Demand of an instance on a host.
+func (c *Cloud) Demands() func(host string, i nova.Server) Demand {
+	factsOf, pooled := c.HostFacts(), c.Placement.Value.pooledDisks()
 	unclaimable, allocations := c.unclaimable(), c.Placement.Value.allocations()
 	hasPlacement := !c.NoPlacement && c.Placement.Err == nil
 	hypervisors := map[string]nova.Hypervisor{}
 	for _, h := range c.Placement.Value.Hypervisors {
 		hypervisors[h.Host] = h
 	}
-	return func(host string, i nova.Server) demand {
-		d := demand{Server: i, vnics: c.VNICs.Value[i.ID], hasShares: c.Shares.Value[i.ID],
+	return func(host string, i nova.Server) Demand {
+		d := Demand{Server: i, vnics: c.VNICs.Value[i.ID], hasShares: c.Shares.Value[i.ID],
 			hypervisor: hypervisors[host]}
 		d.unallocated = hasPlacement && allocations[i.ID] == nil
 		d.evidence = evidence{}
@@ -61,14 +61,14 @@ func (c *Cloud) demands() func(host string, i nova.Server) demand {
 }
 
 // name is the instance's name, or its ID if it has none.
-func (d demand) name() string { return cmp.Or(d.Name, d.ID) }
+func (d Demand) name() string { return cmp.Or(d.Name, d.ID) }
 
 // hardware returns a setting that the flavor can make as hw:KEY, or the image as hw_KEY (nova/virt/hardware.py).
-func (d demand) hardware(key string) string {
+func (d Demand) hardware(key string) string {
 	return cmp.Or(d.ExtraSpecs["hw:"+key], d.image["hw_"+key])
 }
 
-func (d demand) hasVNIC(types ...string) bool {
+func (d Demand) hasVNIC(types ...string) bool {
 	return slices.ContainsFunc(d.vnics, func(t string) bool { return slices.Contains(types, t) })
 }
 
@@ -76,7 +76,7 @@ func (d demand) hasVNIC(types ...string) bool {
 // names them as trait:NAME=required or forbidden; a suffix of "trait" means a child provider. An image can only require
 // traits (nova/objects/image_meta.py). Some settings imply a trait (nova/scheduler/utils.py, ResourceRequest, and
 // nova/scheduler/request_filter.py).
-func (d demand) traits() (required, forbidden []string) {
+func (d Demand) traits() (required, forbidden []string) {
 	requirements := map[string]string{}
 	for spec, value := range d.ExtraSpecs {
 		if group, trait, _ := strings.Cut(spec, ":"); strings.HasPrefix(group, "trait") {

@@ -1,4 +1,4 @@
-package check
+package forecast
 
 import (
 	"cmp"
@@ -104,7 +104,7 @@ type inventory struct {
 // newInventory combines the facts from placement and Nova. ok is false if placement was not queried, or did not
 // respond.
 func newInventory(f Facts) (inv inventory, ok bool) {
-	if f.Cloud == nil || !f.Cloud.Reached || f.Cloud.NoPlacement || f.Cloud.Placement.Err != nil {
+	if f.Cloud == nil || f.Cloud.NoPlacement || f.Cloud.Placement.Err != nil {
 		return inv, false
 	}
 	p := f.Cloud.Placement.Value
@@ -115,7 +115,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 	for _, provider := range p.Providers {
 		providers[provider.Root] = append(providers[provider.Root], provider)
 	}
-	factsOf, demandOf, confined := f.Cloud.hostFacts(), f.Cloud.demands(), f.Cloud.confinedProjects()
+	factsOf, demandOf, confined := f.Cloud.HostFacts(), f.Cloud.Demands(), f.Cloud.confinedProjects()
 	peersOf := map[string]map[string]bool{} // by the names of a host's aggregates
 	services := map[string]nova.Service{}
 	for _, service := range hostname.Distinct(f.Cloud.Services.Value) {
@@ -127,7 +127,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			groups[id] = g
 		}
 	}
-	allocations, isListed, avoided := p.allocations(), map[string]bool{}, f.avoidedHosts("")
+	allocations, isListed, avoided := p.allocations(), map[string]bool{}, f.AvoidedHosts("")
 	for _, h := range p.Hypervisors {
 		service, known := services[h.Host]
 		if !known || service.Partial || h.Type == nova.Ironic {
@@ -158,7 +158,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 				dest.members[g.ID]++
 			}
 			policy := f.Supervisor.Policy
-			if failedToEvacuate(i, service) && foundNoHost(i) {
+			if FailedToEvacuate(i, service) && FoundNoHost(i) {
 				policy.LeaveError = false // its evacuation has put it in error
 			}
 			// A host with several hypervisors passes here once for each.
@@ -167,7 +167,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			}
 			isListed[h.Host+" "+i.ID] = true
 			d := demandOf(h.Host, i)
-			if obstacle := d.obstacle(); obstacle.prevents() {
+			if obstacle := d.Obstacle(); obstacle.Prevents() {
 				inv.blocked[h.Host] = append(inv.blocked[h.Host], i.ID)
 				inv.unclaimable[i.ID] = obstacle.Outcome == NoHost
 				continue
@@ -215,7 +215,7 @@ func newHostCapacity(host string, providers []nova.Provider, usage map[string]no
 }
 
 // newInstance returns an instance with its allocations and constraints. home is its own host.
-func newInstance(d demand, needs map[string]int64, group nova.Group, home *hostCapacity) instance {
+func newInstance(d Demand, needs map[string]int64, group nova.Group, home *hostCapacity) instance {
 	inst := instance{id: d.ID, name: d.name(), project: d.Project, flavor: d.Flavor, image: d.image, pin: d.Pin,
 		aggregate: metadataRequiredBy(d.ExtraSpecs, home.aggregates), needs: sortedNeeds(needs)}
 	if group.Policy == antiAffinity || group.Policy == affinity {

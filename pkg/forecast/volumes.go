@@ -1,4 +1,4 @@
-package check
+package forecast
 
 import (
 	"context"
@@ -90,10 +90,10 @@ type cinder interface {
 
 // queryVolumes fills in the volumes and, if Cinder shows which service manages them, the services.
 func (c *Cloud) queryVolumes(ctx context.Context, client cinder) {
-	c.Volumes = result(client.VolumeSummaries(ctx))
+	c.Volumes = ResultOf(client.VolumeSummaries(ctx))
 	for _, v := range c.Volumes.Value {
 		if v.Backend() != "" {
-			c.Backends = result(client.VolumeBackends(ctx))
+			c.Backends = ResultOf(client.VolumeBackends(ctx))
 			return
 		}
 	}
