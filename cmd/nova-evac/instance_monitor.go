@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 func instanceMonitorCommand() *cli.Command {
@@ -64,11 +65,14 @@ func runInstanceMonitor(c *cli.Context) error {
 func (conn connections) monitorAsker() func(context.Context, losthosts.HostState) (instancemonitor.Report, error) {
 	client, resolver := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}, cluster.NewResolver(time.Now)
 	return func(ctx context.Context, h losthosts.HostState) (report instancemonitor.Report, err error) {
-		machine, err := conn.machineOf(ctx, h)
+		var hypervisor nova.Hypervisor
+		if h.Address == "" && h.Service.Host != "" {
+			hypervisor, err = conn.nova.Hypervisor(ctx, h.Service.Host) // the client caches it
+		}
 		if err != nil {
 			return report, fmt.Errorf("find its address: %w", err)
 		}
-		addresses, err := resolver.Resolve(ctx, net.JoinHostPort(machine, instancemonitor.Port))
+		addresses, err := resolver.Resolve(ctx, instancemonitor.Address(h.Node, h.Address, hypervisor))
 		for _, address := range addresses {
 			if report, err = client.Ask(ctx, address); err == nil {
 				break
@@ -76,21 +80,4 @@ func (conn connections) monitorAsker() func(context.Context, losthosts.HostState
 		}
 		return report, err
 	}
-}
-
-// machineOf returns the name or the IP address at which the cluster reaches a remote node. For a full member it returns
-// the address of its hypervisor, which the client of Nova caches.
-func (conn connections) machineOf(ctx context.Context, h losthosts.HostState) (string, error) {
-	if h.Address != "" {
-		machine, _, err := net.SplitHostPort(h.Address)
-		return machine, err
-	}
-	if h.Service.Host == "" {
-		return h.Node, nil
-	}
-	hypervisor, err := conn.nova.Hypervisor(ctx, h.Service.Host)
-	if !hypervisor.HasOwnAddress() {
-		return h.Node, err
-	}
-	return hypervisor.Address, err
 }

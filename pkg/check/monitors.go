@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"net"
 	"slices"
 	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 const monitorUnit = "nova-evac-instance-monitor.service"
@@ -30,30 +29,19 @@ func (e libvirtError) Error() string { return string(e) }
 
 // monitorAddresses returns the host:port at which the supervisors ask each connected compute host, by node.
 func monitorAddresses(f Facts) map[string]string {
-	addresses := map[string]string{}
+	hypervisors := map[string]nova.Hypervisor{}
+	if f.Cloud != nil {
+		for _, h := range slices.Backward(f.Cloud.Placement.Value.Hypervisors) {
+			hypervisors[h.Host] = h
+		}
+	}
+	addresses, covers := map[string]string{}, cluster.CoverageOf(f.Cluster.Config).Nodes
 	for _, n := range computeNodes(f).nodes {
 		if f.Cluster.View.Nodes[n.name].Live() {
-			addresses[n.name] = net.JoinHostPort(f.machineOf(n), instancemonitor.Port)
+			addresses[n.name] = instancemonitor.Address(n.name, covers[n.name].Address, hypervisors[n.match.Service.Host])
 		}
 	}
 	return addresses
-}
-
-// machineOf returns the address of a host's connection, or else that of its hypervisor, or else the node's name.
-func (f Facts) machineOf(n node) string {
-	if p, found := f.Cluster.Config.Primitive(n.name); found && p.IsConnection() {
-		machine, _, _ := net.SplitHostPort(cluster.RemoteAddress(p.ID, p.Parameters))
-		return machine
-	}
-	if n.match.State != hostname.Unique {
-		return n.name
-	}
-	for _, h := range f.Cloud.Placement.Value.Hypervisors {
-		if h.Host == n.match.Service.Host && h.HasOwnAddress() {
-			return h.Address
-		}
-	}
-	return n.name
 }
 
 // askMonitors asks all monitors at once, so that many silent hosts take no longer than one.

@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"syscall"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 // Client asks instance monitors for their reports. It is safe for concurrent use.
@@ -65,4 +67,16 @@ func (c *Client) key() (config *tls.Config, err error) {
 		c.config, err = LoadKey(c.KeyFile)
 	}
 	return c.config, err
+}
+
+// Address returns the host:port of a node's monitor. connection is the host:port at which the cluster reaches a remote
+// node, and is empty for a full member. A full member is asked at its hypervisor's address, or else by its name.
+func Address(node, connection string, hypervisor nova.Hypervisor) string {
+	if machine, _, err := net.SplitHostPort(connection); err == nil {
+		return net.JoinHostPort(machine, Port)
+	}
+	if hypervisor.HasOwnAddress() {
+		return net.JoinHostPort(hypervisor.Address, Port)
+	}
+	return net.JoinHostPort(node, Port)
 }
