@@ -5,6 +5,8 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 # A distribution may say others: make build CGO_ENABLED=1 GOFLAGS=-buildmode=pie LDFLAGS=...
 LDFLAGS = -s -w
 export CGO_ENABLED = 0
+# A plain `go test` skips the labs and the slow tests: see test/suite.
+export NOVA_EVAC_TESTS = all
 # urfave/cli's own manual pages are not used, and their tables cost each process a megabyte.
 TAGS = urfave_cli_no_docs
 # What fails fails, also at the head of a pipe.

@@ -7,6 +7,7 @@ set -u
 cd "$(dirname "$0")/.."
 all= guests=
 case ${1:-} in all) all=1;; guests) guests=1;; '') ;; *) echo "usage: run.sh [guests|all]" >&2; exit 2;; esac
+export NOVA_EVAC_TESTS=all  # see test/suite
 export NOVA_EVAC_LAB=${NOVA_EVAC_LAB:-$$}  # others may run these tests beside us
 passed=0 failed=0 skipped=0 left=() why=()
 part() {  # part NAME COMMAND...

@@ -25,6 +25,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 // sbin has RabbitMQ's programs. For another installation, set RABBITMQ_SBIN, and put its Erlang first in PATH.
@@ -90,8 +92,9 @@ func TestMain(m *testing.M) {
 // ownRabbit starts the cluster at its first call. The test has it to itself, and must leave all nodes running.
 func ownRabbit(t *testing.T) *rabbit {
 	t.Helper()
-	if _, err := os.Stat(sbin + "/rabbitmq-server"); err != nil && os.Getenv("CI") != "true" {
-		t.Skip("rabbitmq-server is not installed")
+	suite.Slow(t)
+	if _, err := os.Stat(sbin + "/rabbitmq-server"); err != nil {
+		suite.Lacks(t, "rabbitmq-server")
 	}
 	if err := startShared(); err != nil {
 		t.Fatal(err)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -31,10 +32,7 @@ func stores(t *testing.T, test func(t *testing.T, store Records)) {
 	t.Run("in memory", func(t *testing.T) { test(t, &Memory{}) })
 	t.Run("in a CIB", func(t *testing.T) {
 		if _, err := exec.LookPath("cibadmin"); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatal(err)
-			}
-			t.Skip("Pacemaker's cibadmin is not installed; 'make test' as root installs it")
+			suite.Lacks(t, "Pacemaker's cibadmin, which 'make test' as root installs")
 		}
 		path := filepath.Join(t.TempDir(), "cib.xml")
 		empty, err := exec.Command("cibadmin", "--empty").Output()

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 const (
@@ -125,10 +126,7 @@ func program(t *testing.T, name string) string {
 	path := filepath.Join(cmp.Or(os.Getenv("NOVA_EVAC_CACHE"), "/var/cache/nova-evac-lab"), name)
 	if _, err := os.Stat(path); err != nil {
 		if path, err = exec.LookPath(name); err != nil {
-			if os.Getenv("CI") == "true" {
-				t.Fatalf("there is no %s, and with CI=true no test may be left out", name)
-			}
-			t.Skipf("there is no %s", name)
+			suite.Lacks(t, name)
 		}
 	}
 	return path

@@ -10,15 +10,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 func TestABrowserDrawsThePage(t *testing.T) {
 	browser, err := exec.LookPath("chromium")
-	switch {
-	case err != nil && os.Getenv("CI") == "true":
-		t.Fatal("there is no chromium")
-	case err != nil:
-		t.Skip("there is no chromium: the page was not opened")
+	if err != nil {
+		suite.Lacks(t, "chromium")
 	}
 	dir := t.TempDir()
 	page, picture := filepath.Join(dir, "page.html"), filepath.Join(dir, "page.png")

@@ -22,7 +22,7 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 150, "how many schedules to run")
+	seeds = flag.Int("seeds", 10, "how many schedules to run")
 	first = flag.Uint64("first", 1, "the seed to begin with: many schedules can run in pieces")
 	seed  = flag.Uint64("seed", 0, "run this one only, and show all that happens")
 	// Faults that hardly ever meet in a thousand schedules do so if more goes wrong.

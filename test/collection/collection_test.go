@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 var slow = flag.Bool("slow", false, "also run the tests that only `make test-all` has")
@@ -55,8 +56,8 @@ func skipUnlessSlow(t *testing.T) {
 
 func (s *site) require(paths ...string) {
 	for _, path := range paths {
-		if _, err := os.Stat(path); err != nil && os.Getenv("CI") != "true" {
-			s.Skip(err)
+		if _, err := os.Stat(path); err != nil {
+			suite.Lacks(s.T, path)
 		}
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 const repository = "../.."
@@ -54,6 +55,7 @@ func built(t *testing.T) string {
 }
 
 func TestPackages(t *testing.T) {
+	suite.Invasive(t)
 	for _, tool := range []string{"make", "dpkg-deb", "rpm", "man"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			t.Skipf("there is no %s", tool)
@@ -67,11 +69,11 @@ func TestPackages(t *testing.T) {
 	t.Run("no link in an installed page is dead", func(t *testing.T) { links(t, dir) })
 	t.Run("each module in the program has its license", func(t *testing.T) { licenses(t, dir) })
 	t.Run("the pages render without a warning", func(t *testing.T) { pages(t, dir) })
-	for _, suite := range []string{"bookworm", "trixie"} {
-		t.Run("installed into a clean root of "+suite+" they work, and can be removed", func(t *testing.T) {
+	for _, release := range []string{"bookworm", "trixie"} {
+		t.Run("installed into a clean root of "+release+" they work, and can be removed", func(t *testing.T) {
 			lab.RequireRoot(t)
 			t.Parallel()
-			root := strings.TrimSpace(run(t, repository, nil, "test/lanes/root.sh", "--bare", suite))
+			root := strings.TrimSpace(run(t, repository, nil, "test/lanes/root.sh", "--bare", release))
 			t.Log(run(t, repository, nil, "test/lanes/in.sh", "--scratch", root, "test/packages/installed.sh", "/src/bin/packages"))
 		})
 	}
@@ -174,6 +176,7 @@ func tarball(t *testing.T) string {
 // TestADistributionBuildsOffline builds as packagers do: with the modules vendored, no network,
 // no cache of modules, and linker flags of their own.
 func TestADistributionBuildsOffline(t *testing.T) {
+	suite.Slow(t)
 	dir := tarball(t)
 	run(t, dir, nil, "go", "mod", "vendor")
 	run(t, dir, []string{"GOPROXY=off", "GOMODCACHE=" + t.TempDir()}, "make", "build", "GOFLAGS=-mod=vendor",

@@ -28,7 +28,7 @@ func TestOperations(t *testing.T) {
 	if *seed == 0 {
 		*seed = rand.Uint64N(1e9) + 1
 	}
-	t.Logf("to repeat the operations: go test -timeout 2h -v ./test/site -run TestOperations -seed %d", *seed)
+	t.Logf("to repeat them: NOVA_EVAC_TESTS=all go test -timeout 2h -v ./test/site -run TestOperations -seed %d", *seed)
 	s := boot(t, "")
 	built := t.Run("a site", func(t *testing.T) {
 		building := *s

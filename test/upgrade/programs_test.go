@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/test/older"
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 // current is the version of the working tree.
@@ -40,6 +41,7 @@ func TestMain(m *testing.M) {
 // program gives the path of the program of a version, and builds it the first time.
 func program(t *testing.T, version string) string {
 	t.Helper()
+	suite.Slow(t)
 	programs.Lock()
 	defer programs.Unlock()
 	if path := programs.built[version]; path != "" {

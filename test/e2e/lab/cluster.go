@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/nova-evac/nova-evac/test/suite"
 )
 
 // Controllers are the names of the full members of the cluster.
@@ -248,17 +250,14 @@ func pressure(text string) time.Duration {
 	return 0
 }
 
-// RequireRoot skips the test if root does not run it, since a lab needs root. With CI=true it
-// fails the test instead, because CI may leave nothing out.
+// RequireRoot ends the test unless labs are enabled and root runs it. A test calls it before it builds, installs or
+// starts anything.
 func RequireRoot(t testing.TB) {
 	t.Helper()
-	if os.Geteuid() == 0 {
-		return
+	suite.Invasive(t)
+	if os.Geteuid() != 0 {
+		suite.Lacks(t, "root")
 	}
-	if os.Getenv("CI") == "true" {
-		t.Fatal("the lab needs root, and with CI=true no test may be left out")
-	}
-	t.Skip("the lab needs root")
 }
 
 // Nodes are the names of all nodes, on or off.
