@@ -2,19 +2,29 @@
 # run.sh [guests|all]: what `make test` runs before each submission, `make test-guests` and
 # `make test-all`. As root it installs what it needs and leaves nothing out; otherwise it says what
 # it left out. With CI=true nothing may be. With RESUME=yes, `all` does not repeat what has passed
-# on this commit.
+# on this commit. `make test` prints only the logs of the parts that fail; the others print all
+# logs, which have the labs' figures.
 set -u
 cd "$(dirname "$0")/.."
 all= guests=
 case ${1:-} in all) all=1;; guests) guests=1;; '') ;; *) echo "usage: run.sh [guests|all]" >&2; exit 2;; esac
 export NOVA_EVAC_TESTS=all  # see test/suite
-export NOVA_EVAC_LAB=${NOVA_EVAC_LAB:-$$}  # others may run these tests beside us
+export NOVA_EVAC_LAB=${NOVA_EVAC_LAB:-$(($$ % 100000))}  # others may run these tests beside us
 passed=0 failed=0 skipped=0 left=() why=()
+part_log=$(mktemp)
 part() {  # part NAME COMMAND...
     local name=$1 t=$SECONDS took= reason=; shift
-    echo "== $name"
-    if "$@"; then passed=$((passed+1)); echo "== $name: passed in ${took:-$((SECONDS-t))} s"
-    else failed=$((failed+1)); why+=("failed: $name${reason:+$'\n'$reason}"); echo "== $name: FAILED after ${took:-$((SECONDS-t))} s"; fi
+    printf '== %s: ' "$name"
+    if "$@" >"$part_log" 2>&1; then
+        passed=$((passed+1))
+        echo "passed in ${took:-$((SECONDS-t))} s"
+        [ -z "$all$guests" ] || cat "$part_log"
+    else
+        failed=$((failed+1))
+        why+=("failed: $name${reason:+$'\n'$reason}")
+        echo "FAILED after ${took:-$((SECONDS-t))} s"
+        cat "$part_log"
+    fi
 }
 leave() { skipped=$((skipped+1)); left+=("$1"); [ "${CI:-}" != true ] || failed=$((failed+1)); }
 
@@ -22,7 +32,7 @@ formatted() { reason=$(gofmt -l .); [ -z "$reason" ]; }
 static() { readelf -d bin/nova-evac | grep -q "no dynamic section"; }
 
 declare -A log=() pid=() begun=() stamp=()
-trap 'rm -f "${log[@]}" "${log[@]/%/.passed}"' EXIT
+trap 'rm -f "$part_log" "${log[@]}" "${log[@]/%/.passed}"' EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM HUP
 mortal="setpriv --pdeathsig TERM"  # it ends with whoever began it, in whatever way that ends
@@ -83,17 +93,20 @@ own_flags=$(go env GOFLAGS)
 export GOFLAGS="$own_flags -trimpath"
 root=; [ "$(id -u)" != 0 ] || root=1
 e2e=(go test -vet=off -exec "$mortal" -count=1 -parallel 16 -timeout 3h -v ./test/e2e)  # tests that wait for their turn count, too
+site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
 # What would hurt most if it broke. Only the power cut has the real Nova, and real guests: a Nova costs minutes of CPU.
 takeover='^(agents|the_owner.s_controller)' power_cut='^a_host_loses_its_power'
 labs=()
-begin_tests() {  # begin_tests TEST...: each of test/e2e in a lab of its own, unless it has begun
-    local name letters=({a..z} {A..Z})
-    for name; do
-        [ -z "${pid[$name]:-}" ] || continue
-        lab "$name" env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}${letters[${#labs[@]}]}" "${e2e[@]}" -run "^$name\$"
-        labs+=("$name")
-    done
+own_lab() {  # own_lab NAME COMMAND...: begin it in a lab of its own, unless it has begun
+    local name=$1; shift
+    [ -z "${pid[$name]:-}" ] || return 0
+    # Seven characters: a lab's name has twelve at most, and "_nova" may follow.
+    lab "$name" env NOVA_EVAC_LAB="$(printf '%.5s%02x' "$NOVA_EVAC_LAB" ${#labs[@]})" "$@"
+    labs+=("$name")
 }
+begin_tests() { local name; for name; do own_lab "$name" "${e2e[@]}" -run "^$name\$"; done; }
+begin_site_tests() { local name; for name; do own_lab "site-$name" "${site[@]}" -run "^$name\$"; done; }
+tests_of() { go test -list '^Test' "$1" | grep '^Test'; }
 await_tests() { local name; for name in "${labs[@]}"; do part "on the lab: $name" outcome "$name"; done; }
 if [ -n "$guests" ]; then
     [ -n "$root" ] || { echo "real guests need root" >&2; exit 1; }
@@ -106,8 +119,8 @@ fi
 roomy=(env GOGC=400)  # by default, the compiler, the linters and the simulations collect small heaps all the time
 race=("${roomy[@]}" CGO_ENABLED=1 go test -vet=off -p 4 -parallel 8 -timeout 3h -race -exec "$mortal env GOMAXPROCS=1")  # many of them wait, and labs take the CPUs
 plain=("${roomy[@]}" go test -vet=off -p 4 -parallel 8 -timeout 40m -exec "$mortal")
-units=$(go list ./pkg/... ./cmd/... ./ocf ./test/novasim/... ./test/conformance ./test/collection ./test/e2e/lab) || exit 1
-units=$(grep -v '/pkg/broker$' <<<"$units")  # it has a part of its own
+units=$(go list ./...) || exit 1
+units=$(grep -vE '/(pkg/broker|test/(chaos|e2e|packages|site|upgrade))$' <<<"$units")  # these have parts of their own
 # Where goroutines meet. The supervisor's tests run the engine and the other loops, too. Its other files and its long
 # tests simulate hours of the same loops. They run without the race detector, except in `all`.
 meet='/pkg/(cib|control|instancemonitor|nova)$'
@@ -184,27 +197,13 @@ else
     fi
 fi
 if [ -n "$all" ] && [ -n "$root" ]; then
-    tests=$(go test -list '^Test' ./test/e2e | grep '^Test') || exit 1
+    tests=$(tests_of ./test/e2e) && site_tests=$(tests_of ./test/site) || exit 1
     # The longest ones come first.
     begin_tests TestKernelPanics TestKernelOfRemoteNodeWithSBD
     begin_tests TestNetworkFailures TestSilentHostsThatAreDead
     begin_tests TestStorageNetworkExample TestHostThatDoesNotBoot TestGuestsOnCeph TestClusterWithSimulatedCloud TestGuestsOnLibvirt TestSeveralFailures
-    site=(go test -exec "$mortal" -count=1 -timeout 2h -v ./test/site)
-    lab away env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_away" "${site[@]}" -run '^TestHostsGoAway$'
-    lab site "${site[@]}" -run '^TestSite$'
-    lab operations env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ops" "${site[@]}" -run '^TestOperations$'
-    lab protection env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_pro" "${site[@]}" -run '^TestProtection$'
-    lab existing env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_old" "${site[@]}" -run '^TestExistingCluster$'
-    lab work-13 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w13" "${site[@]}" -run '^TestMaintenance$'
-    lab work-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_w12" "${site[@]}" -run '^TestMaintenanceOnDebian12$'
-    lab ansible env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_ans" "${site[@]}" -run '^TestAnsible$'
-    lab kolla env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_kolla" "${site[@]}" -run '^TestAnsibleUnderKolla$'
-    lab kolla-docker env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_dock" "${site[@]}" -run '^TestAnsibleUnderKolla$' -engine docker
-    lab ansible-12 env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_a12" "${site[@]}" -run '^TestAnsibleOnDebian12$'
-    lab second-day env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_day2" "${site[@]}" -run '^TestAnsibleOnTheSecondDay$'
-    lab three env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_three" "${site[@]}" -run '^TestHyperconverged'
-    lab network env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_net" "${site[@]}" -run '^TestNetwork'
-    lab boots env NOVA_EVAC_LAB="${NOVA_EVAC_LAB:0:6}_boots" "${site[@]}" -run '^TestBoots$'
+    begin_site_tests TestHostsGoAway TestSite TestOperations $site_tests
+    own_lab site-TestAnsibleUnderKolla-docker "${site[@]}" -run '^TestAnsibleUnderKolla$' -engine docker
     # check is tested in TestPatching, TestBMC, TestRole and TestPlanComesTrue.
     lab setup-13 test/lanes/run.sh trixie -test.run '^Test(Setup|Patience|Unfenced|Patching|BMC|Role|PlanComesTrue)$'
     lab network-13 test/lanes/run.sh trixie -test.run '^TestNetworkFailures$'
@@ -216,21 +215,6 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
     part "Debian 13: network failures" outcome network-13
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
-    part "Debian 13: the packages and the manual's commands under systemd" outcome site
-    part "Debian 13: shutdowns, reboots and blackouts" outcome away
-    part "Debian 13: maintenance beside a failure, and failing BMCs" outcome protection
-    part "Debian 13: a cluster that has resources of its own" outcome existing
-    part "Debian 13: work on healthy hosts" outcome work-13
-    part "Debian 12: work on healthy hosts" outcome work-12
-    part "Debian 13: drawn operations that overlap" outcome operations
-    part "Debian 13: the Ansible collection on packages" outcome ansible
-    part "Debian 13: the Ansible collection on containers of Kolla's shape" outcome kolla
-    part "Debian 13: the same under Docker" outcome kolla-docker
-    part "Debian 12: the Ansible collection with ansible-core 2.14" outcome ansible-12
-    part "Debian 13: other fence devices, mistakes, and replaced machines" outcome second-day
-    part "Debian 13: three hyperconverged machines" outcome three
-    part "Debian 13: network failures of full members, and under Kolla" outcome network
-    part "Debian 13: an upgrade, and boots without an uptime" outcome boots
 elif [ -n "$all" ]; then
     leave "the real cluster, the real Nova, real guests, emulated machines, and Debian 13: they need root"
 fi
