@@ -208,6 +208,7 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 	if off.requestLost = delivery == lost; off.requestLost && len(actions) > 0 {
 		off.stoppedBeforeRequest = in.power(actions[1:]).StaysStopped()
 	}
+	off.stoppedTwice = in.isStoppedTwice(actions)
 	ran, err := in.hasRun(off, actions)
 	if err != nil {
 		return Instance{}, err

@@ -68,6 +68,8 @@ type offInstance struct {
 	// requestLost is true if its task belongs to a request that the host never received. stoppedBeforeRequest is true if
 	// its user had stopped it until then.
 	requestLost, stoppedBeforeRequest bool
+	// stoppedTwice is true if its user had stopped it before its last stop, which has only ended an error.
+	stoppedTwice bool
 	// guestOn is another host on which a guest of the instance may run, or empty.
 	guestOn string
 	// misplaced are its ports and volumes that point to another host. They are unknown if misplacedErr is set.
@@ -78,6 +80,23 @@ type offInstance struct {
 // isOnlyInError reports whether nothing but its error state keeps the instance from being started.
 func (i offInstance) isOnlyInError() bool {
 	return i.VMState == "error" && i.TaskState == "" && !i.requested && i.guestOn == ""
+}
+
+// staysStoppedAfterRepair reports whether the instance is to be off once its ports and volumes are repaired. A single
+// stop since the fencing does not show that, because the repair of a volume begins with one.
+func (i offInstance) staysStoppedAfterRepair() bool {
+	return i.power.StaysStopped() && (!i.power.SinceFencing || i.stoppedTwice)
+}
+
+// guestElsewhere returns the advice for an instance that may have a guest on another host. Nova never learns that the
+// guest was destroyed, so for a stopped instance only the repair of its bindings ends this message.
+func (i offInstance) guestElsewhere() record.Message {
+	m := mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
+	if i.VMState == "stopped" && i.power.StaysStopped() && !i.misplaced.IsZero() {
+		repair := misplaced(i.Server, i.misplaced, i.staysStoppedAfterRepair())
+		m.Action = record.Steps(destroyGuestStep(i.Server, i.guestOn), repair.Action)
+	}
+	return m
 }
 
 // decide returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.
@@ -93,11 +112,11 @@ func (i offInstance) decide() (Remedy, record.Message) {
 	case !idle:
 		return ByWaiting, inTask(i.Server, i.power.StaysStopped() && !i.Starting())
 	case i.guestOn != "":
-		return ByOperator, mayRunOn(i.Server, i.guestOn, i.VMState == "error" && i.power.StaysStopped())
+		return ByOperator, i.guestElsewhere()
 	case i.misplacedErr != nil:
 		return ByOperator, bindingsUnknown(i.Server, i.misplacedErr, i.power.StaysStopped())
 	case !i.misplaced.IsZero():
-		return ByOperator, misplaced(i.Server, i.misplaced, i.power.StaysStopped() && !i.power.SinceFencing)
+		return ByOperator, misplaced(i.Server, i.misplaced, i.staysStoppedAfterRepair())
 	case i.Starting() && !i.requestLost: // it stays in error until the reboot has ended
 		return ByWaiting, inTask(i.Server, false)
 	case i.open:

@@ -34,6 +34,12 @@ func (in Inspection) power(actions []nova.Action) history.Power {
 	return history.ReadPower(actions, in.Fencing)
 }
 
+// isStoppedTwice returns the value of offInstance.stoppedTwice. actions are ordered newest first.
+func (in Inspection) isStoppedTwice(actions []nova.Action) bool {
+	last := slices.IndexFunc(actions, history.SetsPower)
+	return history.StoppedLast(actions) && in.power(actions[last+1:]).StaysStopped()
+}
+
 // hasRun reports whether a guest that seems to have been off since the outage has run in between: it has arrived from
 // another host, was started right after the boot, or Nova has resumed it. The first inspection follows the boot too
 // closely for that to matter.
