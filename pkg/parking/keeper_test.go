@@ -80,6 +80,19 @@ func TestOldStopIsNoCleanDeparture(t *testing.T) {
 	})
 }
 
+// A new supervisor cannot tell this stop from the one in TestOldStopIsNoCleanDeparture. Parking a dead host delays its
+// recovery and raises an alert, which is less harmful than fencing a host that somebody has shut down.
+func TestNewSupervisorParksAHostThatLeftBeforeAControllerFailed(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.probe = cluster.Unreachable
+		f.setState(cluster.Closed)
+		time.Sleep(time.Minute)
+		f.fencings = []cluster.Fencing{{Target: "ctl2", Completed: time.Now()}}
+		f.keep()
+		f.expectWrites(0, "park")
+	})
+}
+
 // At a cold start, Pacemaker has to fence the hosts that it cannot reach.
 func TestHostThatWasNeverConnectedIsNotParked(t *testing.T) {
 	simulate(t, func(f *fake) {
