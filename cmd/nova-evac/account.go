@@ -9,8 +9,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/check"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -57,9 +55,7 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 	}
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
-	options := conn.withMonitoring(conn.supervisorOptions("", logrus.NewEntry(quiet)))
-	options.Settings = conn.cfg.Supervisor
-	account, err := supervisor.Survey(ctx, options)
+	account, err := supervisor.Survey(ctx, conn.supervisorOptions("", logrus.NewEntry(quiet)))
 	if err != nil {
 		return response, fmt.Errorf("check the compute hosts: %w", err)
 	}
@@ -83,16 +79,4 @@ func unhealthyHosts(account control.Response) []string {
 		return nil
 	}
 	return account.Census.Unhealthy
-}
-
-// withMonitoring adds what a supervisor needs to account for all compute hosts.
-func (conn connections) withMonitoring(o supervisor.Options) supervisor.Options {
-	o.Disarmings, o.Fencings, o.Coverage, o.Uptime = conn.records, conn.fencings, conn.coverage, conn.nova.Uptime
-	o.Attribute = func(ctx context.Context, name string) (map[string]string, error) {
-		return cluster.Attribute(name).Values(ctx)
-	}
-	o.WhyNotMovable = func(ctx context.Context, host string, unhealthy []string) (string, error) {
-		return check.WhyNotMovable(ctx, conn.nova, conn.cfg.Supervisor, host, unhealthy)
-	}
-	return o
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/broker"
+	"github.com/nova-evac/nova-evac/pkg/check"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
@@ -18,7 +19,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
-	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -55,7 +55,7 @@ func (conn connections) manualEvacuation() operator.ManualEvacuation {
 	manual := operator.ManualEvacuation{Records: conn.records, Nova: conn.nova, Probe: conn.probe,
 		Domain:   conn.cfg.Supervisor.Domain,
 		Fencings: conn.fencings, Node: conn.nodeOf, Now: time.Now, Machine: machine()}
-	if conn.coverage != nil {
+	if conn.power != nil {
 		manual.WhyFenced = witness(cluster.ByRequest, false).WhyFenced
 	}
 	return manual
@@ -70,22 +70,24 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 	return h.Address, cluster.Probe(ctx, h.Address)
 }
 
-// supervisorOptions returns the options that all supervisors share, including one in a shell.
+// supervisorOptions connects a supervisor to the outside: the daemon, one in a shell, or a survey.
 func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
 	options := supervisor.Options{
-		Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Power: conn.power, Probe: cluster.Probe, Forecast: forecast.NewForecaster(conn.nova, conn.cfg.Supervisor).Of,
+		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
+		Probe: cluster.Probe, AskMonitor: conn.monitorAsker(),
+		Forecast: forecast.NewForecaster(conn.nova, conn.cfg.Supervisor).Of,
+		WhyNotMovable: func(ctx context.Context, host string, unhealthy []string) (string, error) {
+			return check.WhyNotMovable(ctx, conn.nova, conn.cfg.Supervisor, host, unhealthy)
+		},
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),
 		},
 		Now: time.Now, Machine: machine(), Log: log,
 	}
-	if conn.coverage != nil {
-		options.WhyFenced = witness(cluster.LastRequest(conn.fencings), true).WhyFenced
-		options.Roster = func(ctx context.Context) (parking.Roster, error) {
-			return parking.ReadRoster(ctx, conn.records, conn.coverage)
-		}
+	if conn.power != nil {
+		options.Cluster = cluster.Controller{Power: conn.power, Recovery: cluster.Recovery{Node: owner},
+			Witness: witness(cluster.LastRequest(conn.fencings), true)}
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)
@@ -100,20 +102,16 @@ type backend struct {
 
 	// With a records file there is no cluster, and the remaining fields are nil.
 
-	power supervisor.Power
+	power *cluster.Power
 	// fencings returns the fencing history.
 	fencings func(context.Context) ([]cluster.Fencing, error)
 	// nodeOf returns the node of the host with one of these names, or "" if there is none.
 	nodeOf func(ctx context.Context, names ...string) (string, error)
-	// coverage returns how the cluster's configuration gets fenced nodes recorded.
-	coverage func(context.Context) (cluster.Coverage, error)
 }
 
 // store holds the records, the maintenance windows and the verifications.
 type store interface {
-	cib.Records
-	cib.Disarmings
-	cib.Verifications
+	cib.Store
 	// All reads the records and the windows together.
 	All(ctx context.Context) ([]cib.Stored, []record.Disarmed, error)
 }
@@ -124,7 +122,6 @@ func openBackend(path string) (backend, error) {
 		return backend{
 			records: cib.Pacemaker{}, members: cluster.Pacemaker{},
 			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf,
-			coverage: coverage,
 		}, nil
 	}
 	// The processes that share the file find each other through a directory next to it, so they all need its real path.
@@ -144,15 +141,10 @@ func nodeOf(ctx context.Context, names ...string) (string, error) {
 	return hostname.NodeIn(c, names...), err
 }
 
-func coverage(ctx context.Context) (cluster.Coverage, error) {
-	c, err := cluster.ReadConfig(ctx)
-	return cluster.CoverageOf(c), err
-}
-
 // witness returns a witness of the cluster's fencings, with the fields of these names.
 func witness(requested func(context.Context, string) (cluster.Answer, error), final bool) cluster.Witness {
-	return cluster.Witness{Coverage: coverage, View: cluster.Pacemaker{}.View, Published: cluster.Recovery{}.Published,
-		Requested: requested, Final: final}
+	return cluster.Witness{Coverage: cluster.Pacemaker{}.Coverage, View: cluster.Pacemaker{}.View,
+		Published: cluster.Recovery{}.Published, Requested: requested, Final: final}
 }
 
 // connect creates the Nova client of a command. role identifies the command in nova-api's log.

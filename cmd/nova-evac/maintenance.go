@@ -40,8 +40,9 @@ func maintenanceCommand() *cli.Command {
 			}
 			m := parking.Maintenance{
 				Cluster: cluster.Parking{}, Disarmings: cib.Pacemaker{}, Records: cib.Pacemaker{},
-				View: cluster.Pacemaker{}.View, Coverage: coverage, BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
-				Probe: cluster.NewPower(time.Now).Probe, Now: time.Now,
+				View: cluster.Pacemaker{}.View, Coverage: cluster.Pacemaker{}.Coverage,
+				BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
+				Probe:         cluster.NewPower(time.Now).Probe, Now: time.Now,
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
 			}
 			m.Nova, m.Directory, m.NovaErr = maintenanceNova(c)
@@ -75,7 +76,7 @@ func resolveMaintenanceName(c *cli.Context, name string) (string, error) {
 	if err == nil {
 		return host, nil
 	}
-	covered, _ := coverage(c.Context) // without it, the first error stands
+	covered, _ := cluster.Pacemaker{}.Coverage(c.Context) // without it, the first error stands
 	if node := hostname.NodeOf(slices.Sorted(maps.Keys(covered.Nodes)), name); node != "" {
 		return node, nil
 	}

@@ -88,9 +88,7 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	}
 	conn := connections{cfg, client, b}
 	d := daemon.Daemon{Config: cfg, StateDir: stateDir, Version: version, Nova: client, Metrics: registry,
-		Supervisor: conn.withMonitoring(conn.supervisorOptions(node, log))}
-	d.Supervisor.Verifications, d.Supervisor.VerificationCloud = b.records, client
-	d.Supervisor.AskMonitor, d.Supervisor.GuestCloud = conn.monitorAsker(), client
+		Supervisor: conn.supervisorOptions(node, log)}
 	if mirrored {
 		d.Mirror = new(conn.manualEvacuation())
 	}

@@ -26,7 +26,7 @@ func anySupervisorRuns(ctx context.Context) bool {
 // olderSupervisors returns a line for each supervisor that ignores some of the cluster's parameters because it is too
 // old.
 func olderSupervisors(ctx context.Context) []string {
-	versions, err := cluster.Versions(ctx)
+	versions, err := cluster.Pacemaker{}.Versions(ctx)
 	if err != nil {
 		return nil
 	}

@@ -155,6 +155,7 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 				log, records := logrus.NewEntry(logger), &cib.Memory{}
 				s := supervisor.New(supervisor.Options{
 					Settings: settings.Settings{Policy: evacuate.DefaultPolicy},
+					Without:  supervisor.Forecasting | supervisor.ProbingAddresses,
 					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
 				m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: log,

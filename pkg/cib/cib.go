@@ -37,6 +37,13 @@ type Records interface {
 	Subscribe(ctx context.Context, notify func(changed bool))
 }
 
+// Store holds the records, the maintenance windows and the verifications.
+type Store interface {
+	Records
+	Disarmings
+	Verifications
+}
+
 // Stored is a record as read from the store. It retains the raw value for compare-and-swap.
 type Stored struct {
 	record.Record

@@ -42,7 +42,7 @@ func ReportBoot(ctx context.Context, boot string, view View) (BootProgress, erro
 	if err != nil {
 		return NoSupervisorYet, err
 	}
-	versions, err := Versions(ctx)
+	versions, err := (Pacemaker{}).Versions(ctx)
 	if err != nil {
 		return NoSupervisorYet, err
 	}

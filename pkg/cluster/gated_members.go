@@ -14,12 +14,9 @@ const (
 	gatedMembersID   = cibconfig.RecordsSetID + "-" + gatedMembersName
 )
 
-// GatedMembers is the note in the cluster's configuration of the full members that have a gate. Unlike
+// GatedMembers returns the note in the cluster's configuration of the full members that have a gate. Unlike
 // GateVersionAttribute, it outlasts a blackout.
-type GatedMembers struct{}
-
-// Read returns the nodes in the note.
-func (GatedMembers) Read(ctx context.Context) ([]string, error) {
+func (Pacemaker) GatedMembers(ctx context.Context) ([]string, error) {
 	out, code, err := run(ctx, 0, "cibadmin", "--query", "--xpath",
 		"/cib/configuration/crm_config//nvpair[@id='"+gatedMembersID+"']")
 	if code == pacemaker.ExitNoSuch {
@@ -37,8 +34,8 @@ func (GatedMembers) Read(ctx context.Context) ([]string, error) {
 	return nil, err
 }
 
-// Write replaces the note.
-func (GatedMembers) Write(ctx context.Context, nodes []string) error {
+// NoteGatedMembers replaces the note.
+func (Pacemaker) NoteGatedMembers(ctx context.Context, nodes []string) error {
 	if len(nodes) == 0 {
 		return deleteElement(ctx, gatedMembersID)
 	}

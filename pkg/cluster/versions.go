@@ -43,7 +43,7 @@ func AnnounceRestartWatch(ctx context.Context, runs bool) error {
 
 // Versions returns the supervisors' versions by node. Commit 2cb2d71 and some later ones set only ClockAttribute,
 // and are all reported as 2cb2d71. be46dcd sets neither attribute and is omitted.
-func Versions(ctx context.Context) (map[string]string, error) {
+func (Pacemaker) Versions(ctx context.Context) (map[string]string, error) {
 	versions, err := VersionAttribute.Values(ctx)
 	if err != nil {
 		return nil, err

@@ -41,8 +41,8 @@ type Daemon struct {
 	Version string
 	Nova    *nova.Client
 	Metrics *metrics.Metrics
-	// Supervisor has the supervisor's connections. Run adds its settings and its observer. Power is nil if the
-	// records are in a file, and there is no cluster.
+	// Supervisor has the supervisor's connections. Run adds what belongs to this process: its metrics,
+	// its observer and its state directory.
 	Supervisor supervisor.Options
 	// Mirror, if not nil, makes the daemon maintain NovaEvacuate's node attribute `evacuate`. It records the hosts
 	// whose evacuation is requested through that attribute.
@@ -54,7 +54,7 @@ type Daemon struct {
 func (d Daemon) Run(ctx context.Context) error {
 	debug.SetMemoryLimit(memoryLimit)
 	options := d.Supervisor
-	node, log, inCluster := options.Owner, options.Log, options.Power != nil
+	node, log, inCluster := options.Owner, options.Log, options.Cluster != nil
 	presence, err := cluster.Announce(d.StateDir, cluster.SupervisorPresence)
 	if err != nil {
 		return err
@@ -73,15 +73,8 @@ func (d Daemon) Run(ctx context.Context) error {
 	defer events.flush()
 	events.Sinks = append(events.Sinks, d.Metrics.ObserveEvent)
 	options.Records = d.Metrics.CountWrites(options.Records)
-	options.Settings, options.Observer = d.Config.Supervisor, events
-	options.LoginRefused = d.Nova.LoginRefused
+	options.Observer = events
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
-	if inCluster {
-		options.Versions, options.Recovery = cluster.Versions, cluster.Recovery{Node: node}
-		options.GateVersions, options.GatedMembers = cluster.GateVersionAttribute.Values, cluster.GatedMembers{}
-		options.RestartWatches = cluster.RestartWatchAttribute.Values
-		options.Parking, options.Lists = cluster.Parking{}, cluster.Recovery{Node: node}
-	}
 	s = supervisor.New(options)
 	events.snapshots.supervisorState = s
 

@@ -37,9 +37,9 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 			write(event.Event{Time: time.Now().UTC(), Machine: d.Supervisor.Machine, Name: event.Lost, Lost: lost})
 		}),
 		systemd:   newOutputQueue(func(int64) {}), // the log has the lost events, too
-		snapshots: &snapshots{disarmed: d.Supervisor.Disarmings.Disarmed, quorum: d.Supervisor.Members.Quorum},
+		snapshots: &snapshots{disarmed: d.Supervisor.Records.Disarmed, quorum: d.Supervisor.Members.Quorum},
 	}
-	if d.Supervisor.Power != nil {
+	if d.Supervisor.Cluster != nil {
 		e.snapshots.asked = fence.QueryGracePeriods
 	}
 	e.announcer = &event.Announcer{Machine: d.Supervisor.Machine, Notify: e.notify}

@@ -18,11 +18,11 @@ import (
 func (m *Monitor) readBoots(ctx context.Context, hosts []host) {
 	var reported map[string]string
 	var answered map[string][]string
-	if m.Attribute != nil && m.Lists != nil && slices.ContainsFunc(hosts, host.mayHaveJustBooted) {
+	if m.Recovery != nil && slices.ContainsFunc(hosts, host.mayHaveJustBooted) {
 		reported, _ = m.Attribute(ctx, string(cluster.BootAttribute))
 	}
 	if len(reported) > 0 {
-		answered, _ = m.Lists.Published(ctx, cluster.AnsweredBoots)
+		answered, _ = m.Published(ctx, cluster.AnsweredBoots)
 	}
 	for _, h := range hosts {
 		h.boot = reported[h.name]
@@ -73,7 +73,7 @@ func (m *Monitor) answerGates(ctx context.Context) error {
 			answered = append(answered, h.boot)
 		}
 	}
-	return errors.Join(append(errs, m.Lists.Publish(ctx, cluster.AnsweredBoots, answered))...)
+	return errors.Join(append(errs, m.Publish(ctx, cluster.AnsweredBoots, answered))...)
 }
 
 // recordReportedBoot reports whether the boot now has a record, or needs none.

@@ -299,13 +299,9 @@ func (h host) outageStart() history.Time {
 
 // outageOf returns when the host's guests went off, if they did.
 func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
-	var uptime time.Duration
-	var err error
-	if m.Uptime != nil {
-		uptime, err = m.Uptime(ctx, h.novaName())
-	}
+	uptime, err := m.Nova.Uptime(ctx, h.novaName())
 	switch {
-	case m.Uptime == nil, nova.IsDenied(err), errors.Is(err, nova.ErrNotFound):
+	case nova.IsDenied(err), errors.Is(err, nova.ErrNotFound):
 		return outage{from: earliest(h.clock.Time(h.guests.unseenSince), h.outageStart()), to: h.clock.Time(h.guests.began)}, nil
 	case err != nil:
 		return outage{}, err

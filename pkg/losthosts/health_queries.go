@@ -14,9 +14,6 @@ import (
 
 // healthAttributes returns the sorted names of the attributes to watch.
 func (m *Monitor) healthAttributes() []string {
-	if m.Attribute == nil {
-		return nil
-	}
 	names := slices.AppendSeq(slices.Clone(m.Health.Attributes), maps.Keys(m.facts.Coverage.HealthAttributes))
 	slices.Sort(names)
 	return slices.Compact(names)
@@ -84,7 +81,7 @@ func (m *Monitor) forecast(ctx context.Context, h host) (veto, error) {
 	}
 	held, err := m.State.GuardWouldHold(ctx, h.novaName())
 	switch {
-	case err != nil, m.WhyNotMovable == nil:
+	case err != nil:
 		return vetoNoForecast, err
 	case held:
 		return vetoGuard, nil

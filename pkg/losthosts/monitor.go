@@ -60,6 +60,17 @@ type State interface {
 type Nova interface {
 	remaining.Nova
 	Hypervisor(ctx context.Context, host string) (nova.Hypervisor, error)
+	// Uptime returns for how long a host's machine has run.
+	Uptime(ctx context.Context, host string) (time.Duration, error)
+}
+
+// Cluster is the part of Pacemaker that a Monitor watches. Its lists have the answers to the gates that report a boot.
+type Cluster interface {
+	cluster.Lists
+	Fencings(ctx context.Context) ([]cluster.Fencing, error)
+	Coverage(ctx context.Context) (cluster.Coverage, error)
+	// Attribute returns the values of a transient node attribute, by node.
+	Attribute(ctx context.Context, name string) (map[string]string, error)
 }
 
 // Observer receives the named hosts, to report them to operators. Its methods must not block. Several hosts that share
@@ -80,24 +91,14 @@ type Observer interface {
 type Options struct {
 	State State
 	// Records must refuse to write without quorum.
-	Records cib.Records
-	// Disarmings is optional.
-	Disarmings cib.Disarmings
+	Records cib.Store
 	// Nova must pass each result of Services, whoever asked for it, to OnServices.
 	Nova Nova
-	// Uptime returns for how long a host's machine has run. If it is nil, only a gate proves a boot.
-	Uptime   func(ctx context.Context, host string) (time.Duration, error)
-	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
-	Coverage func(ctx context.Context) (cluster.Coverage, error)
-	// Attribute returns the values of a transient node attribute, by node. Optional: without it, no attribute is watched.
-	Attribute func(ctx context.Context, name string) (map[string]string, error)
-	Health    settings.Health
-	// WhyNotMovable returns why fencing a running host would lose an instance or a disk. If it is nil, no host is fenced
-	// for its health.
+	Cluster
+	Health settings.Health
+	// WhyNotMovable returns why fencing a running host would lose an instance or a disk.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
-	// Lists has the answers to the gates that report a boot. Optional; it needs Attribute.
-	Lists cluster.Lists
-	// Recovery is optional. Without it, hosts are only named.
+	// Recovery is nil in a survey, which only names hosts.
 	Recovery Recovery
 	// AbsenceTimeout is the parameter absence_timeout.
 	AbsenceTimeout time.Duration

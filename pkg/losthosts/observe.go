@@ -130,10 +130,7 @@ func (m *Monitor) readConfiguration(ctx context.Context, age freshness) error {
 		m.facts.HealthFencingSeenAt = m.Now()
 	}
 	m.facts.Coverage, m.coverageReadAt = coverage, m.Now()
-	if m.Disarmings == nil {
-		return nil
-	}
-	disarmed, err := m.Disarmings.Disarmed(ctx)
+	disarmed, err := m.Records.Disarmed(ctx)
 	if err == nil {
 		m.facts.Disarmed = disarmed
 		return nil

@@ -117,7 +117,7 @@ func (f Facts) hasSparedHosts() bool {
 // fencing depends on them, so an error leaves the last ones.
 func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 	wasJudged := func(h host) bool { return h.cover.SparesSilent && (len(h.fencings) > 0 || h.isSpared()) }
-	if m.Attribute == nil || !slices.ContainsFunc(hosts, wasJudged) {
+	if !slices.ContainsFunc(hosts, wasJudged) {
 		return
 	}
 	values, err := m.Attribute(ctx, string(silence.VerdictAttribute))

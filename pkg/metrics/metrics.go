@@ -101,10 +101,10 @@ func (m *Metrics) ObserveEvent(e event.Event) {
 }
 
 // CountWrites wraps a record store, and counts each write by its outcome.
-func (m *Metrics) CountWrites(to cib.Records) cib.Records { return countingStore{to, m} }
+func (m *Metrics) CountWrites(to cib.Store) cib.Store { return countingStore{to, m} }
 
 type countingStore struct {
-	cib.Records
+	cib.Store
 	m *Metrics
 }
 
@@ -122,15 +122,15 @@ func (c countingStore) count(err error) error {
 }
 
 func (c countingStore) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
-	stored, err := c.Records.Create(ctx, r)
+	stored, err := c.Store.Create(ctx, r)
 	return stored, c.count(err)
 }
 
 func (c countingStore) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
-	stored, err := c.Records.Replace(ctx, old, r)
+	stored, err := c.Store.Replace(ctx, old, r)
 	return stored, c.count(err)
 }
 
 func (c countingStore) Delete(ctx context.Context, old cib.Stored) error {
-	return c.count(c.Records.Delete(ctx, old))
+	return c.count(c.Store.Delete(ctx, old))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 // client implements the Nova interfaces of supervisors and reports on the simulated cloud.
@@ -15,7 +16,11 @@ type client struct {
 	*cloud
 	from    *process
 	latency time.Duration // of each request
+	// GuestNova is nil: a rehearsal has none of the duties that use it.
+	supervisor.GuestNova
 }
+
+func (client) LoginRefused() error { return nil }
 
 // call runs a request after the client's latency. It fails if the calling controller is dead.
 func call[T any](c client, request func() (T, error)) (T, error) {

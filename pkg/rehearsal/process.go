@@ -35,19 +35,19 @@ func ifAlive[T any](p *process, request func() (T, error)) (answer T, err error)
 
 // store wraps the records, and rejects the writes of a killed process.
 type store struct {
-	cib.Records
+	cib.Store
 	p *process
 }
 
 func (s store) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
-	return ifAlive(s.p, func() (cib.Stored, error) { return s.Records.Create(ctx, r) })
+	return ifAlive(s.p, func() (cib.Stored, error) { return s.Store.Create(ctx, r) })
 }
 
 func (s store) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
-	return ifAlive(s.p, func() (cib.Stored, error) { return s.Records.Replace(ctx, old, r) })
+	return ifAlive(s.p, func() (cib.Stored, error) { return s.Store.Replace(ctx, old, r) })
 }
 
 func (s store) Delete(ctx context.Context, old cib.Stored) error {
-	_, err := ifAlive(s.p, func() (any, error) { return nil, s.Records.Delete(ctx, old) })
+	_, err := ifAlive(s.p, func() (any, error) { return nil, s.Store.Delete(ctx, old) })
 	return err
 }

@@ -137,7 +137,8 @@ func (s *simulation) process(node string) *process {
 	p.Supervisor = supervisor.New(supervisor.Options{
 		Settings: s.Settings, Owner: node, Machine: node,
 		Records: store{&s.records, p}, Members: s,
-		Nova:     client{s.cloud, p, s.Latency},
+		Nova:     client{cloud: s.cloud, from: p, latency: s.Latency},
+		Without:  supervisor.Verifying | supervisor.Forecasting | supervisor.ProbingAddresses,
 		Observer: s.observer, Now: s.now, Log: logrus.NewEntry(silent),
 	})
 	return p

@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -364,7 +363,7 @@ func TestFailedStartsLeaveTheOtherGuestsForLater(t *testing.T) {
 func TestGuestsThatCannotStartHoldUpNoOthers(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		options := s.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			tiers, err := rules.ParseTiers("1 tag:database")
 			s.must(err)

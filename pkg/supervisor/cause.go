@@ -15,8 +15,8 @@ import (
 // awaitCause writes the cause of the fencing into a record that lacks it, and retries until the claim ends. It returns
 // false if the host was late: the record is then held, and the watch decides whether the host is powered on.
 func (e *evacuator) awaitCause() bool {
-	if e.s.WhyFenced == nil || e.claimed.HasCause() || e.claimed.Request != "" { // neither request moves an intact instance
-		return true
+	if !e.s.does(JudgingCauses) || e.claimed.HasCause() || e.claimed.Request != "" {
+		return true // neither request moves an intact instance
 	}
 	for range loop.Every(e.ctx, time.Second, loop.Immediately) {
 		err := e.writeCause()
@@ -35,7 +35,7 @@ func (e *evacuator) awaitCause() bool {
 }
 
 func (e *evacuator) writeCause() error {
-	cause, err := e.s.WhyFenced(e.ctx, e.node())
+	cause, err := e.s.Cluster.WhyFenced(e.ctx, e.node())
 	if err != nil {
 		return err
 	}

@@ -80,7 +80,7 @@ func newSite(t *testing.T, test func(s *site), configure ...func(*novasim.Config
 			config.Nodes = maps.Clone(config.Nodes)
 			return config, nil
 		}
-		w.options = func(o *supervisor.Options) { o.Nova, o.Uptime, o.Machine = countingNova{o.Nova, s}, s.uptime, o.Owner }
+		w.options = func(o *fakes) { o.Nova, o.Uptime, o.Machine = countingNova{o.Nova, s}, s.uptime, o.Owner }
 		test(s)
 	}, configure...)
 }
@@ -438,10 +438,11 @@ func TestSurvey(t *testing.T) {
 		s.reboot("compute-1", time.Minute)
 		s.shutDown("compute-2")
 		time.Sleep(2 * time.Minute)
-		account, err := supervisor.Survey(s.Context(), supervisor.Options{
-			Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Power: s.fakePower, Uptime: s.uptime,
-			Fencings: func(context.Context) ([]cluster.Fencing, error) { return nil, nil }, Coverage: s.coverage, Now: time.Now,
-		})
+		account, err := supervisor.Survey(s.Context(), fakes{
+			Options: supervisor.Options{Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Now: time.Now},
+			Power:   s.fakePower, Uptime: s.uptime, Coverage: s.coverage,
+			Fencings: func(context.Context) ([]cluster.Fencing, error) { return nil, nil },
+		}.options())
 		s.must(err)
 		want := []string{"compute-1 unfenced rebooted", "compute-2 unprotected lost"}
 		if got := entries(account.Named); !slices.Equal(got, want) || account.Census.Protected != 1 || s.records.Writes() > 0 {

@@ -1,13 +1,17 @@
 package supervisor
 
-import "context"
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+)
 
 // hasRestartWatch runs QueryRestartWatch. Without an answer an operator is asked. So is one beside an older supervisor,
 // whose writes would keep withdrawing the request.
 func (s *Supervisor) hasRestartWatch(ctx context.Context, node string) bool {
-	if s.RestartWatches == nil {
+	if !s.isClusterDaemon() {
 		return false
 	}
-	watches, err := s.RestartWatches(ctx)
+	watches, err := s.Cluster.Attribute(ctx, string(cluster.RestartWatchAttribute))
 	return err == nil && watches[node] != "" && s.versionsAgree(ctx)
 }

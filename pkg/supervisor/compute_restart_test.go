@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -37,10 +36,10 @@ func (w *world) needStarts(starts int) {
 }
 
 func TestAHostIsAskedToRestartItsNovaCompute(t *testing.T) {
-	olderPeer := func(o *supervisor.Options) {
+	olderPeer := func(o *fakes) {
 		o.Versions = func(context.Context) (map[string]string, error) { return map[string]string{o.Owner: "new"}, nil }
 	}
-	noAnswer := func(o *supervisor.Options) {
+	noAnswer := func(o *fakes) {
 		o.RestartWatches = func(context.Context) (map[string]string, error) { return nil, errors.New("timeout") }
 	}
 	for _, c := range []struct {
@@ -49,7 +48,7 @@ func TestAHostIsAskedToRestartItsNovaCompute(t *testing.T) {
 		executes bool
 		// stopping is how long nova-compute keeps running after SIGTERM.
 		stopping time.Duration
-		change   func(*supervisor.Options)
+		change   func(*fakes)
 		requests int
 		pages    bool
 	}{
@@ -63,7 +62,7 @@ func TestAHostIsAskedToRestartItsNovaCompute(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulateWithPower(t, 0, func(w *world, _ *fakePower) {
-				w.options = func(o *supervisor.Options) {
+				w.options = func(o *fakes) {
 					o.RestartWatches = func(context.Context) (map[string]string, error) {
 						return map[string]string{"compute-1": "yes"}, nil
 					}

@@ -39,10 +39,8 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 			c.unrecorded[node] = since
 		}
 	}
-	if w.s.Disarmings != nil {
-		if c.disarmed, err = w.s.Disarmings.Disarmed(ctx); err != nil {
-			return err
-		}
+	if c.disarmed, err = w.s.role.disarmed(ctx); err != nil {
+		return err
 	}
 	for _, d := range c.disarmed {
 		key := [2]string{d.Host, d.Encode()}
@@ -69,7 +67,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 		}
 		w.s.Log.Infof("maintenance has ended: %s (%s)", d.Host, d.Reason)
 		w.configuration.reads = -1
-		if err := w.s.Disarmings.Arm(ctx, d); err != nil {
+		if err := w.s.Records.Arm(ctx, d); err != nil {
 			return err
 		}
 	}

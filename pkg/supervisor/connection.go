@@ -61,7 +61,7 @@ func (w *watch) unban(ctx context.Context, nodes []string) error {
 		if !w.mayBeRefenced(records, node) {
 			w.s.Log.WithField("host", node).Info("pacemaker_remote on the host is reachable: the cluster may connect to it")
 			w.configuration.reads = -1
-			errs = append(errs, w.s.Power.UnbanRemote(ctx, node))
+			errs = append(errs, w.s.Cluster.UnbanRemote(ctx, node))
 		}
 	}
 	return errors.Join(errs...)
@@ -100,7 +100,7 @@ func (w *watch) connection(ctx context.Context, r cib.Stored, outcome cluster.Pr
 			return err
 		}
 		w.configuration.reads = -1
-		return w.s.Power.BanRemote(ctx, r.NodeName())
+		return w.s.Cluster.BanRemote(ctx, r.NodeName())
 	}
 	return nil
 }

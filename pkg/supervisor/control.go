@@ -45,10 +45,7 @@ func (s *Supervisor) Healthy() error {
 // Degraded returns why the supervisor cannot evacuate although its loop runs, or "" if it can. The only such cause is
 // that Keystone refuses the login; an older token may still work for a while. A restart would not help.
 func (s *Supervisor) Degraded() string {
-	if s.LoginRefused == nil {
-		return ""
-	}
-	if err := s.LoginRefused(); err != nil {
+	if err := s.Nova.LoginRefused(); err != nil {
 		return err.Error()
 	}
 	return ""

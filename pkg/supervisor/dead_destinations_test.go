@@ -98,7 +98,7 @@ func TestLeftoverGuestsAreNamedUntilTheyAreRebuilt(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		restore()
-		w.options = func(o *supervisor.Options) {
+		w.options = func(o *fakes) {
 			o.Nova = checkedNova{o.Nova, func(id string) {
 				if text := w.record().Status.String(); strings.Contains(text, "virsh destroy") && strings.Contains(text, id) {
 					w.Errorf("%s is sent while the record says: %s", id, text)

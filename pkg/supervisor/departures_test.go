@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -272,7 +271,7 @@ func TestNothingMovesUntilTheCauseIsKnown(t *testing.T) {
 	newRecoveringSite(t, func(s *recoveringSite) {
 		var answers atomic.Bool
 		options := s.options
-		s.oldHook, s.options = true, func(o *supervisor.Options) {
+		s.oldHook, s.options = true, func(o *fakes) {
 			options(o)
 			o.WhyFenced = func(context.Context, string) (record.Cause, error) {
 				if !answers.Load() {

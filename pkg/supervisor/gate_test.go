@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -22,7 +21,7 @@ func bootsEarly(t *testing.T, instances int, first, later string, test func(w *w
 		w.refence, h.computeAtPowerOn = false, "held"
 		var version atomic.Pointer[string]
 		version.Store(&first)
-		w.options = func(o *supervisor.Options) {
+		w.options = func(o *fakes) {
 			o.GateVersions = func(context.Context) (map[string]string, error) {
 				if *version.Load() == "" {
 					return nil, nil

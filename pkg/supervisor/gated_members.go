@@ -9,12 +9,6 @@ import (
 // This file keeps the note of the full members that have a gate. After a blackout, nothing else tells that of a machine
 // that is off.
 
-// GatedMembers stores the note. cluster.GatedMembers implements it.
-type GatedMembers interface {
-	Read(ctx context.Context) ([]string, error)
-	Write(ctx context.Context, nodes []string) error
-}
-
 // maxMissedAnnouncements is for how many polls a member in service stays in the note without announcing its gate. After
 // a restart of Pacemaker, the next announcement takes about as long as one interval between polls.
 const maxMissedAnnouncements = 2
@@ -38,7 +32,7 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	if len(gated) == 0 && n.wasEmpty {
 		return nil
 	}
-	noted, err := n.s.GatedMembers.Read(ctx)
+	noted, err := n.s.Cluster.GatedMembers(ctx)
 	if err != nil {
 		return err
 	}
@@ -62,14 +56,14 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	if err := n.s.ensureQuorum(ctx); err != nil {
 		return err
 	}
-	return n.s.GatedMembers.Write(ctx, gated)
+	return n.s.Cluster.NoteGatedMembers(ctx, gated)
 }
 
 // isGatedMember runs QueryGatedMember.
 func (s *Supervisor) isGatedMember(ctx context.Context, node string) (bool, error) {
-	if s.GatedMembers == nil {
+	if !s.does(NotingGates) {
 		return false, nil
 	}
-	noted, err := s.GatedMembers.Read(ctx)
+	noted, err := s.Cluster.GatedMembers(ctx)
 	return slices.Contains(noted, node), err
 }

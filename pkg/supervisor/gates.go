@@ -42,7 +42,7 @@ func (s *Supervisor) observeGates(ctx context.Context) {
 			continue
 		}
 		seen := seenGate{gateClosed, s.Now()}
-		gate, err := s.Power.Gate(ctx, r.NodeName())
+		gate, err := s.Cluster.Gate(ctx, r.NodeName())
 		if err != nil || !gateKeeps(r.Record, gate) {
 			continue
 		}

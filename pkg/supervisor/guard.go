@@ -54,9 +54,7 @@ func (g guardResult) blockerFor(r record.Record, host string) blocker {
 func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 	var g guardResult
 	group, ctx := errgroup.WithContext(ctx)
-	if s.Disarmings != nil {
-		group.Go(func() (err error) { g.disarmed, err = s.Disarmings.Disarmed(ctx); return err })
-	}
+	group.Go(func() (err error) { g.disarmed, err = s.role.disarmed(ctx); return err })
 	var missing blocker
 	var missingErr error // counts only if nothing else blocks
 	group.Go(func() error { missing, missingErr = s.servicesBlocker(ctx); return nil })

@@ -13,13 +13,9 @@ import (
 
 // This file connects a supervisor to the guests.Watcher, which asks the hosts' instance monitors.
 
-// newGuestWatcher returns nil unless instance_monitor is set, and the supervisor has a cluster.
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
-	if !s.InstanceMonitor || s.AskMonitor == nil || s.monitor == nil {
-		return nil
-	}
 	return guests.New(guests.Options{
-		State: sharedState{s}, Ask: s.AskMonitor, Nova: s.GuestCloud, Rules: s.Policy.Rules.Restarts,
+		State: sharedState{s}, Ask: s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
 		Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }

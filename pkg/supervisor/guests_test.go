@@ -14,16 +14,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // withMonitors gives the supervisors instance monitors, and restarts all instances. On frozen hosts, libvirt hangs.
 func (s *site) withMonitors(frozen ...string) {
 	options := s.options
-	s.options = func(o *supervisor.Options) {
+	s.options = func(o *fakes) {
 		options(o)
-		o.InstanceMonitor, o.GuestCloud = true, novasim.Direct{Cloud: s.cloud, By: o.Owner}
+		o.InstanceMonitor, o.Nova = true, novasim.Direct{Cloud: s.cloud, By: o.Owner}
 		o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
 		o.AskMonitor = func(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
 			if slices.Contains(frozen, h.Node) {

@@ -13,7 +13,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -35,7 +34,7 @@ func newHealthSite(t *testing.T, test func(s *healthSite), configure ...func(*no
 		s.report("storage", "1", computes...)
 		s.config.Probed = map[string]map[string]bool{"storage": {"compute-1": true, "compute-2": true, "compute-3": true}}
 		options := s.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			s.addHealth(o)
 		}
@@ -43,7 +42,7 @@ func newHealthSite(t *testing.T, test func(s *healthSite), configure ...func(*no
 	}, configure...)
 }
 
-func (s *healthSite) addHealth(o *supervisor.Options) {
+func (s *healthSite) addHealth(o *fakes) {
 	o.Health = s.health
 	o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "", nil }
 	o.Attribute = func(_ context.Context, name string) (map[string]string, error) {
@@ -252,15 +251,15 @@ func TestAnUnhealthyHostIsRecovered(t *testing.T) {
 }
 
 func TestWhatKeepsAnUnhealthyHostFromBeingFenced(t *testing.T) {
-	for want, change := range map[string]func(o *supervisor.Options){
-		"because it would lose a disk": func(o *supervisor.Options) {
+	for want, change := range map[string]func(o *fakes){
+		"because it would lose a disk": func(o *fakes) {
 			o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "it would lose a disk", nil }
 		},
-		"could not be determined": func(o *supervisor.Options) {
+		"could not be determined": func(o *fakes) {
 			o.WhyNotMovable = func(context.Context, string, []string) (string, error) { return "", nova.ErrNotSent }
 		},
-		"its evacuation would be held": func(o *supervisor.Options) { o.Guard.Share = 25 },
-		"different versions": func(o *supervisor.Options) {
+		"its evacuation would be held": func(o *fakes) { o.Guard.Share = 25 },
+		"different versions": func(o *fakes) {
 			o.Versions = func(context.Context) (map[string]string, error) {
 				return map[string]string{"ctl1": "0.4.0", "ctl2": "0.3.1", "ctl3": "0.4.0"}, nil
 			}
@@ -270,7 +269,7 @@ func TestWhatKeepsAnUnhealthyHostFromBeingFenced(t *testing.T) {
 			newHealthSite(t, func(s *healthSite) {
 				s.health.FenceAfter = 5 * time.Minute
 				options := s.options
-				s.options = func(o *supervisor.Options) { options(o); change(o) }
+				s.options = func(o *fakes) { options(o); change(o) }
 				s.supervise()
 				s.report("storage", "0", "compute-1")
 				time.Sleep(12 * time.Minute)

@@ -41,7 +41,7 @@ func (e *evacuator) watchAddress(ctx context.Context, host string, probed chan<-
 // address returns the address of a host's hypervisor, or "" if there is none to probe. It retries while Nova fails:
 // an unanswered query is no sign that the host is off.
 func (e *evacuator) address(ctx context.Context, host string) string {
-	if e.s.Probe == nil {
+	if !e.s.does(ProbingAddresses) {
 		return ""
 	}
 	for {

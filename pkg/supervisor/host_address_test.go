@@ -35,7 +35,7 @@ func withRecordsFile(t *testing.T, n int, test func(w *world, hypervisorFails *a
 	t.Helper()
 	simulate(t, n, func(w *world) {
 		fails := new(atomic.Pointer[nova.Error])
-		w.options = func(o *supervisor.Options) {
+		w.options = func(o *fakes) {
 			o.Nova = addressedNova{o.Nova, fails}
 			o.Probe = func(_ context.Context, address string) cluster.ProbeResult {
 				for _, h := range w.cloud.State().Hosts {

@@ -212,7 +212,7 @@ func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
 	node := r.NodeName()
 	round.on = round.result.On() || e.s.memberOnline(ctx, node)
 	if round.gateQueried = round.on || r.Power != record.PowerOff; round.gateQueried {
-		gate, err := e.s.Power.Gate(ctx, node)
+		gate, err := e.s.Cluster.Gate(ctx, node)
 		if err != nil {
 			return
 		}

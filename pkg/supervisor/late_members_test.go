@@ -12,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -44,7 +43,7 @@ func newMemberSite(t *testing.T, test func(s *memberSite)) {
 	t.Helper()
 	newRecoveringSite(t, func(plain *recoveringSite) {
 		s, options := &memberSite{recoveringSite: plain, noted: []string{"compute-1"}}, plain.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			o.Nova.(mortalNova).p.isolate(s.novaIsDown)
 			options(o)
 			o.GatedMembers = s

@@ -10,13 +10,14 @@ import (
 // This file keeps instances off the hosts in 'nova-evac maintenance'.
 
 func (s *Supervisor) newDisabler() *parking.Disabler {
-	if s.keeper == nil || s.Roster == nil {
-		return nil
-	}
 	return parking.NewDisabler(parking.DisablerOptions{
-		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.Roster, Directory: s.cloud, EnsureQuorum: s.ensureQuorum,
-		Now: s.Now, Log: s.Log,
+		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.readRoster, Directory: s.cloud,
+		EnsureQuorum: s.ensureQuorum, Now: s.Now, Log: s.Log,
 	})
+}
+
+func (s *Supervisor) readRoster(ctx context.Context) (parking.Roster, error) {
+	return parking.ReadRoster(ctx, s.Records, s.Cluster.Coverage)
 }
 
 // lastRoster returns the roster of a few seconds ago, whatever the state of Nova. It is empty if this supervisor
@@ -31,9 +32,9 @@ func (s *Supervisor) lastRoster() parking.Roster {
 // readMaintenance returns those of services whose hosts are in maintenance now, by host. It precedes each request that
 // enables a host.
 func (s *Supervisor) readMaintenance(ctx context.Context, services []nova.Service) (map[string]nova.Service, error) {
-	if s.Roster == nil {
+	if !s.does(Disabling) {
 		return nil, nil
 	}
-	roster, err := s.Roster(ctx)
+	roster, err := s.readRoster(ctx)
 	return roster.InMaintenance(s.cloud(services)), err
 }

@@ -10,10 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -31,12 +29,10 @@ func newMaintainedSite(t *testing.T, test func(s *recoveringSite), configure ...
 	t.Helper()
 	newRecoveringSite(t, func(s *recoveringSite) {
 		options := s.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			o.Parking = idleParking{}
-			o.Roster = func(ctx context.Context) (parking.Roster, error) {
-				return parking.ReadRoster(ctx, s.records, s.coverage)
-			}
+			o.disables = true
 		}
 		test(s)
 	}, configure...)
@@ -156,7 +152,7 @@ func TestTheReserveSkipsAHostInMaintenance(t *testing.T) {
 			s.must(s.cloud.SetService(host, nova.Disabled(nova.ReserveReason)))
 		}
 		options := s.options
-		s.options = func(o *supervisor.Options) { options(o); o.Reserve, o.Guard.Share = "spare", 0 }
+		s.options = func(o *fakes) { options(o); o.Reserve, o.Guard.Share = "spare", 0 }
 		s.setMaintenance("compute-2", true)
 		s.supervise()
 		s.must(s.fakePower.fenceHost("compute-1"))

@@ -7,11 +7,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// A supervisor runs as a daemon or in an operator's shell, and either in a cluster or on a records file. New chooses a
+// A supervisor runs as a daemon or in an operator's shell, and either in a cluster or on a records file. wire chooses a
 // role and a backend, and no other code asks which.
 
 // task is a loop that runs until ctx ends.
@@ -27,8 +26,8 @@ type role interface {
 	// outlastsBoots reports whether it will still run when a host that is off has booted.
 	outlastsBoots() bool
 
-	// newMonitor may return nil.
-	newMonitor() *losthosts.Monitor
+	// disarmed returns the windows that bind the supervisor. None binds the command of an operator.
+	disarmed(ctx context.Context) ([]record.Disarmed, error)
 	tasks() []task
 	// bannedRemotes returns the nodes whose bans the watch has to check.
 	bannedRemotes(ctx context.Context) ([]string, error)
@@ -46,6 +45,10 @@ func (daemon) returnsToService(record.Record) bool { return true }
 func (daemon) takesTurns() bool                    { return true }
 func (daemon) outlastsBoots() bool                 { return true }
 func (daemon) finish(context.Context)              {}
+
+func (s daemon) disarmed(ctx context.Context) ([]record.Disarmed, error) {
+	return s.Records.Disarmed(ctx)
+}
 
 func (s daemon) tasks() []task {
 	if s.Reserve == "" {
@@ -80,7 +83,7 @@ func (s shell) handles(r record.Record) bool                         { return s.
 func (s shell) returnsToService(r record.Record) bool                { return r.Request != "" && s.Only(r) }
 func (shell) takesTurns() bool                                       { return false }
 func (shell) outlastsBoots() bool                                    { return false }
-func (shell) newMonitor() *losthosts.Monitor                         { return nil }
+func (shell) disarmed(context.Context) ([]record.Disarmed, error)    { return nil, nil }
 func (shell) tasks() []task                                          { return nil }
 func (shell) bannedRemotes(context.Context) ([]string, error)        { return nil, nil }
 func (s shell) tidyUp(context.Context, *watch) ([]cib.Stored, error) { return s.cache.all(), nil }
@@ -88,7 +91,7 @@ func (s shell) finish(ctx context.Context)                           { s.markLas
 
 // backend is what differs between a cluster and a records file. Only a cluster knows the machines, and switches them.
 type backend interface {
-	// hasPower reports whether Options.Power is set.
+	// hasPower reports whether Options.Cluster is set.
 	hasPower() bool
 	tasks() []task
 	bannedRemotes(ctx context.Context) ([]string, error)
@@ -110,7 +113,7 @@ func (inCluster) hasPower() bool  { return true }
 func (s inCluster) tasks() []task { return []task{s.watchDestinations} }
 
 func (s inCluster) bannedRemotes(ctx context.Context) ([]string, error) {
-	return s.Power.BannedRemotes(ctx)
+	return s.Cluster.BannedRemotes(ctx)
 }
 
 func (inCluster) watchNode(ctx context.Context, e *evacuator, probed chan struct{}) {
@@ -150,13 +153,5 @@ func (s onFile) takeWriteTurn(written time.Time) bool {
 	return s.Now().Sub(written) >= time.Duration(s.claims.count())*fileWriteShare
 }
 
-// chooseMode sets the role and the backend that the options call for.
-func (s *Supervisor) chooseMode() {
-	s.role, s.backend = daemon{s}, inCluster{s}
-	if s.Only != nil {
-		s.role = shell{s}
-	}
-	if s.Power == nil {
-		s.backend = onFile{s}
-	}
-}
+// isClusterDaemon reports whether the supervisor is one of those that a cluster runs.
+func (s *Supervisor) isClusterDaemon() bool { return s.role.takesTurns() && s.backend.hasPower() }

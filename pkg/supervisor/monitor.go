@@ -13,26 +13,23 @@ import (
 // This file connects a supervisor to the losthosts.Monitor, which accounts for the hosts that have no record, and to
 // the parking.Keeper.
 
-// newMonitor returns nil if the supervisor has no cluster.
-func (s daemon) newMonitor() *losthosts.Monitor {
-	if s.Fencings == nil || s.Coverage == nil || !s.backend.hasPower() {
-		return nil
+func (s *Supervisor) newMonitor() *losthosts.Monitor {
+	o := losthosts.Options{
+		State: sharedState{s}, Records: s.Records, Nova: s.Nova, Cluster: s.Cluster, Health: s.Health,
+		WhyNotMovable: s.WhyNotMovable, AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer,
+		Machine: s.Machine, Now: s.Now, Log: s.Log,
 	}
-	return losthosts.New(losthosts.Options{
-		State: sharedState{s.Supervisor}, Records: s.Records, Disarmings: s.Disarmings, Nova: s.Nova, Uptime: s.Uptime,
-		Fencings: s.Fencings, Coverage: s.Coverage, Recovery: s.Recovery, Lists: s.Lists,
-		Attribute: s.Attribute, Health: s.Health, WhyNotMovable: s.WhyNotMovable,
-		AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer, Machine: s.Machine, Now: s.Now, Log: s.Log,
-	})
+	if s.does(Recovering) {
+		o.Recovery = s.Cluster
+	}
+	return losthosts.New(o)
 }
 
 func (s *Supervisor) newKeeper() *parking.Keeper {
-	if s.monitor == nil || s.Parking == nil {
-		return nil
-	}
 	return parking.NewKeeper(parking.Options{
-		State: sharedState{s}, Cluster: s.Parking, Disarmings: s.Disarmings, Coverage: s.Coverage, Fencings: s.Fencings,
-		Lists: s.Lists, AnnouncesDepartures: s.installedGates.announcesDepartures, Now: s.Now, Log: s.Log,
+		State: sharedState{s}, Cluster: s.Cluster, Disarmings: s.Records, Coverage: s.Cluster.Coverage,
+		Fencings: s.Cluster.Fencings, Lists: s.Cluster, AnnouncesDepartures: s.installedGates.announcesDepartures,
+		Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -96,6 +93,7 @@ func (s *Supervisor) currentCensus(ctx context.Context) *status.Census {
 // Survey accounts for all compute hosts once, as a running supervisor would without its earlier observations. It
 // changes nothing.
 func Survey(ctx context.Context, o Options) (losthosts.Account, error) {
+	o.Without |= Recovering | Parking
 	s := New(o)
 	defer s.queries.Wait()
 	defer s.cancelQueries()

@@ -44,7 +44,7 @@ func (s *Supervisor) noBootBlocker(ctx context.Context, r record.Record, host st
 func (c *claim) fenceAgain() {
 	fenced, err := c.stored().Record, c.s.CheckQuorum()
 	if err == nil {
-		_, err = Fence(c.ctx, c.s.Power, c.s.viewNow, fenced.NodeName())
+		_, err = Fence(c.ctx, c.s.Cluster, c.s.viewNow, fenced.NodeName())
 	}
 	c.cancel(nil) // from here on the main loop does not restore the record
 	c.release(anyGeneration, func(r *record.Record) {

@@ -124,7 +124,7 @@ func (n refusingPlacement) CheckPlacement(ctx context.Context) error {
 
 func TestAnOutageOfPlacementIsNoLackOfCapacity(t *testing.T) {
 	simulateNoBoot(t, 3, func(w *world, h *fakePower) {
-		w.options = func(o *supervisor.Options) { o.Nova = refusingPlacement{o.Nova} }
+		w.options = func(o *fakes) { o.Nova = refusingPlacement{o.Nova} }
 		w.cloud.SetOutage(novasim.Outage{Placement: true})
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))
@@ -318,7 +318,7 @@ func TestWhatKeepsAHostThatDoesNotBootFromBeingFenced(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			versions := func(w *world) {
-				w.options = func(o *supervisor.Options) {
+				w.options = func(o *fakes) {
 					o.Versions = func(context.Context) (v map[string]string, _ error) {
 						w.fakePower.set(func() {
 							v = map[string]string{"ctl1": "0.3.0", "ctl2": map[bool]string{true: "0.2.0", false: "0.3.0"}[older]}

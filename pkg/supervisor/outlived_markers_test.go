@@ -215,7 +215,7 @@ func TestAFencingKeepsItsMarkerWhileAnOldOneIsRemoved(t *testing.T) {
 						return &nova.Error{Op: "unmark", Kind: nova.ErrUnknownOutcome}
 					}
 				}
-				w.options = func(o *supervisor.Options) { o.Nova = unmarkingNova{o.Nova, unmark} }
+				w.options = func(o *fakes) { o.Nova = unmarkingNova{o.Nova, unmark} }
 				w.start("ctl1")
 				w.changeService(nova.Disabled(noted(repairReason, record.NovaMarker{Gen: 1, Node: "ctl3"})))
 				r := w.awaitEvacuated(3)

@@ -70,7 +70,7 @@ var serverError = nova.Error{Kind: nova.ErrAnswered, Code: http.StatusInternalSe
 
 func (w *world) withFault(request string, err nova.Error, lasts time.Duration) *novaFault {
 	f := &novaFault{request: request, err: err, lasts: lasts}
-	w.options = func(o *supervisor.Options) { o.Nova = failingNova{o.Nova, f} }
+	w.options = func(o *fakes) { o.Nova = failingNova{o.Nova, f} }
 	return f
 }
 

@@ -17,7 +17,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -1250,7 +1249,7 @@ func TestAnInterruptedReturnCallsNoOperator(t *testing.T) {
 
 // contestedRecords fails the first claim of a host that is recorded as on, as if another supervisor had just written.
 type contestedRecords struct {
-	cib.Records
+	cib.Store
 	contested atomic.Bool
 }
 
@@ -1258,12 +1257,12 @@ func (c *contestedRecords) Replace(ctx context.Context, old cib.Stored, r record
 	if old.Owner == "" && r.Owner != "" && r.Power == record.PowerOn && c.contested.CompareAndSwap(false, true) {
 		return cib.Stored{}, cib.ErrConflict
 	}
-	return c.Records.Replace(ctx, old, r)
+	return c.Store.Replace(ctx, old, r)
 }
 
 func TestAFailedClaimDoesNotUseUpTheSecondPowerOn(t *testing.T) {
 	simulateWithPower(t, 5, func(w *world, h *fakePower) {
-		w.options = func(o *supervisor.Options) { o.Records = &contestedRecords{Records: o.Records} }
+		w.options = func(o *fakes) { o.Records = &contestedRecords{Store: o.Records} }
 		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))

@@ -139,11 +139,11 @@ func (s inCluster) startProbes(ctx context.Context, r record.Record) <-chan prob
 // probe checks whether a node's machine is on, at the address that the cluster has for it. If the cluster has none, or
 // a name that does not resolve, probe falls back to the hypervisor's address in Nova, unless host is empty.
 func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.ProbeResult, error) {
-	outcome, err := s.Power.Probe(ctx, node)
+	outcome, err := s.Cluster.Probe(ctx, node)
 	if errors.Is(err, cluster.ErrUnresolved) {
 		err = nil
 	}
-	if err != nil || outcome != cluster.NotProbed || s.Probe == nil || host == "" {
+	if err != nil || outcome != cluster.NotProbed || !s.does(ProbingAddresses) || host == "" {
 		return outcome, err
 	}
 	h, err := s.Nova.Hypervisor(ctx, host)

@@ -104,7 +104,7 @@ func (s *Supervisor) gateStaysClosed(ctx context.Context, r record.Record) bool 
 	// An evacuation in a shell may end with the release.
 	_, inShell := record.OwnerNode(now.Owner)
 	releasing := inShell || now.Owner != "" && !now.Unfinished()
-	gate, err := s.Power.Gate(ctx, r.NodeName())
+	gate, err := s.Cluster.Gate(ctx, r.NodeName())
 	return err == nil && gate == cluster.GateHolds && now.HoldsGate() && !releasing
 }
 
@@ -158,7 +158,7 @@ func (s *Supervisor) isComputeStopped(ctx context.Context, r record.Record) bool
 		return false
 	}
 	if r.Power == record.PowerOn {
-		gate, err := s.Power.Gate(ctx, node)
+		gate, err := s.Cluster.Gate(ctx, node)
 		return err == nil && gateKeeps(r, gate)
 	}
 	if !s.probes.isOff(node, s.Now()) {

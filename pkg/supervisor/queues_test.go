@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -45,7 +44,7 @@ func (b *loggingBroker) purges() []time.Time {
 // withBroker gives the supervisors access to the broker.
 func (w *world) withBroker() *loggingBroker {
 	b := &loggingBroker{w: w}
-	w.options = func(o *supervisor.Options) { o.Broker = b }
+	w.options = func(o *fakes) { o.Broker = b }
 	return b
 }
 
@@ -243,7 +242,7 @@ func TestOneSupervisorPurges(t *testing.T) {
 				var brokers []*loggingBroker
 				for n, node := range []string{"ctl1", "ctl2", "ctl3"} {
 					if brokers = append(brokers, w.withBroker()); n == 0 && c.isCutOff {
-						w.options = func(o *supervisor.Options) { o.Broker = unreachableBroker{} }
+						w.options = func(o *fakes) { o.Broker = unreachableBroker{} }
 					}
 					w.start(node)
 				}
@@ -402,7 +401,7 @@ func TestNoPurgeOutlastsTheRelease(t *testing.T) {
 			w.start("ctl1")
 			w.must(h.fenceHost("compute-1"))
 			w.awaitRecord("evacuated", isFinished)
-			w.options = func(o *supervisor.Options) { o.Broker = slowBroker{w.cloud} }
+			w.options = func(o *fakes) { o.Broker = slowBroker{w.cloud} }
 			w.start("ctl2")
 			time.Sleep(delay)
 			w.bootBehindGate("compute-1")
@@ -555,7 +554,7 @@ func TestQueuedRebuildIsRetried(t *testing.T) {
 			simulateWithPower(t, 1, func(w *world, h *fakePower) {
 				w.refence = false
 				w.cloud.SetBrokerAccess(c.access)
-				w.options = func(o *supervisor.Options) {
+				w.options = func(o *fakes) {
 					if c.broker {
 						o.Broker = w.cloud
 					}

@@ -104,7 +104,7 @@ func (s *Supervisor) renewLease(ctx context.Context) {
 // quorateRecords wraps the store for this supervisor. It writes only with a valid lease, because Pacemaker also accepts
 // writes without quorum. Concurrent callers of Query share one query.
 type quorateRecords struct {
-	cib.Records
+	cib.Store
 	s       *Supervisor
 	queries *sharedQuery[[]cib.Stored]
 }
@@ -113,7 +113,7 @@ func (p quorateRecords) Create(ctx context.Context, r record.Record) (cib.Stored
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	created, err := p.Records.Create(ctx, r)
+	created, err := p.Store.Create(ctx, r)
 	return created, p.outdated(err)
 }
 
@@ -121,7 +121,7 @@ func (p quorateRecords) Replace(ctx context.Context, old cib.Stored, r record.Re
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return cib.Stored{}, err
 	}
-	replaced, err := p.Records.Replace(ctx, old, r)
+	replaced, err := p.Store.Replace(ctx, old, r)
 	return replaced, p.outdated(err)
 }
 
@@ -129,7 +129,7 @@ func (p quorateRecords) Delete(ctx context.Context, old cib.Stored) error {
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return err
 	}
-	return p.outdated(p.Records.Delete(ctx, old))
+	return p.outdated(p.Store.Delete(ctx, old))
 }
 
 // outdated returns err, and triggers a read of the records if err shows that they have changed.

@@ -17,7 +17,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -158,7 +157,7 @@ func newRecoveringSite(t *testing.T, test func(s *recoveringSite), configure ...
 		s, options := &recoveringSite{site: plain}, plain.options
 		s.clearNodeLists()
 		s.guard = settings.Guard{Share: 50}
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			o.Recovery, o.Versions, o.AbsenceTimeout = recovery{s, o.Owner}, s.versions, s.absenceTimeout
 			o.Parking, o.Lists, o.WhyFenced = noParking{}, recovery{s, o.Owner}, s.witness().WhyFenced
@@ -623,7 +622,7 @@ func TestGuestsAreStartedTierByTier(t *testing.T) {
 	const tierDelay = 2 * time.Minute
 	newRecoveringSite(t, func(s *recoveringSite) {
 		options := s.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			tiers, err := rules.ParseTiers("1 tag:database")
 			s.must(err)

@@ -92,7 +92,7 @@ func (e *evacuator) refence(ctx context.Context) {
 	}
 	e.log.Warn("the host is on before its instances have moved: it is fenced again")
 	// The decision is recorded, so the fencing continues even if the evacuation ends.
-	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Power, e.s.viewNow, e.node())
+	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Cluster, e.s.viewNow, e.node())
 	if !disconnected {
 		e.log.Warn("the cluster is still connected to the host, and may power it on again")
 	}

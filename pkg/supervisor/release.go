@@ -28,7 +28,7 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 
 // gateWaits runs QueryGate.
 func (s *Supervisor) gateWaits(ctx context.Context, r record.Record) (bool, error) {
-	gate, err := s.Power.Gate(ctx, r.NodeName())
+	gate, err := s.Cluster.Gate(ctx, r.NodeName())
 	return gateKeeps(r, gate), err
 }
 
@@ -51,7 +51,7 @@ func (c *claim) powerOn(host string) {
 			why = "it was fenced at a cold start"
 		}
 		c.log.Info(why + ": powering the host on")
-		err = c.s.Power.On(c.ctx, node)
+		err = c.s.Cluster.On(c.ctx, node)
 	}
 	message, interrupted := wasPoweredOn(node), err != nil && c.ctx.Err() != nil
 	if err != nil {

@@ -33,7 +33,7 @@ func (n markingNova) Disable(ctx context.Context, s nova.Service, reason string)
 
 func (w *world) countReleaseMarks(failures int32) *atomic.Int32 {
 	writes := new(atomic.Int32)
-	w.options = func(o *supervisor.Options) { o.Nova = markingNova{o.Nova, writes, failures} }
+	w.options = func(o *fakes) { o.Nova = markingNova{o.Nova, writes, failures} }
 	return writes
 }
 

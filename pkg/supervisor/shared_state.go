@@ -37,7 +37,7 @@ func (st sharedState) Probe(ctx context.Context, nodes map[string]string) (map[s
 }
 
 func (st sharedState) Ban(ctx context.Context, node string) error {
-	return st.s.Power.BanRemote(ctx, node)
+	return st.s.Cluster.BanRemote(ctx, node)
 }
 
 func (st sharedState) Unparked() []string {
@@ -58,7 +58,7 @@ func (st sharedState) TurnDelay(view cluster.View) time.Duration {
 }
 
 func (st sharedState) Fence(ctx context.Context, node string) error {
-	_, err := Fence(ctx, st.s.Power, st.s.viewNow, node)
+	_, err := Fence(ctx, st.s.Cluster, st.s.viewNow, node)
 	return err
 }
 

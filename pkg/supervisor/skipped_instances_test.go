@@ -69,7 +69,7 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 				w.cloud.SetImage("pet-image", nova.Image{Tags: []string{"pet"}})
 				w.addInstance(novasim.Batch{Host: "compute-1", Name: "pet", FromImage: true, Image: "pet-image", DataVolume: true})
 				var aggregatesError atomic.Bool
-				w.options = func(o *supervisor.Options) { o.Nova = factsNova{o.Nova, c.hypervisor, &aggregatesError} }
+				w.options = func(o *fakes) { o.Nova = factsNova{o.Nova, c.hypervisor, &aggregatesError} }
 				var evacuations atomic.Int32
 				w.commands.After = func(context.Context, supervisor.CommandHost) ([]string, error) {
 					evacuations.Add(1)

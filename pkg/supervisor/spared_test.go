@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/silence"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -34,7 +33,7 @@ func newSparingSite(t *testing.T, test func(s *sparingSite)) {
 	t.Helper()
 	newRecoveringSite(t, func(plain *recoveringSite) {
 		s, options := &sparingSite{recoveringSite: plain, verdicts: map[string]string{}}, plain.options
-		s.options = func(o *supervisor.Options) {
+		s.options = func(o *fakes) {
 			options(o)
 			o.Attribute, o.Recovery = s.attribute, cannotConnect{recovery{plain, o.Owner}}
 			note := func(e event.Event) { s.set(func() { s.events = append(s.events, e) }) }

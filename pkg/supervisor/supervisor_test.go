@@ -52,9 +52,9 @@ type world struct {
 	noNotifications bool   // the store reports no changes of the records
 	reserve         string // the aggregate of the hosts that stand by
 	only            func(record.Record) bool
-	options         func(*supervisor.Options) // has the last word
-	fencings        []cluster.Fencing         // the cluster's history
-	history         fencingHistory            // replaces fencings in tests that change them while supervisors run
+	options         func(*fakes)      // has the last word
+	fencings        []cluster.Fencing // the cluster's history
+	history         fencingHistory    // replaces fencings in tests that change them while supervisors run
 	coverage        func(context.Context) (cluster.Coverage, error)
 	log             *logtest.Hook // of the supervisor that was started last
 
@@ -236,7 +236,7 @@ func (n mortalNova) ForceUp(ctx context.Context, s nova.Service) error {
 }
 
 type mortalRecords struct {
-	cib.Records
+	cib.Store
 	p               *process
 	noNotifications bool
 }
@@ -250,7 +250,7 @@ func (p *process) queries() int {
 
 func (r mortalRecords) Subscribe(ctx context.Context, told func(changed bool)) {
 	if !r.noNotifications {
-		r.Records.Subscribe(ctx, told)
+		r.Store.Subscribe(ctx, told)
 	}
 }
 
@@ -263,28 +263,28 @@ func (r mortalRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 		return nil, err
 	}
 	defer time.Sleep(late)
-	return r.Records.Query(ctx)
+	return r.Store.Query(ctx)
 }
 
 func (r mortalRecords) Create(ctx context.Context, rec record.Record) (cib.Stored, error) {
 	if err := r.p.alive(); err != nil {
 		return cib.Stored{}, err
 	}
-	return r.Records.Create(ctx, rec)
+	return r.Store.Create(ctx, rec)
 }
 
 func (r mortalRecords) Delete(ctx context.Context, old cib.Stored) error {
 	if err := r.p.alive(); err != nil {
 		return err
 	}
-	return r.Records.Delete(ctx, old)
+	return r.Store.Delete(ctx, old)
 }
 
 func (r mortalRecords) Replace(ctx context.Context, old cib.Stored, rec record.Record) (cib.Stored, error) {
 	if err := r.p.alive(); err != nil {
 		return cib.Stored{}, err
 	}
-	s, err := r.Records.Replace(ctx, old, rec)
+	s, err := r.Store.Replace(ctx, old, rec)
 	r.p.mu.Lock()
 	late := r.p.writeDelay
 	r.p.mu.Unlock()
@@ -335,16 +335,17 @@ func (w *world) start(node string) *process {
 	policy.Total = cmp.Or(w.totalSlots, policy.Total)
 	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manualReturn,
 		Flapping: w.flapping, HealthyDelay: w.healthyDelay, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
-	o := supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications}, Members: w.members,
-		Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands, Disarmings: w.records,
-		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.history.orElse(w.fencings), nil }, Coverage: w.coverage, Log: logrus.NewEntry(logger)}
+	o := fakes{Options: supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications},
+		Members: w.members, Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands,
+		Log: logrus.NewEntry(logger)}, Coverage: w.coverage,
+		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.history.orElse(w.fencings), nil }}
 	if w.fakePower != nil {
 		o.Power = mortalPower{w.fakePower, p}
 	}
 	if w.options != nil {
 		w.options(&o)
 	}
-	p.Supervisor = supervisor.New(o)
+	p.Supervisor = supervisor.New(o.options())
 	w.members.set(func(v *cluster.View) { v.Supervisors[node] = true })
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stop = cancel

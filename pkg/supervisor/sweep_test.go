@@ -314,7 +314,7 @@ func TestSweepEndsAResizeThatTheOutageHasCutOff(t *testing.T) {
 				ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2", FromImage: true})
 				w.must(err)
 				id := ids[0]
-				w.options = func(o *supervisor.Options) { o.Machine = o.Owner }
+				w.options = func(o *fakes) { o.Machine = o.Owner }
 				w.start("ctl1")
 				w.must(w.cloud.Migrate(id, "compute-1", "req-user"))
 				w.awaitInstance(id, func(i novasim.InstanceState) bool { return i.TaskState == "resize_finish" })
@@ -373,7 +373,7 @@ func (n watchedNova) Actions(ctx context.Context, id string) ([]nova.Action, err
 
 func (w *world) watchNova(onServer func() error) (queries *atomic.Int64) {
 	queries = new(atomic.Int64)
-	w.options = func(o *supervisor.Options) { o.Nova = watchedNova{o.Nova, queries, onServer} }
+	w.options = func(o *fakes) { o.Nova = watchedNova{o.Nova, queries, onServer} }
 	return queries
 }
 

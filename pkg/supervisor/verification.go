@@ -8,7 +8,7 @@ import (
 // newVerifier connects a supervisor to the verification of evacuated instances.
 func (s *Supervisor) newVerifier() *verifier.Verifier {
 	return verifier.New(verifier.Options{
-		State: sharedState{s}, Store: s.Verifications, Services: s.Nova.Services, Nova: s.VerificationCloud,
+		State: sharedState{s}, Store: s.Records, Services: s.Nova.Services, Nova: s.Nova,
 		Timeout: s.VerifyTimeout, OnResults: s.publishVerifications, Now: s.Now, Log: s.Log,
 	})
 }

@@ -8,10 +8,10 @@ import (
 
 // hasOtherVersion reports whether a supervisor that runs according to view has another version than this one.
 func (s *Supervisor) hasOtherVersion(ctx context.Context, view cluster.View) (bool, error) {
-	if s.Versions == nil {
+	if !s.isClusterDaemon() {
 		return false, nil
 	}
-	versions, err := s.Versions(ctx)
+	versions, err := s.Cluster.Versions(ctx)
 	if err != nil {
 		return false, err
 	}

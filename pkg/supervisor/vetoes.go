@@ -19,16 +19,13 @@ func (s *Supervisor) vetoesOf(r record.Record) permit.Vetoes {
 
 // readVetoes runs QueryVetoes. host is the name of r's host in Nova.
 func (s *Supervisor) readVetoes(ctx context.Context, r record.Record, host string) (permit.Vetoes, error) {
-	vetoes := permit.None
-	if s.Disarmings != nil {
-		disarmed, err := s.Disarmings.Disarmed(ctx)
-		if err != nil {
-			return permit.None, err
-		}
-		vetoes |= permit.Disarmed.If(!lifecycle.Maintenance(disarmed, r, host).IsZero())
+	disarmed, err := s.role.disarmed(ctx)
+	if err != nil {
+		return permit.None, err
 	}
-	if s.Coverage != nil {
-		coverage, err := s.Coverage(ctx)
+	vetoes := permit.Disarmed.If(!lifecycle.Maintenance(disarmed, r, host).IsZero())
+	if s.does(Accounting) {
+		coverage, err := s.Cluster.Coverage(ctx)
 		if err != nil {
 			return permit.None, err
 		}

@@ -122,28 +122,18 @@ func (w *world) start(n *node) {
 	o := supervisor.Options{
 		Settings: settings.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
 			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
-		Owner: n.name, Records: records{p}, Members: p, Nova: p, Power: p,
-		Now: w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
+		Owner: n.name, Records: p.store(), Members: p, Nova: p.cloudByLoop(), Cluster: processCluster{process: p},
+		Without: w.omittedDuties(),
+		Now:     w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
 	if w.config.defaults {
 		o.Settings = defaultSettings()
-	}
-	if w.config.gate {
-		o.GateVersions = p.gateVersions
 	}
 	if w.config.broker {
 		o.Broker = p
 	}
-	o.RestartWatches = p.RestartWatches
-	if w.hasDisarming() {
-		o.Disarmings = disarmings{p}
-	}
 	w.delayReturns(&o)
 	p.verifyWith(&o)
 	o.Commands = p.commands()
-	if w.devices.dead != nil {
-		o.Fencings, o.Coverage = p.Fencings, p.Coverage
-		p.recoverWith(&o)
-	}
 	p.monitorWith(&o)
 	s := supervisor.New(o)
 	w.mu.Lock()

@@ -55,7 +55,7 @@ func (w *world) hasMonitors() bool {
 
 func (p *process) monitorWith(o *supervisor.Options) {
 	if p.w.hasMonitors() {
-		o.InstanceMonitor, o.AskMonitor, o.GuestCloud = true, p.askMonitor, guestCloud{p}
+		o.InstanceMonitor, o.AskMonitor = true, p.askMonitor
 		o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
 	}
 }

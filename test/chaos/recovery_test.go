@@ -6,20 +6,16 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
 // ---- the recovery of hosts without a record, which must do no harm among failures; site_test.go shows that it works
 
-// recoverWith lets a supervisor act on hosts without a record. Runs with a guard off look for other harm.
-func (p *process) recoverWith(o *supervisor.Options) {
-	if p.w.guards.areOn() {
-		o.Recovery, o.Uptime = p, p.Uptime
-	}
-}
-
 func (p *process) Uptime(ctx context.Context, host string) (uptime time.Duration, err error) {
+	if !p.w.guards.areOn() {
+		return 0, nova.ErrNotFound
+	}
 	err = p.request(ctx, "uptime", host, func() (err error) { uptime, err = p.direct().Uptime(ctx, host); return err })
 	return uptime, err
 }

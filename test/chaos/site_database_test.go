@@ -44,16 +44,13 @@ func (s *site) awaitDatabase(about string) {
 	}
 }
 
-// gateNote is the supervisor.GatedMembers of a process.
-type gateNote struct{ p *siteProcess }
-
-func (n gateNote) Read(context.Context) (nodes []string, err error) {
-	err = n.p.inCluster("gated members", func(s *site) { nodes = s.gatedMembers })
+func (p *siteProcess) GatedMembers(context.Context) (nodes []string, err error) {
+	err = p.inCluster("gated members", func(s *site) { nodes = s.gatedMembers })
 	return nodes, err
 }
 
-func (n gateNote) Write(_ context.Context, nodes []string) error {
-	return n.p.inCluster("note gated members", func(s *site) {
+func (p *siteProcess) NoteGatedMembers(_ context.Context, nodes []string) error {
+	return p.inCluster("note gated members", func(s *site) {
 		s.gatedMembers = nodes
 		s.configurationChanged()
 	})

@@ -126,7 +126,7 @@ func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
 	s.show = func(_ string, p *probe) string { return p.value }
 	s.configure = func(p *siteProcess, o *supervisor.Options) {
 		h := healthProcess{p, s}
-		o.Nova, o.Power, o.Coverage, o.Attribute, o.WhyNotMovable = h, h, h.Coverage, h.Attribute, h.WhyNotMovable
+		o.Nova, o.Cluster, o.WhyNotMovable = h, h, h.WhyNotMovable
 		o.Health = settings.Health{Attributes: []string{"storage"}}
 		if s.fences {
 			o.Health.FenceAfter = fenceUnhealthyAfter
@@ -316,8 +316,8 @@ type healthProcess struct {
 }
 
 func (p healthProcess) Attribute(ctx context.Context, name string) (map[string]string, error) {
-	if name == string(cluster.BootAttribute) {
-		return p.reportedBoots(ctx, name)
+	if name != "storage" {
+		return p.siteProcess.Attribute(ctx, name)
 	}
 	values := map[string]string{}
 	return values, p.inCluster("attribute", func(*site) {

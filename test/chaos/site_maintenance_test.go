@@ -158,10 +158,6 @@ func (s *site) checkMaintenancesAreUndone() {
 	}
 }
 
-func (p *siteProcess) Roster(ctx context.Context) (parking.Roster, error) {
-	return parking.ReadRoster(ctx, p.s.records, p.Coverage)
-}
-
 func (p *siteProcess) Disable(ctx context.Context, service nova.Service, reason string) error {
 	return p.change("disable "+service.Host, func() error { return p.Direct.Disable(ctx, service, reason) })
 }

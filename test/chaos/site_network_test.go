@@ -348,11 +348,8 @@ func (s *site) evidence(h *siteHost, records []cib.Stored) (e silence.Evidence) 
 	return e
 }
 
-// attribute returns the attributes of a site without health attributes.
-func (p *siteProcess) attribute(ctx context.Context, name string) (map[string]string, error) {
-	if name != string(silence.VerdictAttribute) {
-		return p.reportedBoots(ctx, name)
-	}
+// verdicts returns the values of silence.VerdictAttribute.
+func (p *siteProcess) verdicts() (map[string]string, error) {
 	verdicts := map[string]string{}
 	return verdicts, p.inCluster("verdicts", func(s *site) {
 		for _, h := range s.computes {
@@ -552,7 +549,7 @@ func TestNetworkFailuresFindTheViolation(t *testing.T) {
 	}
 	hidesBoots := func(s *site) {
 		s.configure = func(_ *siteProcess, o *supervisor.Options) {
-			o.Uptime = func(context.Context, string) (time.Duration, error) { return 1000 * time.Hour, nil }
+			o.Nova = neverRebooted{o.Nova}
 		}
 	}
 	for _, c := range []struct {
@@ -592,4 +589,11 @@ func TestABlipAfterAQuietTimeIsNoPage(t *testing.T) {
 	if got := runDay(t, blip, func(*site) {}); got != "" {
 		t.Error(got)
 	}
+}
+
+// neverRebooted hides the boots of all hosts.
+type neverRebooted struct{ supervisor.Nova }
+
+func (neverRebooted) Uptime(context.Context, string) (time.Duration, error) {
+	return 1000 * time.Hour, nil
 }

@@ -71,13 +71,12 @@ func (w *world) bootGuests(cfg *novasim.Config) {
 	w.env.arrivals.bootTime = cfg.GuestBootTime
 }
 
-// verifyWith gives a supervisor its access to the verifications and to the evidence.
+// verifyWith sets verify_timeout.
 func (p *process) verifyWith(o *supervisor.Options) {
 	if !p.w.verifies() {
 		return
 	}
-	o.Verifications, o.VerifyTimeout = verifications{p}, verify.DefaultTimeout
-	o.VerificationCloud = &evidence{p: p, active: map[string]string{}, probing: map[string]int{}}
+	o.VerifyTimeout = defaultSettings().VerifyTimeout
 	if p.w.guards.noBootTime {
 		o.VerifyTimeout = time.Second
 	}

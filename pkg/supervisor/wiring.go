@@ -1,0 +1,194 @@
+package supervisor
+
+import (
+	"context"
+	"runtime/pprof"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/losthosts"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/remaining"
+	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/verify"
+)
+
+// This file has all that a supervisor depends on, and decides which loops it runs.
+
+// Membership reports which nodes of the cluster are alive. cluster.Pacemaker and cluster.Local implement it.
+type Membership interface {
+	// View returns which nodes are members, and which were fenced. With thousands of resources it takes seconds.
+	View(ctx context.Context) (cluster.View, error)
+	// Quorum reports whether this node's partition has quorum. A supervisor with a claim calls it every second.
+	Quorum(ctx context.Context) (bool, error)
+}
+
+// Nova is the part of the Nova API that a supervisor uses. *nova.Client implements it.
+type Nova interface {
+	evacuate.Nova
+	remaining.Nova
+	GuestNova
+	// LoginRefused returns an error while Keystone refuses the login.
+	LoginRefused() error
+	Disable(ctx context.Context, service nova.Service, reason string) error
+	ForceUp(ctx context.Context, service nova.Service) error
+	Enable(ctx context.Context, service nova.Service) error
+	Disown(ctx context.Context, service nova.Service) error
+	Unmark(ctx context.Context, service nova.Service) error
+	HoldInReserve(ctx context.Context, service nova.Service) error
+	MissingServices(ctx context.Context) ([]string, error)
+	Reboot(ctx context.Context, id string) error
+	AllocationsOn(ctx context.Context, host string) ([]string, error)
+	PendingActions(ctx context.Context, id, host string) ([]nova.PendingAction, error)
+}
+
+// GuestNova is the part of Nova that only Accounting and Verifying use.
+type GuestNova interface {
+	losthosts.Nova
+	guests.Nova
+	verify.Nova
+}
+
+// Cluster is Pacemaker, as a controller reaches it. cluster.Controller implements it.
+type Cluster interface {
+	Power
+	losthosts.Cluster
+	losthosts.Recovery
+	parking.Cluster
+	// WhyFenced decides the cause of a fencing that the hook has left open: see cluster.Witness.
+	WhyFenced(ctx context.Context, node string) (record.Cause, error)
+	// Versions returns the versions of the supervisors, by node.
+	Versions(ctx context.Context) (map[string]string, error)
+	// GatedMembers reads the note of the full members that have a gate, and NoteGatedMembers replaces it.
+	GatedMembers(ctx context.Context) ([]string, error)
+	NoteGatedMembers(ctx context.Context, nodes []string) error
+}
+
+// Observer receives a supervisor's observations, to report them to operators. Its methods must not block.
+type Observer interface {
+	// OnRecords receives all records each time they are read.
+	OnRecords(records []cib.Stored)
+	// OnProgress receives an evacuation's progress after each poll of Nova.
+	OnProgress(r record.Record, p evacuate.Progress)
+	losthosts.Observer
+	guests.Observer
+	// OnVerifications receives all verifications of evacuated instances, every few seconds.
+	OnVerifications(all []verify.Verification)
+}
+
+// Options are the settings and dependencies of a supervisor.
+type Options struct {
+	settings.Settings
+	// Owner is the name under which the supervisor claims records. The process must hold the presence of that name
+	// (cluster.Announce). A record that already names this owner was therefore claimed by an earlier process, now dead.
+	Owner string
+	// Machine is the name of this machine, whose clock Now reads (see record.Record.StampedBy).
+	Machine string
+	Now     func() time.Time
+	Log     *logrus.Entry
+
+	Records cib.Store
+	Members Membership
+	Nova    Nova
+	// Cluster is nil if the records are in a file.
+	Cluster Cluster
+	// Broker purges the RPC queues of fenced hosts. It is nil unless transport_url_file is set.
+	Broker Broker
+	// Commands are the operator-defined commands that run before and after an evacuation.
+	Commands Commands
+	// Probe checks whether the machine at an address is powered on.
+	Probe func(ctx context.Context, address string) cluster.ProbeResult
+	// AskMonitor returns the report of a host's instance monitor.
+	AskMonitor func(context.Context, losthosts.HostState) (instancemonitor.Report, error)
+	// Forecast predicts where a host's instances would fit, to order the destinations that a request names.
+	Forecast func(ctx context.Context, host string) (evacuate.Forecast, error)
+	// WhyNotMovable returns why fencing a running host would lose an instance or a disk.
+	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
+
+	// Only makes this the supervisor of a shell, which handles the records for which Only returns true.
+	Only func(record.Record) bool
+	// Without has the duties that a survey, a rehearsal or a test leaves out. The daemon leaves out none.
+	Without Duties
+	// ShellGone reports whether no nova-evac command is running in a shell on this node any more. Only the daemon has it.
+	ShellGone func() bool
+	// Observer is nil in a shell and in a survey, which report no events.
+	Observer Observer
+}
+
+// Duties is a set of a supervisor's tasks beside the evacuation and the return of hosts. A missing dependency turns
+// none of them off.
+type Duties uint
+
+// The duties.
+const (
+	Accounting       Duties = 1 << iota // watch the hosts without a record, and their guests; the next two need it
+	Recovering                          // act on those hosts, and answer the gates that report a boot
+	Parking                             // park and unpark remote nodes
+	Disabling                           // keep the hosts in maintenance disabled
+	WatchingGates                       // remember which hosts have a gate
+	NotingGates                         // keep and use the note of gated members, to power them on without Nova
+	JudgingCauses                       // decide the causes that the hook has left open; otherwise such a host has failed
+	Verifying                           // verify evacuated instances
+	Forecasting                         // order destinations by Options.Forecast
+	ProbingAddresses                    // use Options.Probe where the cluster has no address of a host
+)
+
+func (s *Supervisor) does(duties Duties) bool { return s.Without&duties == 0 }
+
+// wire chooses the mode, and creates the loops that the mode and the settings call for.
+func (s *Supervisor) wire() {
+	s.role, s.backend = daemon{s}, inCluster{s}
+	if s.Only != nil {
+		s.role = shell{s}
+		s.Without |= Accounting | WatchingGates | NotingGates | Verifying
+	}
+	if s.Cluster == nil {
+		s.backend = onFile{s}
+		s.Without |= Accounting | WatchingGates | NotingGates | Disabling | JudgingCauses
+	}
+	s.loops = slices.Concat([]task{s.watchHosts, s.watchReleases}, s.role.tasks(), s.backend.tasks())
+	add := func(name string, run task) { // the label tells a profile, and the simulation, whose request it sees
+		s.loops = append(s.loops, func(ctx context.Context) { pprof.Do(ctx, pprof.Labels("loop", name), run) })
+	}
+	if s.does(Accounting) {
+		s.monitor = s.newMonitor()
+		add("monitor", s.monitor.Run)
+	}
+	if s.does(Accounting | Parking) {
+		s.keeper = s.newKeeper()
+		add("keeper", s.keeper.Run)
+	}
+	if s.does(Accounting | Parking | Disabling) {
+		s.disabler = s.newDisabler()
+		add("disabler", s.disabler.Run)
+	}
+	if s.does(Accounting) && s.InstanceMonitor {
+		s.guests = s.newGuestWatcher()
+		add("guests", s.guests.Run)
+	}
+	if s.does(WatchingGates) {
+		add("gates", s.watchInstalledGates)
+	}
+	if s.Broker != nil {
+		add("queues", s.keepQueuesEmpty)
+	}
+	if s.does(Verifying) {
+		add("verifier", s.newVerifier().Run)
+	}
+}
+
+func (s *Supervisor) forecast(ctx context.Context, host string) (evacuate.Forecast, error) {
+	if !s.does(Forecasting) {
+		return nil, nil
+	}
+	return s.Forecast(ctx, host)
+}

@@ -1,0 +1,112 @@
+package chaos
+
+import (
+	"context"
+	"runtime/pprof"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+)
+
+// ---- the store, the cluster and the cloud of a supervisor in TestChaos
+
+// omittedDuties returns what the supervisors of this world do not do. No host leaves its cluster cleanly, and none is a
+// full member: TestChaosOutages has those, and all duties.
+func (w *world) omittedDuties() supervisor.Duties {
+	omitted := supervisor.Parking | supervisor.Disabling | supervisor.NotingGates | supervisor.JudgingCauses |
+		supervisor.Forecasting | supervisor.ProbingAddresses
+	if !w.config.gate {
+		omitted |= supervisor.WatchingGates
+	}
+	if w.devices.dead == nil {
+		omitted |= supervisor.Accounting
+	}
+	if !w.guards.areOn() { // such runs look for other harm
+		omitted |= supervisor.Recovering
+	}
+	if !w.verifies() {
+		omitted |= supervisor.Verifying
+	}
+	return omitted
+}
+
+type processStore struct {
+	records
+	verifications
+	cib.Disarmings
+}
+
+func (p *process) store() cib.Store {
+	if !p.w.hasDisarming() {
+		return processStore{records{p}, verifications{p}, &cib.Memory{}}
+	}
+	return processStore{records{p}, verifications{p}, disarmings{p}}
+}
+
+// unmodelled has the methods that only the omitted duties call. A call panics.
+type unmodelled struct{ supervisor.Cluster }
+
+type processCluster struct {
+	*process
+	unmodelled
+}
+
+func (processCluster) Versions(context.Context) (map[string]string, error) { return nil, nil }
+
+func (c processCluster) Attribute(ctx context.Context, name string) (map[string]string, error) {
+	switch cluster.Attribute(name) {
+	case cluster.GateVersionAttribute:
+		return c.gateVersions(ctx)
+	case cluster.RestartWatchAttribute:
+		return c.RestartWatches(ctx)
+	}
+	return nil, nil
+}
+
+// cloudByLoop passes the requests of the verifier and of the guests' watcher to their own checks.
+type cloudByLoop struct {
+	guestCloud
+	*evidence
+}
+
+func (p *process) cloudByLoop() cloudByLoop {
+	return cloudByLoop{guestCloud{p}, &evidence{p: p, active: map[string]string{}, probing: map[string]int{}}}
+}
+
+func isLoop(ctx context.Context, name string) bool {
+	label, _ := pprof.Label(ctx, "loop")
+	return label == name
+}
+
+func (cloudByLoop) LoginRefused() error { return nil }
+
+func (c cloudByLoop) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	if isLoop(ctx, "guests") {
+		return c.guestCloud.Servers(ctx, host)
+	}
+	return c.process.Servers(ctx, host)
+}
+
+func (c cloudByLoop) Actions(ctx context.Context, id string) ([]nova.Action, error) {
+	if isLoop(ctx, "guests") {
+		return c.guestCloud.Actions(ctx, id)
+	}
+	return c.process.Actions(ctx, id)
+}
+
+func (c cloudByLoop) Server(ctx context.Context, id string) (nova.Server, error) {
+	if isLoop(ctx, "verifier") {
+		return c.evidence.Server(ctx, id)
+	}
+	return c.process.Server(ctx, id)
+}
+
+func (c cloudByLoop) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+	if isLoop(ctx, "verifier") {
+		return c.evidence.Evacuations(ctx, host, since)
+	}
+	return c.process.Evacuations(ctx, host, since)
+}
