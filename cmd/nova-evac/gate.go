@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -72,13 +73,13 @@ func gateCommand() *cli.Command {
 			}
 			g.OpenIfUnknown = durationOf(c, "open-if-unknown")
 			if dir := c.String("state-dir"); dir != "" {
-				g.Stamp, g.OverrideCommand = agent.NewStamp(dir, host), overrideCommand(c)
+				g.Stamp, g.OverrideCommand = gate.NewStamp(dir, host), overrideCommand(c)
 			}
 			g.Notify = func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac gate: %s\n", text) }
 			ctx := c.Context
 			limit := durationOf(c, "timeout")
 			if g.Attest != nil && (limit == 0 || limit > timing.BootRecordWait) { // the wait must not fail a start
-				g.Boot = &agent.BootWait{Report: cluster.ReportBoot, Withdraw: cluster.WithdrawBoot}
+				g.Boot = &gate.BootWait{Report: cluster.ReportBoot, Withdraw: cluster.WithdrawBoot}
 			}
 			if limit > 0 {
 				var cancel context.CancelFunc
@@ -90,9 +91,9 @@ func gateCommand() *cli.Command {
 			}
 			err = g.Wait(ctx)
 			switch {
-			case errors.Is(err, agent.ErrHeld):
+			case errors.Is(err, gate.ErrHeld):
 				return &exitError{exitNotYet, err}
-			case errors.Is(err, agent.ErrUnknown):
+			case errors.Is(err, gate.ErrUnknown):
 				return &exitError{exitNoRecord, err}
 			}
 			return err
@@ -113,10 +114,10 @@ func overrideCommand(c *cli.Context) string {
 
 // newGate returns the gate of a host. The gate queries Nova only if the options or the environment name a cloud;
 // newGate does not read the parameters of the cluster's nova-evacuate resource.
-func newGate(c *cli.Context, host string) (agent.Gate, error) {
+func newGate(c *cli.Context, host string) (gate.Gate, error) {
 	b, err := openBackend(c.String("records"))
 	if err != nil {
-		return agent.Gate{}, err
+		return gate.Gate{}, err
 	}
 	g := b.gate(host)
 	cfg, _, err := config.Load(config.Sources{Given: givenParameters(c), Env: os.Getenv})
@@ -132,8 +133,8 @@ func newGate(c *cli.Context, host string) (agent.Gate, error) {
 }
 
 // gate returns a gate that never queries Nova.
-func (b backend) gate(host string) agent.Gate {
-	g := agent.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePollInterval}
+func (b backend) gate(host string) gate.Gate {
+	g := gate.Gate{Host: host, Records: b.records, Members: b.members, PollInterval: gatePollInterval}
 	if b.power != nil {
 		g.Node, g.Attest = thisNode, newAttestation()
 	}

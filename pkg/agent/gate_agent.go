@@ -12,6 +12,7 @@ import (
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
@@ -24,13 +25,13 @@ const GateAttribute = "nova-evac-gate"
 // actions waits, because that would delay the transition of the whole cluster. Instead, each monitor action polls once,
 // as in ocf:pacemaker:ping.
 type GateAgent struct {
-	// Check is Gate.Check for the given host.
+	// Check is gate.Gate.Check for the given host.
 	Check func(ctx context.Context, host string) (reason string, err error)
 	// Parameters are the action's parameters, as ParametersFromEnv returns them.
 	Parameters map[string]string
 	// Update sets GateAttribute on this node. An empty value deletes it.
 	Update func(ctx context.Context, value string) error
-	// Attest is the same as Gate.Attest.
+	// Attest is the same as gate.Gate.Attest.
 	Attest func(ctx context.Context, holds bool) error
 
 	Stdout, Stderr io.Writer
@@ -103,7 +104,8 @@ func (a *GateAgent) refresh(ctx context.Context, fallback string) error {
 		value = "closed"
 	}
 	if err == nil {
-		if err := a.attest(ctx, host, value == "closed"); err != nil {
+		stamp := gate.NewStamp(filepath.Dir(a.stateFile()), host)
+		if err := stamp.Attest(ctx, a.Attest, value == "closed"); err != nil {
 			fmt.Fprintf(a.Stderr, "WARNING: %v\n", err)
 		}
 	}
@@ -111,18 +113,6 @@ func (a *GateAgent) refresh(ctx context.Context, fallback string) error {
 		return nil
 	}
 	return a.Update(ctx, value)
-}
-
-// attest reports to the cluster that the gate is closed, unless it has been open in this boot.
-func (a *GateAgent) attest(ctx context.Context, host string, closed bool) error {
-	stamp := NewStamp(filepath.Dir(a.stateFile()), host)
-	switch {
-	case !closed:
-		return errors.Join(stamp.history().write(), a.Attest(ctx, false))
-	case stamp.guestsMayRun():
-		return errors.Join(errors.New(notRebooted), a.Attest(ctx, false))
-	}
-	return a.Attest(ctx, true)
 }
 
 // stateFile returns the path of the file that exists while the resource is started.

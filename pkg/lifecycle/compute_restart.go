@@ -13,7 +13,7 @@ import (
 
 // This file decides when a host restarts its nova-compute. Only a start completes evacuations in Nova, and only one per
 // instance (nova/compute/manager.py, _destroy_evacuated_instances). The request goes into the record, and the host
-// executes it: see agent.RestartWatch.
+// executes it: see gate.RestartWatch.
 
 const (
 	// MaxRestarts is the number of restarts that a host is asked for after one fencing.

@@ -12,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
-// This file records boots without a fencing, and answers the gates that wait for that: see agent.BootWait.
+// This file records boots without a fencing, and answers the gates that wait for that: see gate.BootWait.
 
 // readBoots notes the boots that gates report. If the cluster does not tell, they wait for the next poll.
 func (m *Monitor) readBoots(ctx context.Context, hosts []host) {

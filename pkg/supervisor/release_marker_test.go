@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -48,9 +48,9 @@ func (w *world) purgeAfterEvacuation() {
 func (w *world) novaGateOpens(limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(w.Context(), limit)
 	defer cancel()
-	gate := agent.Gate{Host: "compute-1", Records: &cib.Memory{}, Members: &members{err: exec.ErrNotFound},
+	g := gate.Gate{Host: "compute-1", Records: &cib.Memory{}, Members: &members{err: exec.ErrNotFound},
 		Nova: novasim.Direct{Cloud: w.cloud}, PollInterval: 2 * time.Second, Notify: func(string) {}}
-	return gate.Wait(ctx) == nil
+	return g.Wait(ctx) == nil
 }
 
 func (w *world) awaitEndOfEvacuation() {

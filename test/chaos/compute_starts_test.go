@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -117,7 +117,7 @@ func (w *world) startCompute(host string, boot int, by starter, poweredOn time.T
 }
 
 // passGate runs the product's gate on a host. It returns false if the host loses its power first. A gate that
-// has opened before in this boot does not attest. The real one knows that from its agent.Stamp, which reads /proc.
+// has opened before in this boot does not attest. The real one knows that from its gate.Stamp, which reads /proc.
 func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -126,7 +126,7 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 			cancel()
 		}
 	}
-	gate := agent.Gate{
+	g := gate.Gate{
 		Host:    w.names[host].node + ".internal", // the machine has the cluster's name, and a domain of its own
 		Records: gateRecords{w.records, w}, Members: w,
 		PollInterval: 2*time.Second + 23*time.Nanosecond, Notify: func(string) {},
@@ -140,11 +140,11 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 		}}
 	if w.config.novaGate {
 		late := lateCluster{w, time.Now().Add(lateClusterTime)}
-		attest := gate.Attest
-		gate.Host, gate.Members, gate.Nova = host, late, gateNova{novasim.Direct{Cloud: w.cloud}, w, endWithBoot}
-		gate.Attest = func(ctx context.Context, holds bool) error { return attest(ctx, holds && late.responds()) }
+		attest := g.Attest
+		g.Host, g.Members, g.Nova = host, late, gateNova{novasim.Direct{Cloud: w.cloud}, w, endWithBoot}
+		g.Attest = func(ctx context.Context, holds bool) error { return attest(ctx, holds && late.responds()) }
 	}
-	return gate.Wait(ctx) == nil
+	return g.Wait(ctx) == nil
 }
 
 // lateClusterTime is how long a gate of the setting novagate cannot reach the cluster. It is longer than the gate waits.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/agent"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -40,7 +40,7 @@ func (w *world) startRestartWatch(host string, boot int) {
 }
 
 // restartWatch returns the product's watch for one boot of a host. It calls end when that boot is over.
-func (w *world) restartWatch(host string, boot int, end func()) agent.RestartWatch {
+func (w *world) restartWatch(host string, boot int, end func()) gate.RestartWatch {
 	m, node, last := w.machines[host], w.names[host].node, ""
 	var taken []string
 	endWithBoot := func() { // each poll calls Node or Announce
@@ -48,8 +48,8 @@ func (w *world) restartWatch(host string, boot int, end func()) agent.RestartWat
 			end()
 		}
 	}
-	return agent.RestartWatch{
-		Gate: agent.Gate{Host: node + ".internal", Records: gateRecords{w.records, w}, Members: w,
+	return gate.RestartWatch{
+		Gate: gate.Gate{Host: node + ".internal", Records: gateRecords{w.records, w}, Members: w,
 			PollInterval: 5*time.Second + 37*time.Nanosecond, Notify: func(string) {},
 			Node: func(context.Context) string { endWithBoot(); return "" }},
 		Announce: func(_ context.Context, runs bool) error {

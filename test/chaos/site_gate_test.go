@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/agent"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/gate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -15,7 +15,7 @@ import (
 // siteGate is a host's gate in one boot.
 type siteGate struct {
 	// bootWait is nil once the gate no longer waits for the boot's record.
-	bootWait *agent.BootWait
+	bootWait *gate.BootWait
 	// reportedBoot is the value of cluster.BootAttribute.
 	reportedBoot string
 }
@@ -25,7 +25,7 @@ func (s *site) newGate(h *siteHost) siteGate {
 	if !s.gated || s.noBootWait {
 		return siteGate{}
 	}
-	return siteGate{bootWait: &agent.BootWait{
+	return siteGate{bootWait: &gate.BootWait{
 		Report: func(_ context.Context, boot string, view cluster.View) (cluster.BootProgress, error) {
 			h.reportedBoot = boot
 			switch {

@@ -1,6 +1,7 @@
-package agent
+package gate
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -32,6 +33,17 @@ func (s *Stamp) history() *Stamp { return &Stamp{path: s.path + ".ever", proc: s
 // guestsMayRun reports whether the gate has let nova-compute start in this boot. Guests outlive their nova-compute, so
 // a closed gate then proves nothing. s may be nil.
 func (s *Stamp) guestsMayRun() bool { return s != nil && (s.isCurrent() || s.history().isCurrent()) }
+
+// Attest reports the result of a Gate.Check to the cluster. A gate that has been open in this boot attests nothing.
+func (s *Stamp) Attest(ctx context.Context, attest func(ctx context.Context, holds bool) error, closed bool) error {
+	switch {
+	case !closed:
+		return errors.Join(s.history().write(), attest(ctx, false))
+	case s.guestsMayRun():
+		return errors.Join(errors.New(notRebooted), attest(ctx, false))
+	}
+	return attest(ctx, true)
+}
 
 // boot identifies the current boot by the kernel's boot ID and the start time of process 1. The ID alone is not enough
 // for a machine that is a container, since its kernel survives the fencing.

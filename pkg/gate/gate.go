@@ -1,4 +1,6 @@
-package agent
+// Package gate keeps nova-compute from starting on a fenced host until that is harmless, and watches for the restarts of
+// nova-compute that a record asks for. It runs on the compute hosts.
+package gate
 
 import (
 	"cmp"
@@ -93,103 +95,6 @@ const joinTimeout = 2 * time.Minute
 
 // notRebooted explains why a closed gate does not attest.
 const notRebooted = "the host has not rebooted since nova-compute last started, so guests may be running here"
-
-// Wait blocks until nova-compute may start, and then returns nil. If ctx ends first, it returns an error that wraps
-// ErrHeld or ErrUnknown.
-func (g Gate) Wait(ctx context.Context) error {
-	ticker := time.NewTicker(g.PollInterval)
-	defer ticker.Stop()
-	lastMessage, unknownSince := "", time.Now()
-	g.joinDeadline, g.lastCheck = unknownSince.Add(joinTimeout), new(startCheck)
-	lastAttestFailure := ""
-	var lastErr error
-	var heldBy *cib.Stored // the record that last held the gate, at heldAt
-	var heldAt time.Time
-	stampRevoked := false // the stamp should be gone, but could not be removed
-	guestsMayRun := g.Stamp.guestsMayRun()
-	notify := func(message string) {
-		if message != lastMessage && message != "" && ctx.Err() == nil {
-			lastMessage = message
-			g.Notify(message)
-		}
-	}
-	boot, awaitsBootRecord := g.Stamp.bootName(), g.Boot != nil && !guestsMayRun
-	if awaitsBootRecord {
-		defer g.Boot.end(ctx)
-	}
-	for {
-		state, err := g.poll(ctx)
-		reason := state.reason
-		if state.record != nil {
-			heldBy, heldAt = state.record, time.Now()
-		} else if err == nil && reason == "" && heldBy != nil && time.Since(heldAt) < lostRecordDelay(heldBy) &&
-			g.recordLost(ctx, heldBy) {
-			reason = fmt.Sprintf("its record has disappeared, and may be restored within %v", lostRecordDelay(heldBy))
-		}
-		blocked := reason != "" || errors.As(err, new(suspectedFencing))
-		if blocked && !stampRevoked {
-			stampRevoked = !g.removeStamp()
-		}
-		// An interrupted poll may have missed a record.
-		stampApplies := g.Stamp != nil && !blocked && !stampRevoked && ctx.Err() == nil
-		switch {
-		case err != nil && ctx.Err() != nil && lastErr != nil:
-			return lastErr // this poll was interrupted, so its error means nothing
-		case err == nil && reason == "" && awaitsBootRecord && boot != "" && heldBy == nil && state.bootIsUnrecorded:
-			var notice string
-			awaitsBootRecord, notice = g.Boot.Poll(ctx, boot, state.view)
-			notify(notice)
-			if !awaitsBootRecord {
-				continue // a supervisor may have restored a record that holds the gate
-			}
-			lastErr, unknownSince = fmt.Errorf("%w: its boot has no record yet", ErrHeld), time.Now()
-			if !sleep(ctx, ticker) {
-				return lastErr
-			}
-			continue
-		case err == nil && reason == "":
-			g.open(ctx, true)
-			return nil
-		case err != nil && stampApplies && g.Stamp.isCurrent():
-			g.Notify(fmt.Sprintf("%v: the gate opens anyway, because it has already opened since this host booted",
-				err))
-			g.open(ctx, false)
-			return nil
-		case err != nil && g.OpenIfUnknown > 0 && time.Since(unknownSince) >= g.OpenIfUnknown:
-			g.Notify(fmt.Sprintf("%v: the gate opens anyway, because --open-if-unknown has expired", err))
-			g.open(ctx, stampApplies)
-			return nil
-		case err == nil:
-			if guestsMayRun {
-				reason += "; " + notRebooted
-			}
-			if failure := g.attest(ctx, !guestsMayRun); failure != lastAttestFailure && ctx.Err() == nil {
-				lastAttestFailure = failure
-				if failure != "" {
-					g.Notify(failure)
-				}
-			}
-			err = fmt.Errorf("%w: %s", ErrHeld, reason)
-			unknownSince = time.Now()
-		default:
-			err = fmt.Errorf("%w: %w", ErrUnknown, err)
-		}
-		notify(strings.TrimSuffix(err.Error(), ".") + ". " + g.advice(err, heldBy, state))
-		if lastErr = err; !sleep(ctx, ticker) {
-			return err
-		}
-	}
-}
-
-// sleep waits for the next tick, and returns false if ctx ends first.
-func sleep(ctx context.Context, ticker *time.Ticker) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-ticker.C:
-		return true
-	}
-}
 
 // open withdraws the attestation, and optionally writes the stamp. A failure to write does not keep
 // nova-compute from starting.

@@ -1,0 +1,167 @@
+package gate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+)
+
+// facts are what a waiting gate knows after a poll.
+type facts struct {
+	// isKnown is true if the records or Nova have answered, and isHeld if the answer keeps the gate closed.
+	isKnown, isHeld bool
+	// wasInterrupted is true if the wait has ended during this poll, and an earlier poll has a result.
+	wasInterrupted  bool
+	needsBootRecord bool
+	// trustsStamp is true if nothing suggests a fencing, and hasStamp if the gate has opened in this boot.
+	trustsStamp, hasStamp bool
+	// isUnknownTooLong is true if Gate.OpenIfUnknown has expired.
+	isUnknownTooLong bool
+}
+
+// step is what a gate does after a poll.
+type step int
+
+const (
+	awaitAnswer step = iota
+	hold
+	awaitBootRecord
+	giveUp
+	openAsReleased
+	openByStamp
+	openByTimeout
+)
+
+// decide does no I/O. The first case that applies wins.
+func (f facts) decide() step {
+	switch {
+	case f.isKnown && f.isHeld:
+		return hold
+	case f.isKnown && f.needsBootRecord:
+		return awaitBootRecord
+	case f.isKnown:
+		return openAsReleased
+	case f.wasInterrupted: // the poll's error means nothing
+		return giveUp
+	case f.trustsStamp && f.hasStamp:
+		return openByStamp
+	case f.isUnknownTooLong:
+		return openByTimeout
+	}
+	return awaitAnswer
+}
+
+// wait is what Gate.Wait carries from one poll to the next.
+type wait struct {
+	Gate
+	guestsMayRun         bool
+	unrecordedBoot       string      // the boot's name, while the gate has to wait for its record
+	heldBy               *cib.Stored // the record that last held the gate, at heldAt
+	heldAt, unknownSince time.Time
+	stampRevoked         bool  // the stamp should be gone, but could not be removed
+	result               error // what Wait returns if it ends now
+
+	lastMessage, lastAttestFailure string
+}
+
+// Wait blocks until nova-compute may start, and then returns nil. If ctx ends first, it returns an error that wraps
+// ErrHeld or ErrUnknown.
+func (g Gate) Wait(ctx context.Context) error {
+	ticker := time.NewTicker(g.PollInterval)
+	defer ticker.Stop()
+	g.joinDeadline, g.lastCheck = time.Now().Add(joinTimeout), new(startCheck)
+	w := wait{Gate: g, unknownSince: time.Now(), guestsMayRun: g.Stamp.guestsMayRun()}
+	if g.Boot != nil && !w.guestsMayRun {
+		w.unrecordedBoot = g.Stamp.bootName()
+		defer g.Boot.end(ctx)
+	}
+	for {
+		f, state, err := w.observe(ctx)
+		switch f.decide() {
+		case giveUp:
+			return w.result
+		case openAsReleased:
+			g.open(ctx, true)
+			return nil
+		case openByStamp:
+			g.Notify(fmt.Sprintf("%v: the gate opens anyway, because it has already opened since this host booted", err))
+			g.open(ctx, false)
+			return nil
+		case openByTimeout:
+			g.Notify(fmt.Sprintf("%v: the gate opens anyway, because --open-if-unknown has expired", err))
+			g.open(ctx, f.trustsStamp)
+			return nil
+		case awaitBootRecord:
+			waits, notice := g.Boot.Poll(ctx, w.unrecordedBoot, state.view)
+			w.notify(ctx, notice)
+			if !waits {
+				w.unrecordedBoot = ""
+				continue // a supervisor may have restored a record that holds the gate
+			}
+			w.result, w.unknownSince = fmt.Errorf("%w: its boot has no record yet", ErrHeld), time.Now()
+		case hold:
+			w.hold(ctx, state)
+		case awaitAnswer:
+			w.explain(ctx, fmt.Errorf("%w: %w", ErrUnknown, err), state)
+		}
+		select {
+		case <-ctx.Done():
+			return w.result
+		case <-ticker.C:
+		}
+	}
+}
+
+// observe polls, and removes the stamp at any sign of a fencing. The facts are valid despite an error.
+func (w *wait) observe(ctx context.Context) (facts, gateState, error) {
+	state, err := w.poll(ctx)
+	wasJustHeld := w.heldBy != nil && time.Since(w.heldAt) < lostRecordDelay(w.heldBy)
+	if state.record != nil {
+		w.heldBy, w.heldAt = state.record, time.Now()
+	} else if err == nil && state.reason == "" && wasJustHeld && w.recordLost(ctx, w.heldBy) {
+		state.reason = fmt.Sprintf("its record has disappeared, and may be restored within %v", lostRecordDelay(w.heldBy))
+	}
+	mayBeFenced := state.reason != "" || errors.As(err, new(suspectedFencing))
+	if mayBeFenced && !w.stampRevoked {
+		w.stampRevoked = !w.removeStamp()
+	}
+	hasEnded := ctx.Err() != nil // such a poll may have missed a record
+	return facts{
+		isKnown: err == nil, isHeld: state.reason != "", wasInterrupted: hasEnded && w.result != nil,
+		needsBootRecord:  w.unrecordedBoot != "" && w.heldBy == nil && state.bootIsUnrecorded,
+		trustsStamp:      !mayBeFenced && !w.stampRevoked && !hasEnded,
+		hasStamp:         w.Stamp != nil && w.Stamp.isCurrent(),
+		isUnknownTooLong: w.OpenIfUnknown > 0 && time.Since(w.unknownSince) >= w.OpenIfUnknown,
+	}, state, err
+}
+
+// hold tells the cluster and the operator that the gate is closed.
+func (w *wait) hold(ctx context.Context, state gateState) {
+	if w.guestsMayRun {
+		state.reason += "; " + notRebooted
+	}
+	if failure := w.attest(ctx, !w.guestsMayRun); failure != w.lastAttestFailure && ctx.Err() == nil {
+		w.lastAttestFailure = failure
+		if failure != "" {
+			w.Notify(failure)
+		}
+	}
+	w.unknownSince = time.Now()
+	w.explain(ctx, fmt.Errorf("%w: %s", ErrHeld, state.reason), state)
+}
+
+func (w *wait) explain(ctx context.Context, why error, state gateState) {
+	w.result = why
+	w.notify(ctx, strings.TrimSuffix(why.Error(), ".")+". "+w.advice(why, w.heldBy, state))
+}
+
+func (w *wait) notify(ctx context.Context, message string) {
+	if message != w.lastMessage && message != "" && ctx.Err() == nil {
+		w.lastMessage = message
+		w.Notify(message)
+	}
+}
