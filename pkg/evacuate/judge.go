@@ -13,10 +13,6 @@ import (
 // reason as a case here or, if it follows from the instance alone, in skipReason.
 func judge(inst history.Instance, s Situation, p Policy) Verdict {
 	i := Verdict{ID: inst.Server.ID, Name: inst.Server.Name, Tier: inst.Tier}
-	is := func(reason Reason) Verdict {
-		i.State, i.Reason = reasons[reason], reason
-		return i
-	}
 	a, tried := s.Attempts[i.ID]
 	switch {
 	case tried && a.newerThan(s.History.Began):
@@ -26,21 +22,32 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 		i.State = Rebuilding // as far as is known, so it keeps its slot
 		return i
 	case inst.Server.Partial:
-		return is(NotListed)
+		return i.because(NotListed)
 	case s.QueryErrors[i.ID] != nil && (inst.ArrivedAfterFencing || !inst.InProgress):
-		return is(QueryFailed)
+		return i.because(QueryFailed)
 	case inst.ArrivedAfterFencing:
-		return is(ArrivedAfterFencing)
+		return i.because(ArrivedAfterFencing)
 	case inst.InProgress:
 		i.State, i.Dest, i.Began = Rebuilding, inst.Dest, inst.Began
 		return i
 	case tried && a.lost(inst):
-		return is(AnswerLost)
+		return i.because(AnswerLost)
 	case s.InFlight.Open():
-		return is(MayBeInFlight)
+		return i.because(MayBeInFlight)
 	}
+	return judgeIdle(i, inst, s, p)
+}
+
+func (i Verdict) because(reason Reason) Verdict {
+	i.State, i.Reason = reasons[reason], reason
+	return i
+}
+
+// judgeIdle completes the verdict of an instance for which no request is under way.
+func judgeIdle(i Verdict, inst history.Instance, s Situation, p Policy) Verdict {
+	a := s.Attempts[i.ID]
 	if reason := skipReason(inst, p); reason != NoReason {
-		return is(reason)
+		return i.because(reason)
 	}
 	decision, guest := p.Rules.Of(inst.Server, s.Facts), s.guest(inst)
 	i.Decision.Rule, i.Decision.Stopped = decision.Rule, decision.Stopped
@@ -53,31 +60,31 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 		i.Decision = decision
 		switch {
 		case decision.Missing != rules.Nothing:
-			return is(RuleInputMissing)
+			return i.because(RuleInputMissing)
 		case decision.Skip != rules.NoSkip:
-			return is(ruleSkipReasons[decision.Skip])
+			return i.because(ruleSkipReasons[decision.Skip])
 		case i.SharedDisk && missing == rules.Nothing && guest.MayRun() && !s.Facts.Peers()[guest.Host]:
 			// A rebuild there would make a blank disk, and one anywhere else a second guest.
-			return is(LocalDisk)
+			return i.because(LocalDisk)
 		}
 	}
 	if missing != rules.Nothing && guest.State != history.GuestHostUsable {
 		i.Decision.Missing = missing
-		return is(RuleInputMissing)
+		return i.because(RuleInputMissing)
 	}
 	if reason := waitsForOwnHost(i, inst, s); reason != NoReason {
-		return is(reason)
+		return i.because(reason)
 	}
 	if i.NeedsPeer && !guest.MayRun() && waitsForPeer(inst, s, p) {
-		return is(NoPeer)
+		return i.because(NoPeer)
 	}
 	if inst.StaleRequestOn != "" {
-		return is(StaleRequest)
+		return i.because(StaleRequest)
 	}
 	i.Reason = lastFailure(inst, a)
 	switch {
 	case s.obstructed(i.ID) && guest.State != history.GuestHostUnusable:
-		return is(Obstructed)
+		return i.because(Obstructed)
 	case s.Now.Before(a.NotBefore):
 		i.State = Failed
 	case guest.State == history.GuestHostUnusable:

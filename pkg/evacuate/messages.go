@@ -395,35 +395,7 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m.Problem = fmt.Sprintf("Nova did not accept the request to evacuate %s (%s).",
 			name, record.Foreign(s.Attempts[i.ID].Err))
 	case RebuildFailed:
-		at := ""
-		if inst.Last.Dest != "" {
-			at = " on " + inst.Last.Dest
-		}
-		m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
-			name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
-		if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() && s.Obstacles[i.ID].Err == nil {
-			m.Action = "Add capacity: enable or add a host, or shelve instances. " +
-				"To see which resource is short: nova-evac check"
-			if inst.Guest.Host != "" {
-				m.Action = fmt.Sprintf(
-					"Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
-					inst.Guest.Host, name)
-			}
-		}
-		switch {
-		case isLockedBySource(inst, s):
-			m = explainLock(m, s.History.Host)
-		case !inst.Guest.Exists || inst.Last.Dest == "":
-		case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
-			m.Problem = fmt.Sprintf("A live migration has moved the guest of %s to %s without Nova's knowledge.",
-				name, inst.MigratedTo)
-			m.Next = "nova-evac starts no second guest, and rebuilds the instance there once that one is gone."
-			m = m.Requiring(fmt.Sprintf(
-				"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
-				inst.MigratedTo, i.ID))
-		default:
-			m = m.Requiring(removeLeftoverGuests(inst))
-		}
+		m = explainRebuildFailure(m, i, inst, s)
 	case NoPeer:
 		m.Problem = noPeer(name, s)
 		if m.NeedsOperator() || !s.CanReturn || !intact(inst, s) {
@@ -483,6 +455,40 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 			purpose = "leave it on %s instead, where its ports and volumes may need repair"
 		}
 		m.Action = record.Steps(m.Action, fmt.Sprintf("To "+purpose+": nova-evac admit %[1]s", s.History.Host))
+	}
+	return m
+}
+
+func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s Situation) record.Message {
+	name := displayName(i)
+	at := ""
+	if inst.Last.Dest != "" {
+		at = " on " + inst.Last.Dest
+	}
+	m.Problem = fmt.Sprintf("%s could not be started%s (%s).",
+		name, at, cmp.Or(record.Foreign(inst.Server.FaultCause()), "the evacuation ended as "+string(inst.Last.Status)))
+	if strings.HasPrefix(inst.Server.Fault, "No valid host") && m.NeedsOperator() && s.Obstacles[i.ID].Err == nil {
+		m.Action = "Add capacity: enable or add a host, or shelve instances. " +
+			"To see which resource is short: nova-evac check"
+		if inst.Guest.Host != "" {
+			m.Action = fmt.Sprintf(
+				"Free capacity on %s: it may have a guest of %s, so no other host can start that instance.",
+				inst.Guest.Host, name)
+		}
+	}
+	switch {
+	case isLockedBySource(inst, s):
+		m = explainLock(m, s.History.Host)
+	case !inst.Guest.Exists || inst.Last.Dest == "":
+	case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
+		m.Problem = fmt.Sprintf("A live migration has moved the guest of %s to %s without Nova's knowledge.",
+			name, inst.MigratedTo)
+		m.Next = "nova-evac starts no second guest, and rebuilds the instance there once that one is gone."
+		m = m.Requiring(fmt.Sprintf(
+			"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
+			inst.MigratedTo, i.ID))
+	default:
+		m = m.Requiring(removeLeftoverGuests(inst))
 	}
 	return m
 }

@@ -140,16 +140,12 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			len(f.Cloud.Instances[h.Host].Value)
 		// A host in reserve is enabled when it is needed.
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value) && !f.isInMaintenance(h.Host)
-		dest.usable = service.Up && !service.ForcedDown && (reserve || service.Enabled && !dest.traits[disabledTrait])
-		if _, inPlacement := p.Usage[h.ID]; !inPlacement || slices.Contains(avoided, h.Host) {
-			dest.usable = false
-		}
+		isOffered := reserve || service.Enabled && !dest.traits[disabledTrait]
+		_, inPlacement := p.Usage[h.ID]
+		dest.usable = service.Up && !service.ForcedDown && isOffered && inPlacement && !slices.Contains(avoided, h.Host)
 		inv.hosts = append(inv.hosts, dest)
 		inv.byName[h.Host] = append(inv.byName[h.Host], dest)
-		aggregates := ""
-		for _, a := range facts.Aggregates {
-			aggregates += strconv.Quote(a.Name)
-		}
+		aggregates := keyOf(facts.Aggregates)
 		if peersOf[aggregates] == nil {
 			peersOf[aggregates] = facts.Peers()
 		}
@@ -410,4 +406,11 @@ func (s *Scheduler) Fits(instanceID, host string, others []string) bool {
 		}
 	}
 	return current.shortage(inst) == "" && h.usable && (inst.pin.Known || h.zone == s.origin[instanceID].zone)
+}
+
+func keyOf(aggregates []nova.Aggregate) (key string) {
+	for _, a := range aggregates {
+		key += strconv.Quote(a.Name)
+	}
+	return key
 }

@@ -122,7 +122,7 @@ func (c Clock) RecordedFencing(
 	}
 	f := c.lastFencing(r, marker, localNode, appeared)
 	if f.repeated || !f.proven { // only some controller's clock gives the time
-		f.first = Stamp(earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
+		f.first = Stamp(timing.Earlier(f.from.at, c.Time(r.FirstFenced()).at)).Add(-record.MaxClockSkew)
 	} else {
 		f.first, f.bootMargin = f.from, unrecordedBootMargin
 	}
@@ -142,19 +142,12 @@ func (c Clock) lastFencing(r record.Record, marker record.NovaMarker, localNode 
 	case r.StampedBy != "" && r.StampedBy == localNode:
 		first, last = r.Since, r.Since
 	case appeared.After.IsZero():
-		first = earlier(r.Since, appeared.Before)
+		first = timing.Earlier(r.Since, appeared.Before)
 		last, proven = first, false
 	case r.StampedBy == "": // the record was lost and restored, perhaps long after the fencing
-		first, proven = earlier(r.Since, appeared.After), false
+		first, proven = timing.Earlier(r.Since, appeared.After), false
 	}
 	return FencingTime{from: c.Time(first), to: c.latest(last), proven: proven, repeated: r.Gen > 1}
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // AddTo returns the marker with the fencing time filled in, or unchanged if that time is not proven.
@@ -257,7 +250,7 @@ func (f FencingTime) LiveMigrationsSince() time.Time {
 	case f.repeated || !f.proven:
 		return f.Earliest().at.Add(-earlierFencingWindow)
 	case !f.earlier.IsZero():
-		return earlier(f.Earliest().at, f.earlier.at)
+		return timing.Earlier(f.Earliest().at, f.earlier.at)
 	}
 	return f.Earliest().at
 }

@@ -32,9 +32,7 @@ func AfterFailedQuery(h State, cause record.Message) Step {
 }
 
 func (h *State) next() Step {
-	evacuated := h.Phase == record.Evacuated || h.admitRequested() || h.IsColdStart()
 	guarded := h.Unfinished() && h.Hold == record.HeldByGuard && h.Request == ""
-	off := evacuated && h.Power == record.PowerOff && !h.ComputeAlive
 	switch {
 	case h.HasClaim, h.Ownership.State == Busy:
 		return Step{}
@@ -55,6 +53,15 @@ func (h *State) next() Step {
 		return h.planHeld()
 	case h.Unfinished():
 		return h.planEvacuation()
+	}
+	return h.nextAfterEvacuation()
+}
+
+// nextAfterEvacuation returns the step of a host from which no instance has to move.
+func (h *State) nextAfterEvacuation() Step {
+	evacuated := h.Phase == record.Evacuated || h.admitRequested() || h.IsColdStart()
+	off := evacuated && h.Power == record.PowerOff && !h.ComputeAlive
+	switch {
 	case h.Match.State != hostname.Unique:
 		return withoutRequest(h.wait(notListed(h.Host)))
 	case h.awaitsRelease(): // each of the host's records holds its gate

@@ -124,32 +124,14 @@ func Classify(f Facts) Account {
 			c = silent
 			a.conditions[h.name] = c
 		}
-		if c == pending && !h.isSpared() && h.novaKnows() && !h.isUp() && found[h.judgeSilent()] {
+		if c == pending && !h.isSpared() && h.isDownInNova() && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}
 		a.Hosts = append(a.Hosts, h.state())
 		a.Vetoes[h.name] = h.vetoes
 		a.AwaitedAttributes[h.name] = h.awaitedAttribute()
-		a.Census.Hosts++
-		a.Census.Names = append(a.Census.Names, h.novaName())
-		switch c {
-		case protected:
-			if !h.disarmed { // it would not be evacuated, and status has an entry that says so
-				a.Census.Protected++
-				a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
-			}
-		case pending, awaited:
-			a.Census.Pending = append(a.Census.Pending, h.novaName())
-		case inMaintenance:
-			a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
-			if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
-				a.Census.Waiting = append(a.Census.Waiting, status.Waiting{Host: h.novaName(), Node: h.name, Down: down})
-			}
-		case unused:
-			a.Census.Unused = append(a.Census.Unused, h.novaName())
-		case recovering, sharesCause:
-		default:
+		if !a.count(h, c) {
 			named[c] = append(named[c], h)
 		}
 	}
@@ -172,6 +154,32 @@ func Classify(f Facts) Account {
 		a.Named = append(a.Named, entryForAll(status.NovaUnavailable, f.NovaFailedAt, novaIsUnavailable()))
 	}
 	return a
+}
+
+// count adds a host to the census, and reports whether that suffices. Otherwise the host needs an entry.
+func (a *Account) count(h host, c condition) bool {
+	a.Census.Hosts++
+	a.Census.Names = append(a.Census.Names, h.novaName())
+	switch c {
+	case protected:
+		if !h.disarmed { // it would not be evacuated, and status has an entry that says so
+			a.Census.Protected++
+			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
+		}
+	case pending, awaited:
+		a.Census.Pending = append(a.Census.Pending, h.novaName())
+	case inMaintenance:
+		a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
+		if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
+			a.Census.Waiting = append(a.Census.Waiting, status.Waiting{Host: h.novaName(), Node: h.name, Down: down})
+		}
+	case unused:
+		a.Census.Unused = append(a.Census.Unused, h.novaName())
+	case recovering, sharesCause:
+	default:
+		return false
+	}
+	return true
 }
 
 // classify returns the host's condition.

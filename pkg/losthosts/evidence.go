@@ -124,7 +124,7 @@ func (h host) judgeSilent() condition {
 
 // judgeInMaintenanceMode classifies a host that is not healthy. Unlike disarm, that mode is no choice that guests wait.
 func (h host) judgeInMaintenanceMode() condition {
-	isSilent := h.novaKnows() && !h.isUp() && !h.wasForgotten()
+	isSilent := h.isDownInNova() && !h.wasForgotten()
 	switch c := h.judgeSilentAfterGrace(); {
 	case isSilent && (c == pending || c.pages()):
 		return c

@@ -122,7 +122,7 @@ func (h host) noteSession(monitorBegan time.Time) {
 	if wasFine {
 		g.interruptedAt = h.now
 	}
-	if h.novaKnows() && !h.isUp() && h.lastHeartbeat().Before(g.interruptedAt) {
+	if h.isDownInNova() && h.lastHeartbeat().Before(g.interruptedAt) {
 		g.interruptedAt = h.lastHeartbeat()
 	}
 	switch {

@@ -133,7 +133,7 @@ func (h host) needsProbe() bool {
 	case h.isRecovering() && !h.isInService(), h.wasForgotten(), h.node.Live() && !h.node.Remote:
 		return false
 	}
-	return !h.node.Live() || h.novaKnows() && !h.isUp() || h.probe == cluster.Unreachable || h.isParked()
+	return !h.node.Live() || h.isDownInNova() || h.probe == cluster.Unreachable || h.isParked()
 }
 
 func (h host) noteProbe(result cluster.ProbeResult) {
@@ -194,7 +194,7 @@ func (h host) settleFencings(began time.Time) {
 	}
 }
 
-// noteAbsence updates the host's absence. One that has a record ends only with that record.
+// noteAbsence updates the host's absence.
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
 	if h.wasDisarmed && !h.disarmed && h.isOnOrConnected() {
@@ -202,34 +202,54 @@ func (h host) noteAbsence() {
 	}
 	h.wasDisarmed = h.disarmed
 	switch {
-	case h.isRecovering():
-		// A host that is in service may reboot again, and its inspection needs to know that it left.
-		left := h.left && !h.isOutOfService() && (!h.isHealthy() || !h.guests.complete || len(h.guests.off) > 0)
-		h.absence = absence{left: left || h.isInService() && !h.isConnected()}
+	case h.isRecovering(): // the record stands for the absence
+		h.absence = absence{left: h.hasLeftDespiteRecord()}
 		if h.isHealthy() && h.record.Power != record.PowerOff {
 			h.healthyAt = h.now
 		}
 		return
-	case h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable): // or it may only be connecting
+	case h.isProvenHealthy():
 		h.healthyAt, h.reboots, h.wentOff = h.now, false, false
-		if h.guests.complete && len(h.guests.off) == 0 {
+		if h.hasAllGuests() {
 			h.absence = absence{doubtedSince: h.doubtedSince}
 		}
 		if h.quorum {
 			h.doubtedSince = time.Time{}
 			return
 		}
-	// The request that enables a host after its maintenance looks like a heartbeat, and must start no grace period.
-	case h.vetoes.Has(permit.Maintenance) && !h.wentOff, !h.novaAnswered && h.isMonitored() && !h.left:
+	case h.isExcusedFromEvidence():
 		h.doubtedSince = time.Time{}
 	}
 	h.doubtedSince = cmp.Or(h.doubtedSince, h.now)
-	if h.novaKnows() && !h.isUp() && h.lastHeartbeat().Before(h.doubtedSince) {
-		h.doubtedSince = h.lastHeartbeat()
+	if h.isDownInNova() {
+		h.doubtedSince = timing.Earlier(h.doubtedSince, h.lastHeartbeat())
 	}
 	h.left = h.left || !h.isConnected()
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
-	isAway := h.isAbsent() || h.gateWaits || h.novaKnows() && !h.isUp() && (h.mayHaveRebooted() || !h.machineIsOn())
-	h.wasOverdue = !h.disarmed && !h.isStarting() && (h.wasOverdue || isAway && h.isGraceOver())
+	h.wasOverdue = !h.disarmed && !h.isStarting() && (h.wasOverdue || h.seemsAway() && h.isGraceOver())
+}
+
+func (h host) isDownInNova() bool { return h.novaKnows() && !h.isUp() }
+func (h host) hasAllGuests() bool { return h.guests.complete && len(h.guests.off) == 0 }
+
+// isProvenHealthy excludes a host to which the cluster may only be connecting.
+func (h host) isProvenHealthy() bool {
+	return h.isHealthy() && (h.probe == cluster.NotProbed || h.probe == cluster.Connectable)
+}
+
+// hasLeftDespiteRecord tells the inspection that a host that is in service may have rebooted again.
+func (h host) hasLeftDespiteRecord() bool {
+	isSettled := h.isOutOfService() || h.isHealthy() && h.hasAllGuests()
+	return h.left && !isSettled || h.isInService() && !h.isConnected()
+}
+
+// isExcusedFromEvidence reports whether the grace period starts over. The request that enables a host after its
+// maintenance looks like a heartbeat, and must start none for a host that is off.
+func (h host) isExcusedFromEvidence() bool {
+	return h.vetoes.Has(permit.Maintenance) && !h.wentOff || !h.novaAnswered && h.isMonitored() && !h.left
+}
+
+func (h host) seemsAway() bool {
+	return h.isAbsent() || h.gateWaits || h.isDownInNova() && (h.mayHaveRebooted() || !h.machineIsOn())
 }

@@ -338,7 +338,7 @@ func (h host) pollInterval() time.Duration {
 	case h.isRecovering() && len(h.fencings) == 0 && !h.isInService(),
 		c == unused && (!h.node.Remote || h.isParked() || h.cover.Connection.Stopped || h.wasForgotten()):
 		return idleInterval
-	case !h.novaAnswered, !h.isConnected(), h.novaKnows() && !h.isUp(), !h.quorum, len(h.fencings) > 0:
+	case !h.novaAnswered, !h.isConnected(), h.isDownInNova(), !h.quorum, len(h.fencings) > 0:
 		return watchInterval
 	case h.awaitsInspection():
 		return watchInterval

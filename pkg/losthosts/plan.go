@@ -78,7 +78,7 @@ func (h host) isGone() bool { return h.unreachable() && h.now.Sub(h.series.First
 // isOverdue reports whether neither its machine nor its nova-compute has given a sign of life for goneTimeout. The answers
 // of a spared host to which the cluster cannot connect are none.
 func (h host) isOverdue() bool {
-	return (h.isGone() || h.answersInVain()) && h.novaKnows() && !h.isUp() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
+	return (h.isGone() || h.answersInVain()) && h.isDownInNova() && h.now.Sub(h.lastHeartbeat()) >= goneTimeout
 }
 
 // needsPowerOff reports whether the host may be fenced only if its power is off already. A machine that has left cleanly

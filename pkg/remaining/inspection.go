@@ -199,13 +199,19 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 			return Instance{runs: runs}, err
 		}
 	}
+	return in.diagnoseOff(ctx, i, delivery == lost)
+}
+
+// diagnoseOff finds the remedy for an instance whose guest is not known to run.
+func (in Inspection) diagnoseOff(ctx context.Context, i nova.Server, requestLost bool) (Instance, error) {
 	actions, err := in.Nova.Actions(ctx, i.ID)
 	if err != nil {
 		return Instance{}, err
 	}
 	off := offInstance{Server: i, power: in.power(actions), retried: startedSinceEvacuation(actions)}
 	off.requested, off.open, off.started = in.evacuationsOf(i)
-	if off.requestLost = delivery == lost; off.requestLost && len(actions) > 0 {
+	off.requestLost = requestLost
+	if requestLost && len(actions) > 0 {
 		off.stoppedBeforeRequest = in.power(actions[1:]).StaysStopped()
 	}
 	off.stoppedTwice = in.isStoppedTwice(actions)

@@ -99,17 +99,30 @@ func (i offInstance) guestElsewhere() record.Message {
 	return m
 }
 
+// isOffAsWanted reports whether its user wants the instance off, and nothing about it needs repair.
+func (i offInstance) isOffAsWanted() bool {
+	wasStopped := i.VMState == "stopped" && !i.power.StoppedByCrash
+	wasEndedSince := i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
+	return (wasStopped || wasEndedSince) && !i.Starting() && !i.requestLost && i.misplaced.IsZero()
+}
+
+// hasLiveTask excludes the tasks that never finish: the message was dropped, or nova-compute ignores it.
+func (i offInstance) hasLiveTask() bool {
+	isDead := i.requestLost || i.Rebuilding() && i.requested || !i.Rebuilding() && i.VMState == "error"
+	return i.TaskState != "" && !isDead
+}
+
+// hasErrorOfItsOwn reports whether the instance is in error, and no evacuation explains that.
+func (i offInstance) hasErrorOfItsOwn() bool {
+	return i.VMState == "error" && (!i.requested || i.retried)
+}
+
 // decide returns the remedy for the instance and its explanation, or 0 if the instance is in the state its user wants.
 func (i offInstance) decide() (Remedy, record.Message) {
-	// These tasks never finish: the message was dropped, or nova-compute ignores it.
-	rebuilding := i.Rebuilding()
-	idle := i.TaskState == "" || i.requestLost || rebuilding && i.requested || !rebuilding && i.VMState == "error"
-	asWanted := i.VMState == "stopped" && !i.power.StoppedByCrash ||
-		i.VMState != "error" && i.power.SinceFencing && i.power.Wanted != history.Running
 	switch {
-	case asWanted && !i.Starting() && !i.requestLost && i.misplaced.IsZero():
+	case i.isOffAsWanted():
 		return 0, record.Message{}
-	case !idle:
+	case i.hasLiveTask():
 		return ByWaiting, inTask(i.Server, i.power.StaysStopped() && !i.Starting())
 	case i.guestOn != "":
 		return ByOperator, i.guestElsewhere()
@@ -127,7 +140,7 @@ func (i offInstance) decide() (Remedy, record.Message) {
 		return lostRemedy(i.Server, false, i.power.StoppedByCrash)
 	case i.TaskState == "powering-off" && i.power.SinceFencing: // it stays in error until it has stopped
 		return ByWaiting, inTask(i.Server, true)
-	case i.VMState == "error" && (!i.requested || i.retried):
+	case i.hasErrorOfItsOwn():
 		return ByOperator, inError(i.Server, i.power.StaysStopped())
 	case i.VMState == "error" && i.power.StaysStopped():
 		return ByStop, beingStarted(i.Server)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Outage is the downtime of an evacuated instance as its users experienced it.
@@ -69,7 +70,7 @@ func (b *builder) failure() cluster.Failure {
 		return cluster.Failure{}
 	}
 	offset := b.fenced.Sub(b.Fencing.Since.Add(halfSecond))
-	convert := func(t time.Time) time.Time { return earlier(t.Add(offset), b.fenced.Add(halfSecond)).UTC() }
+	convert := func(t time.Time) time.Time { return timing.Earlier(t.Add(offset), b.fenced.Add(halfSecond)).UTC() }
 	return cluster.Failure{Earliest: convert(f.Earliest), Latest: convert(f.Latest), Detected: convert(f.Detected)}
 }
 
@@ -87,11 +88,13 @@ func (r Report) start() (interval, OutageStart) {
 // origin returns the moment from which the text and the chart count.
 func (r Report) origin() time.Time {
 	start, _ := r.start()
-	return earlier(start.middle(), r.Fenced)
+	return timing.Earlier(start.middle(), r.Fenced)
 }
 
 // detected returns when Pacemaker detected the failure, which must be known.
-func (r Report) detected() time.Time { return earlier(r.Failure.Detected.Add(halfSecond), r.Fenced) }
+func (r Report) detected() time.Time {
+	return timing.Earlier(r.Failure.Detected.Add(halfSecond), r.Fenced)
+}
 
 // outage returns the outage of an instance that was evacuated. It is zero if the instance was stopped anyway, or if Nova
 // no longer has the time of its start.
@@ -125,13 +128,6 @@ func (i Instance) firstWrite() time.Time {
 		return i.Since
 	}
 	return i.Since.Add(time.Duration(*i.Outage.Boot))
-}
-
-func earlier(a, b time.Time) time.Time {
-	if a.Before(b) {
-		return a
-	}
-	return b
 }
 
 func later(a, b time.Time) time.Time {

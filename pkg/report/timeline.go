@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // timeline returns the events of the host and of its instances, oldest first.
@@ -46,7 +47,7 @@ func inCausalOrder(ofNova, ofHost []TimelineEntry) []TimelineEntry {
 			case h.Name == event.Claimed:
 				ofNova[n].Time = later(ofNova[n].Time, h.Time)
 			case h.Name == event.Evacuated:
-				ofNova[n].Time = earlier(ofNova[n].Time, h.Time.Add(-time.Millisecond))
+				ofNova[n].Time = timing.Earlier(ofNova[n].Time, h.Time.Add(-time.Millisecond))
 			}
 		}
 	}

@@ -3,7 +3,10 @@
 // the inequalities that safety needs. Poll intervals stay beside their loops.
 package timing
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // The defaults of Nova's and RabbitMQ's settings. nova-evac cannot read a cloud's own values.
 const (
@@ -67,3 +70,6 @@ const (
 // ClockMargin is how long before a fencing Nova may date something that happened after it. Nova's timestamps, the Date
 // header that gives its clock's skew, and the times in a record are all truncated to whole seconds.
 const ClockMargin = 3 * time.Second
+
+// Earlier returns the earlier of two times.
+func Earlier(a, b time.Time) time.Time { return slices.MinFunc([]time.Time{a, b}, time.Time.Compare) }
