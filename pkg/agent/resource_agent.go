@@ -30,7 +30,6 @@ import (
 const (
 	Success       = 0
 	ErrGeneric    = 1
-	ErrArgs       = 2
 	Unimplemented = 3
 	ErrPerm       = 4
 	ErrInstalled  = 5

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/forecast"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 // ForForecast returns those of the facts that decide where instances fit.
@@ -99,7 +100,7 @@ func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
 		tolerance, _ := FailureTolerance(f)
 		found := fmt.Sprintf("Any one of %s can fail: its instances fit elsewhere. %d can fail in succession, "+
 			"the fullest first",
-			plural(len(losses), "host with instances", "hosts with instances"), tolerance.Hosts)
+			screen.Plural(len(losses), "host with instances", "hosts with instances"), tolerance.Hosts)
 		if slices.ContainsFunc(losses, func(l forecast.Loss) bool { return l.LeavesZone }) {
 			found += ", if all instances stay in their zones"
 		}

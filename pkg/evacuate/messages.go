@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -77,13 +78,13 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s may be on again.", host),
 			fmt.Sprintf("%s on hold until that is known, within a minute.",
-				plural(plan.Held, "instance is", "instances are")),
+				screen.Plural(plan.Held, "instance is", "instances are")),
 		)
 	case s.Source == SourceRuns:
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
 		m := record.NoActionNeeded(record.ReasonHostPoweredOn,
-			fmt.Sprintf("%s is on again, and %s not moved.", host, plural(plan.Held, "instance was", "instances were")),
+			fmt.Sprintf("%s is on again, and %s not moved.", host, screen.Plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute is running.",
 		)
 		if s.History.SinceFencing() > timing.MaxBoot { // each write of the record restarts the timeout of a message
@@ -139,11 +140,11 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	m := record.Message{
 		Reason: record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.",
-			plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), abridged(names)),
+			screen.Plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), hostname.Few(names)),
 		Next: "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
 		Action: record.Steps(
 			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
-				cmp.Or(abridged(dests), "the other hosts")),
+				cmp.Or(hostname.Few(dests), "the other hosts")),
 			fmt.Sprintf("To retry only those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
 	}
 	for _, dest := range dests {
@@ -162,7 +163,7 @@ func lostHostsMessage(plan Plan, s Situation) record.Message {
 		return record.Message{}
 	}
 	return record.NoActionNeeded(record.ReasonDestinationLost,
-		fmt.Sprintf("The cluster has lost %s, where Nova would still schedule instances.", abridged(s.LostHosts)),
+		fmt.Sprintf("The cluster has lost %s, where Nova would still schedule instances.", hostname.Few(s.LostHosts)),
 		"The evacuation continues when Nova has detected that.")
 }
 
@@ -203,7 +204,7 @@ func tierMessage(plan Plan) record.Message {
 	if !plan.TierBegins.IsZero() {
 		return record.AsConfigured(record.ReasonDelay,
 			fmt.Sprintf("Tier %d starts at %s (tier_delay); %s for it.",
-				plan.Tier, formatClock(plan.TierBegins), plural(n, "instance waits", "instances wait")),
+				plan.Tier, formatClock(plan.TierBegins), screen.Plural(n, "instance waits", "instances wait")),
 			"",
 		)
 	}
@@ -215,17 +216,9 @@ func tierMessage(plan Plan) record.Message {
 	}
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s for tier %d to be running: %s.",
-			plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, abridged(first)),
+			screen.Plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, hostname.Few(first)),
 		"",
 	)
-}
-
-// plural formats n followed by the singular or the plural phrase.
-func plural(n int, one, more string) string {
-	if n == 1 {
-		more = one
-	}
-	return fmt.Sprintf("%d %s", n, more)
 }
 
 // displayName returns an instance's name, or its id if it has none.
@@ -496,7 +489,7 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 // noPeer explains why an instance with a shared disk has no destination.
 func noPeer(name string, s Situation) string {
 	if peers := s.peers(); len(peers) > 0 {
-		return fmt.Sprintf("No host that shares the disk of %s accepts it (%s).", name, abridged(peers))
+		return fmt.Sprintf("No host that shares the disk of %s accepts it (%s).", name, hostname.Few(peers))
 	}
 	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
 }
@@ -585,7 +578,7 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 			Reason:  record.ReasonAwaitingAdmit,
 			Problem: fmt.Sprintf("%s is up again, and was never forced down in Nova.", service.Host),
 			Next: fmt.Sprintf("Nova has %s there, and these may be off: %s.",
-				plural(len(s.History.Instances), "instance", "instances"), abridged(names)),
+				screen.Plural(len(s.History.Instances), "instance", "instances"), hostname.Few(names)),
 			// An instance that was being live-migrated may be running on its destination. admit checks that.
 			Action: "To start those that cannot be running elsewhere: nova-evac admit " + service.Host,
 		}
@@ -662,7 +655,7 @@ func deleted(i Verdict) record.Message {
 // finalizingMessage reports that Nova has not marked some evacuations done yet.
 func finalizingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s arrived; Nova is still updating its records.", plural(count, "instance has", "instances have")),
+		fmt.Sprintf("%s arrived; Nova is still updating its records.", screen.Plural(count, "instance has", "instances have")),
 		"",
 	)
 }
@@ -670,7 +663,7 @@ func finalizingMessage(count int) record.Message {
 // stoppingMessage reports that instances that were stopped when the host died are being stopped again.
 func stoppingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s being stopped again, as before the host failed.", plural(count, "instance is", "instances are")),
+		fmt.Sprintf("%s being stopped again, as before the host failed.", screen.Plural(count, "instance is", "instances are")),
 		"",
 	)
 }
@@ -693,9 +686,6 @@ func errorText(err error) string {
 	}
 	return err.Error()
 }
-
-// abridged lists up to three names, and counts the others.
-func abridged(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
 // formatClock formats the time of day in UTC.
 func formatClock(t time.Time) string { return t.UTC().Format("15:04:05Z") }

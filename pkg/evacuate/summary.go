@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 // stateSummary reports how many instances are in a state. It explains the most urgent one, and names the other causes.
@@ -77,7 +78,7 @@ func withOtherCauses(m record.Message, others []record.Message) record.Message {
 		m.Next += sentence
 	}
 	if omitted > 0 {
-		m.Next += fmt.Sprintf(" %s not shown.", plural(omitted, "further cause is", "further causes are"))
+		m.Next += fmt.Sprintf(" %s not shown.", screen.Plural(omitted, "further cause is", "further causes are"))
 	}
 	return m
 }

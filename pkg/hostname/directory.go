@@ -276,3 +276,6 @@ func Abridged(names []string, limit int) string {
 	}
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
+
+// Few is Abridged with the usual limit.
+func Few(names []string) string { return Abridged(names, MaxNamed) }

@@ -17,8 +17,8 @@ const Ironic = "ironic"
 type Hypervisor struct {
 	// ID is also the id of its resource provider in placement.
 	ID string
-	// Host is the compute host, and Name the hypervisor's own name.
-	Host, Name string
+	// Host is the compute host.
+	Host string
 	// Type is QEMU, ironic or another one.
 	Type string
 	// Address is the host's IP address: my_ip in its nova.conf.
@@ -48,7 +48,6 @@ func WithoutIronic(services []Service, hypervisors []Hypervisor) []Service {
 // hypervisor is a hypervisor in Nova's JSON.
 type hypervisor struct {
 	ID      string `json:"id"`
-	Name    string `json:"hypervisor_hostname"`
 	Type    string `json:"hypervisor_type"`
 	Address string `json:"host_ip"`
 	Service struct{ Host string }
@@ -65,7 +64,7 @@ func (h hypervisor) id() string {
 }
 
 func (h hypervisor) hypervisor() Hypervisor {
-	return Hypervisor{ID: h.ID, Host: h.Service.Host, Name: h.Name, Type: h.Type, Address: h.Address}
+	return Hypervisor{ID: h.ID, Host: h.Service.Host, Type: h.Type, Address: h.Address}
 }
 
 // noUptime is the highest microversion at which Nova does not query hosts for their uptime. Above it, Nova responds

@@ -184,10 +184,8 @@ func awaitsCompute(name string, events []ActionEvent) bool {
 type PendingAction struct {
 	// Name is the operation, such as stop.
 	Name string
-	// Started is when Nova accepted the request.
-	Started time.Time
 	// Sent is when the last service before the host was done with the action, or zero if one is still at work. It is
-	// later than Started if the message comes from the conductor or from another host, as a resize's does.
+	// later than the request if the message comes from the conductor or from another host, as a resize's does.
 	Sent time.Time
 }
 
@@ -196,10 +194,10 @@ type PendingAction struct {
 func (p PendingAction) Precedes(t time.Time) bool { return !p.Sent.IsZero() && p.Sent.Before(t) }
 
 func pendingAction(one Action, events []ActionEvent) PendingAction {
-	pending := PendingAction{Name: one.Name, Started: one.Started, Sent: one.Started}
+	pending := PendingAction{Name: one.Name, Sent: one.Started}
 	for _, e := range events {
 		if e.Finished.IsZero() {
-			return PendingAction{Name: one.Name, Started: one.Started}
+			return PendingAction{Name: one.Name}
 		}
 		if e.Finished.After(pending.Sent) {
 			pending.Sent = e.Finished

@@ -113,7 +113,7 @@ func TestPlacementIsReadProviderByProvider(t *testing.T) {
 	cloud.hypervisors = nil
 	client := cloud.client()
 	hypervisors, err := client.Hypervisors(t.Context())
-	one := Hypervisor{ID: "p", Host: "one", Name: "one.example.org", Type: "QEMU", Address: "127.0.0.1"}
+	one := Hypervisor{ID: "p", Host: "one", Type: "QEMU", Address: "127.0.0.1"}
 	if diff := cmp.Diff([]Hypervisor{one}, hypervisors); diff != "" || err != nil {
 		t.Error(diff, err)
 	}

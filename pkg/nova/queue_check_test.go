@@ -62,7 +62,7 @@ func TestQueueCheck(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			found, err := QueueCheck{Host: "a", PurgedAt: c.purgedAt, Died: c.died}.Run(t.Context(), c.cloud)
-			if err != nil || found.IsZero() == c.found || c.found && found.Started != at(10) {
+			if err != nil || found.IsZero() == c.found || c.found && found.Name != c.cloud.action.Name {
 				t.Errorf("%+v, %v", found, err)
 			}
 		})

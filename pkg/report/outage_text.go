@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 // startLabels name the starts of an outage.
@@ -92,7 +94,7 @@ func (r Report) outageNotes() (notes []string) {
 	}
 	if n := count(all, func(i Instance) bool { return i.Outage.To != ToFirstWrite }); n > 0 {
 		notes = append(notes, fmt.Sprintf("Boot time is unknown for %s: no supervisor has recorded a first disk write. "+
-			"Downtime then ends at the guest's start.", plural(n, "instance", "instances")))
+			"Downtime then ends at the guest's start.", screen.Plural(n, "instance", "instances")))
 	}
 	return notes
 }

@@ -122,7 +122,7 @@ func (r Report) incidents() string {
 	var parts []string
 	add := func(n int, one, many string) {
 		if n > 0 {
-			parts = append(parts, plural(n, one, many))
+			parts = append(parts, screen.Plural(n, one, many))
 		}
 	}
 	add(r.Counts.Failures, "failure", "failures")
@@ -132,13 +132,6 @@ func (r Report) incidents() string {
 		return ""
 	}
 	return "Incidents: " + strings.Join(parts, ", ") + "."
-}
-
-func plural(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
 }
 
 // elapsed formats the time from the start of the outage to t.

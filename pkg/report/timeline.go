@@ -130,14 +130,11 @@ func attemptEntries(instances []Instance) []TimelineEntry {
 		if len(names) > 1 {
 			verb = m.many
 		}
-		e.What = strings.Join([]string{abridged(names), verb, m.rest}, " ")
+		e.What = strings.Join([]string{hostname.Few(names), verb, m.rest}, " ")
 		all = append(all, e)
 	}
 	return all
 }
-
-// abridged lists the first three names, and counts the rest.
-func abridged(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
 // holdLabels describes the reasons of holds.
 var holdLabels = map[record.Reason]string{
@@ -268,7 +265,7 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 		if g.mixed {
 			label += ", for example"
 		}
-		g.What = fmt.Sprintf("%s %s: %s", abridged(g.names), label, g.why)
+		g.What = fmt.Sprintf("%s %s: %s", hostname.Few(g.names), label, g.why)
 		all = append(all, g.TimelineEntry)
 	}
 	return all

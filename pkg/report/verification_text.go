@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -19,7 +20,7 @@ func (r Report) verificationSummary() string {
 	var parts, causes []string
 	add := func(s verify.State, one, many string) {
 		if n := r.verified(s); n > 0 {
-			parts = append(parts, plural(n, one, many))
+			parts = append(parts, screen.Plural(n, one, many))
 		}
 	}
 	for _, i := range r.Instances {

@@ -4,6 +4,7 @@
 package screen
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"unicode"
@@ -170,4 +171,12 @@ func Indented(text string, s Style, look Terminal) string {
 		b.WriteString(Indent + look.Paint(s, line) + "\n")
 	}
 	return b.String()
+}
+
+// Plural formats n followed by the singular or the plural phrase.
+func Plural(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
 }

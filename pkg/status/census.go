@@ -3,6 +3,8 @@ package status
 import (
 	"fmt"
 	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
 
 // Census accounts for the compute hosts of the cluster that have no entry of their own.
@@ -56,10 +58,10 @@ func (c *Census) gaps() (text string) {
 	case c.NovaUnavailable:
 		text = " Nova does not answer, so it is unknown whether instances are down."
 	case len(c.Pending) > 0:
-		text = " Being checked: " + some(c.Pending) + "."
+		text = " Being checked: " + hostname.Few(c.Pending) + "."
 	}
 	if len(c.Maintenance) > 0 {
-		text += " In maintenance, and not monitored: " + some(c.Maintenance) + "."
+		text += " In maintenance, and not monitored: " + hostname.Few(c.Maintenance) + "."
 	}
 	return text
 }
@@ -87,7 +89,7 @@ func (c *Census) quietHeadline() string {
 	}
 	text += c.gaps()
 	if len(c.Unused) > 0 {
-		text += " Out of use: " + some(c.Unused) + "."
+		text += " Out of use: " + hostname.Few(c.Unused) + "."
 	}
 	return text
 }

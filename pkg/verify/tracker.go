@@ -19,8 +19,6 @@ type Nova interface {
 }
 
 const (
-	// DefaultTimeout is how long a guest may show no sign of life before it is a suspect.
-	DefaultTimeout = 3 * time.Minute
 	// PollInterval is the interval between the probes of an instance that is Starting. It sets how exactly the first sign
 	// of life is known.
 	PollInterval = 10 * time.Second

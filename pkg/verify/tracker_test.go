@@ -51,7 +51,7 @@ func (c *oneInstance) VolumeAttachments(context.Context, []string) ([]nova.Volum
 // the healthy cloud as it is a number of seconds after the arrival.
 func follow(t *testing.T, delay time.Duration, at func(c *oneInstance, second int)) (changes []string, last Result) {
 	cloud, now := &oneInstance{}, t0
-	tracker := Tracker{Nova: cloud, Timeout: DefaultTimeout, Now: func() time.Time { return now }}
+	tracker := Tracker{Nova: cloud, Timeout: usualTimeout, Now: func() time.Time { return now }}
 	tracker.Track(Verification{Host: "c1", Source: "old", Since: t0})
 	for ; now.Sub(t0) < Retention+time.Hour && (last.State == "" || last.State.Open()); now = now.Add(PollInterval) {
 		*cloud = oneInstance{Evidence: healthy()}
@@ -188,7 +188,7 @@ func (hungGuest) Diagnostics(_ context.Context, id string) (nova.Diagnostics, er
 }
 
 func TestTrackerProbesAHungGuestLast(t *testing.T) {
-	tracker := Tracker{Nova: &hungGuest{}, Timeout: DefaultTimeout, Now: func() time.Time { return t0 }}
+	tracker := Tracker{Nova: &hungGuest{}, Timeout: usualTimeout, Now: func() time.Time { return t0 }}
 	tracker.Track(Verification{Host: "c1", Source: "old", Since: t0})
 	for _, want := range []int{0, 2} {
 		if tracker.Poll(t.Context(), []string{"c1"}, 0); tracker.Get("c1").Count(Working) != want {
@@ -196,3 +196,6 @@ func TestTrackerProbesAHungGuestLast(t *testing.T) {
 		}
 	}
 }
+
+// usualTimeout is the default of verify_timeout.
+const usualTimeout = 3 * time.Minute

@@ -60,12 +60,12 @@ func TestTrackerYieldsToASaturatedNova(t *testing.T) {
 		at          func(c *oneInstance, second int)
 		want        []string
 	}{
-		"until it recovers": {DefaultTimeout, 0, 25, func(*oneInstance, int) {}, []string{"30s probed", "30s working "}},
+		"until it recovers": {usualTimeout, 0, 25, func(*oneInstance, int) {}, []string{"30s probed", "30s working "}},
 		"not for ever":      {time.Hour, 0, never, func(*oneInstance, int) {}, []string{"1m0s probed", "1m0s working "}},
-		"not once the probes have begun": {DefaultTimeout, 5, never, func(c *oneInstance, s int) {
+		"not once the probes have begun": {usualTimeout, 5, never, func(c *oneInstance, s int) {
 			c.Evidence.Ports[0].Down = s < 15
 		}, []string{"0s probed", "20s working "}},
-		"a suspicion is not delayed": {DefaultTimeout, 0, never, func(c *oneInstance, _ int) { c.Guest.Writes = 0 },
+		"a suspicion is not delayed": {usualTimeout, 0, never, func(c *oneInstance, _ int) { c.Guest.Writes = 0 },
 			[]string{"1m0s probed", "3m0s needs_look no_writes"}},
 		"a fault still has to last": {30 * time.Second, 0, never, func(c *oneInstance, s int) {
 			c.Evidence.Ports[0].Down = s < 35

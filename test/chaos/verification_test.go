@@ -26,7 +26,7 @@ const (
 	verdictLimit = 4 * time.Minute
 	// cleanupLimit is how long a verification may stay in the CIB after all hosts have returned and all defects are
 	// repaired. An instance without evidence is given up after two timeouts.
-	cleanupLimit = 2*verify.DefaultTimeout + verdictLimit
+	cleanupLimit = 2*verifyTimeout + verdictLimit
 	// quorumLag is how long a supervisor may believe in a quorum that is lost: Corosync's token, and its own lease.
 	quorumLag = tokenTime + 3*time.Second + 100*time.Millisecond
 )
@@ -71,12 +71,15 @@ func (w *world) bootGuests(cfg *novasim.Config) {
 	w.env.arrivals.bootTime = cfg.GuestBootTime
 }
 
+// verifyTimeout is the default of verify_timeout.
+const verifyTimeout = 3 * time.Minute
+
 // verifyWith sets verify_timeout.
 func (p *process) verifyWith(o *supervisor.Options) {
 	if !p.w.verifies() {
 		return
 	}
-	o.VerifyTimeout = defaultSettings().VerifyTimeout
+	o.VerifyTimeout = verifyTimeout
 	if p.w.guards.noBootTime {
 		o.VerifyTimeout = time.Second
 	}
@@ -504,7 +507,7 @@ func (w *world) checkVerdict(i novasim.InstanceState, want verify.Cause, results
 // mayBeUnverified reports whether evidence was denied, or still failed two timeouts after an instance had arrived.
 func (w *world) mayBeUnverified(i novasim.InstanceState) (may bool) {
 	a, arrived := &w.env.arrivals, time.Now().Add(i.Up.Sub(w.cloud.Now()))
-	a.update(func() { may = a.denied || a.failed.Sub(arrived) > 2*verify.DefaultTimeout-time.Minute })
+	a.update(func() { may = a.denied || a.failed.Sub(arrived) > 2*verifyTimeout-time.Minute })
 	return may
 }
 

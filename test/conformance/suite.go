@@ -259,8 +259,12 @@ func (s *suite) room() {
 	if at < 0 {
 		s.Fatalf("no hypervisor is of %s: %v", spare, hypervisors)
 	}
-	provider := nova.Provider{ID: hypervisors[at].ID, Name: hypervisors[at].Name, Root: hypervisors[at].ID}
-	s.is("the provider of a host has the id of its hypervisor", slices.Contains(providers, provider), true)
+	id := hypervisors[at].ID
+	root := slices.IndexFunc(providers, func(p nova.Provider) bool { return p.ID == id && p.Root == id })
+	if root < 0 {
+		s.Fatalf("no provider has the id of the hypervisor of %s: %v", spare, providers)
+	}
+	provider := providers[root]
 	room, err := s.client.ProviderUsage(s.Context(), provider)
 	s.must(err)
 	for _, class := range []string{"VCPU", "MEMORY_MB", "DISK_GB"} {
