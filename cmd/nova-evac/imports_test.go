@@ -1,32 +1,55 @@
 package main
 
 import (
+	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// The packages that were split from the supervisor stay independent of it, also through other packages.
+// documentedLayers returns the layer of each package, from CONTRIBUTING.md. The top layer is 1.
+func documentedLayers(t *testing.T) map[string]int {
+	page, err := os.ReadFile("../../CONTRIBUTING.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	layers := map[string]int{}
+	for layer, rows := range strings.Split(string(page), "\n| **") {
+		for _, row := range regexp.MustCompile("(?m)^\\| `pkg/(\\w+)`").FindAllStringSubmatch(rows, -1) {
+			layers[row[1]] = layer
+		}
+	}
+	return layers
+}
+
+// No package imports one of a higher layer. Those that were split from the supervisor stay independent of it.
 func TestImports(t *testing.T) {
 	const prefix = "github.com/nova-evac/nova-evac/pkg/"
-	for pkg, forbidden := range map[string][]string{
-		"config":    {"supervisor"},
-		"check":     {"supervisor"},
-		"metrics":   {"check"},
-		"lifecycle": {"supervisor", "loop"},
-		"losthosts": {"supervisor"},
-		"permit":    {"supervisor", "lifecycle", "losthosts"},
-		"remaining": {"supervisor"},
-		"verifier":  {"supervisor"},
-	} {
-		out, err := exec.Command("go", "list", "-deps", prefix+pkg).Output()
-		if err != nil {
-			t.Fatalf("list the dependencies of %s: %v", pkg, err)
+	out, err := exec.Command("go", "list", "-f", `{{.Name}}:{{join .Imports " "}}:{{join .Deps " "}}`, prefix+"...").Output()
+	if err != nil {
+		t.Fatalf("list the packages: %v", err)
+	}
+	layers := documentedLayers(t)
+	forbidden := map[string]string{"config": "supervisor", "check": "supervisor", "lifecycle": "loop", "permit": "lifecycle"}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Split(line, ":")
+		pkg, imports, dependencies := fields[0], strings.Fields(fields[1]), strings.Fields(fields[2])
+		switch layers[pkg] {
+		case 0:
+			t.Errorf("CONTRIBUTING.md has pkg/%s in no layer", pkg)
+		case layers["supervisor"]:
+			forbidden[pkg] = "supervisor"
 		}
-		for _, other := range forbidden {
-			if slices.Contains(strings.Fields(string(out)), prefix+other) {
-				t.Errorf("%s depends on %s", pkg, other)
+		if slices.Contains(dependencies, prefix+forbidden[pkg]) {
+			t.Errorf("%s depends on %s", pkg, forbidden[pkg])
+		}
+		for _, path := range imports {
+			other, isOurs := strings.CutPrefix(path, prefix)
+			isExcepted := pkg == "cib" && other == "verify"
+			if isOurs && layers[other] < layers[pkg] && !isExcepted {
+				t.Errorf("%s imports %s, which is in a higher layer", pkg, other)
 			}
 		}
 	}
