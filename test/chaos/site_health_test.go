@@ -15,7 +15,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -121,7 +120,7 @@ func runHealthSite(t *testing.T, seed uint64, weaken func(*healthSite), verbose 
 }
 
 func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
-	s := &healthSite{site: newSite(t, seed, false, verbose), probes: map[string]*probe{}}
+	s := &healthSite{site: newSite(t, seed, plainSite, verbose), probes: map[string]*probe{}}
 	s.fences, s.sharesDisks = s.chance("fences") < 0.85, s.chance("shares disks") < 0.8
 	s.show = func(_ string, p *probe) string { return p.value }
 	s.configure = func(p *siteProcess, o *supervisor.Options) {
@@ -132,15 +131,11 @@ func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
 			o.Health.FenceAfter = fenceUnhealthyAfter
 		}
 	}
-	ceph := nova.Aggregate{Name: "ceph", Metadata: map[string]string{rules.SharedDisks: "true"}}
 	for _, h := range s.computes {
-		s.probes[h.name], ceph.Hosts = &probe{}, append(ceph.Hosts, h.name)
-		if s.sharesDisks {
-			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Storage: ceph.Name})
-		}
+		s.probes[h.name] = &probe{}
 	}
 	if s.sharesDisks {
-		s.cloud.SetAggregate(ceph)
+		s.shareStorage()
 	}
 	return s
 }

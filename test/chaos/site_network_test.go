@@ -119,7 +119,7 @@ var networkFaults = []siteFault{
 
 // networkFaultOr returns a site's nth fault. If its network can fail, the first is of this file, and a third of the others.
 func (s *site) networkFaultOr(other siteFault, n int) siteFault {
-	if !s.spares || n > 0 && s.chance(fmt.Sprint("network ", n)) >= 0.33 {
+	if !s.spares || (n > 0 || s.recommended) && s.chance(fmt.Sprint("network ", n)) >= 0.33 {
 		return other
 	}
 	return networkFaults[int(s.chance(fmt.Sprint("network fault ", n))*float64(len(networkFaults)))]
@@ -501,7 +501,7 @@ func (s *site) checkNoHostHangs() {
 func runDay(t *testing.T, failure, weaken func(*site)) (violations string) {
 	synctest.Test(t, func(t *testing.T) {
 		const large = 90
-		s := newSite(t, large, true, false)
+		s := newSite(t, large, sparingSite, false)
 		s.gated, s.packaged, s.noUptime, s.computes[0].member = false, false, false, false
 		weaken(s)
 		s.boots.Go(s.runCluster)

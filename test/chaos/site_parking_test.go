@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -144,7 +145,7 @@ func (s *site) updateFirmware(about string, h *siteHost) {
 // noteFailure excuses the loss of the local disks on a host that has failed, or that counts as failed for good reason.
 func (s *site) noteFailure(host string) {
 	for _, i := range s.cloud.State().Instances {
-		if i.Host == host {
+		if i.Host == host && !(s.recommended && slices.Contains(s.sharingHosts(), s.compute(host))) {
 			s.mayLoseDisk.Store(i.ID, true)
 		}
 	}
@@ -172,7 +173,7 @@ func (s *site) checkFencingByCluster(name string) {
 func (s *site) checkDisks() {
 	for _, i := range s.cloud.State().Instances {
 		if _, excused := s.mayLoseDisk.Load(i.ID); i.Blank && !excused {
-			s.violate("%.8s has lost its disk, although its host had not failed", i.ID)
+			s.violate("%.8s has lost its disk, although that was shared or its host had not failed", i.ID)
 		}
 	}
 }
