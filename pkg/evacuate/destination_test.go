@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // What a host does with a request, other than to fail its rebuild with a fault.
@@ -66,7 +67,7 @@ func retries(
 		sent := s.Now
 		s.Now, s.Snapshot.Began, s.Attempts = sent.Add(time.Millisecond), sent.Add(time.Millisecond), ledger.attempts
 		s.Attempts = UpdateAttempts(s.situation(), policy)
-		ledger.attempts, s.Now = s.Attempts, latest(s.Now, s.Attempts["a"].NotBefore)
+		ledger.attempts, s.Now = s.Attempts, timing.Later(s.Now, s.Attempts["a"].NotBefore)
 		s.Snapshot.Began, waits = s.Now, append(waits, int(s.Now.Sub(sent).Seconds()))
 	}
 	return tried, waits

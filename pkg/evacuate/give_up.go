@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file decides when an instance that may be evacuated waits for its own host instead. That is only another attempt:
@@ -69,7 +70,7 @@ func giveUp(all []Verdict, s Situation) {
 // improvement, and is safe on its own host.
 func keepsFailing(i Verdict, inst history.Instance, s Situation) bool {
 	a := s.Attempts[i.ID]
-	hopeless := i.Reason == Obstructed || a.Finished && a.Answered.After(latest(s.CapacitySince, a.Cleared))
+	hopeless := i.Reason == Obstructed || a.Finished && a.Answered.After(timing.Later(s.CapacitySince, a.Cleared))
 	return hopeless && s.failingFor(inst) >= giveUpAfter &&
 		canRunOnSource(i, inst, s) && i.Reason != RuleInputMissing && intact(inst, s)
 }
@@ -109,7 +110,7 @@ func waitsForOwnHost(i Verdict, inst history.Instance, s Situation) Reason {
 // permanentFailure returns the reason if an instance's evacuation is known to fail until somebody intervenes, and
 // otherwise NoReason. "No valid host" shows a lack of capacity only while placement responds.
 func permanentFailure(i Verdict, inst history.Instance, s Situation) Reason {
-	a, scheduled := s.Attempts[i.ID], latest(s.CapacitySince, s.PlacementFailedAt)
+	a, scheduled := s.Attempts[i.ID], timing.Later(s.CapacitySince, s.PlacementFailedAt)
 	switch {
 	case s.Obstacles[i.ID].Status.InError():
 		return VolumeInError

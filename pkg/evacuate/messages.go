@@ -84,7 +84,8 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		signs = "is on again, with nova-compute"
 	case plan.Held > 0 && keepsAll(s):
 		m := record.NoActionNeeded(record.ReasonHostPoweredOn,
-			fmt.Sprintf("%s is on again, and %s not moved.", host, screen.Plural(plan.Held, "instance was", "instances were")),
+			fmt.Sprintf("%s is on again, and %s not moved.", host,
+				screen.Plural(plan.Held, "instance was", "instances were")),
 			"It returns to service with its instances when its nova-compute is running.",
 		)
 		if s.History.SinceFencing() > timing.MaxBoot { // each write of the record restarts the timeout of a message
@@ -140,7 +141,8 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	m := record.Message{
 		Reason: record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.",
-			screen.Plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()), hostname.Few(names)),
+			screen.Plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()),
+			hostname.Few(names)),
 		Next: "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
 		Action: record.Steps(
 			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
@@ -216,7 +218,8 @@ func tierMessage(plan Plan) record.Message {
 	}
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("%s for tier %d to be running: %s.",
-			screen.Plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier, hostname.Few(first)),
+			screen.Plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier,
+			hostname.Few(first)),
 		"",
 	)
 }
@@ -655,7 +658,8 @@ func deleted(i Verdict) record.Message {
 // finalizingMessage reports that Nova has not marked some evacuations done yet.
 func finalizingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s arrived; Nova is still updating its records.", screen.Plural(count, "instance has", "instances have")),
+		fmt.Sprintf("%s arrived; Nova is still updating its records.",
+			screen.Plural(count, "instance has", "instances have")),
 		"",
 	)
 }
@@ -663,7 +667,8 @@ func finalizingMessage(count int) record.Message {
 // stoppingMessage reports that instances that were stopped when the host died are being stopped again.
 func stoppingMessage(count int) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
-		fmt.Sprintf("%s being stopped again, as before the host failed.", screen.Plural(count, "instance is", "instances are")),
+		fmt.Sprintf("%s being stopped again, as before the host failed.",
+			screen.Plural(count, "instance is", "instances are")),
 		"",
 	)
 }

@@ -3,12 +3,12 @@ package evacuate
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/prefetch"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // Obstacle is something that shows that an instance's next evacuation would fail. Such an attempt is not harmless: it
@@ -178,7 +178,5 @@ func (e *Engine) checkObstacles(
 // obstructed reports whether an instance waits for an obstacle to end.
 func (s Situation) obstructed(id string) bool {
 	o, found := s.Obstacles[id]
-	return found && o.certain() && s.Now.Sub(latest(o.Since, s.Attempts[id].Answered)) < maxObstacleWait
+	return found && o.certain() && s.Now.Sub(timing.Later(o.Since, s.Attempts[id].Answered)) < maxObstacleWait
 }
-
-func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -45,8 +45,7 @@ type Options struct {
 	Disarmings cib.Disarmings
 	Coverage   func(ctx context.Context) (cluster.Coverage, error)
 	Fencings   func(ctx context.Context) ([]cluster.Fencing, error)
-	// Lists is optional.
-	Lists cluster.Lists
+	Lists      cluster.Lists
 	// AnnouncesDepartures reports whether a node is known to have the compute package. It must not block.
 	AnnouncesDepartures func(node string) bool
 	Now                 func() time.Time

@@ -20,9 +20,6 @@ type publishedList struct {
 // publishLists publishes the lists that have changed. After a read of the cluster it also renews the others: a restart of
 // corosync loses them.
 func (k *Keeper) publishLists(ctx context.Context) error {
-	if k.Lists == nil {
-		return nil
-	}
 	var unparked []string
 	for _, n := range k.nodes {
 		if n.leftUnparked {

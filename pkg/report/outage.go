@@ -103,7 +103,7 @@ func (b *builder) outage(r Report, i Instance) Outage {
 		return Outage{}
 	}
 	part := func(from, to time.Time) *Seconds { return new(Seconds(max(to.Sub(from), 0))) }
-	requested := later(i.Attempts[len(i.Attempts)-1].Began, r.Fenced)
+	requested := timing.Later(i.Attempts[len(i.Attempts)-1].Began, r.Fenced)
 	start, from := r.start()
 	o := Outage{From: from, To: ToGuestStart, Queue: part(r.Fenced, requested), Rebuild: part(requested, i.Since)}
 	if from == FromFailure {
@@ -114,7 +114,7 @@ func (b *builder) outage(r Report, i Instance) Outage {
 		end.earliest = stamped(requested).earliest
 	}
 	if v := i.Verification; v.AliveAt.After(end.earliest) {
-		end = interval{later(v.SilentAt, end.earliest), v.AliveAt}
+		end = interval{timing.Later(v.SilentAt, end.earliest), v.AliveAt}
 		o.To, o.Boot = ToFirstWrite, part(i.Since, end.middle())
 	}
 	o.Min = Seconds(max(end.earliest.Sub(start.latest)-clockTolerance, 0))
@@ -128,11 +128,4 @@ func (i Instance) firstWrite() time.Time {
 		return i.Since
 	}
 	return i.Since.Add(time.Duration(*i.Outage.Boot))
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

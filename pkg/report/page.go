@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
@@ -217,7 +218,7 @@ func (r Report) end() time.Time {
 		}
 	}
 	for _, i := range r.Instances {
-		end = later(end, i.firstWrite())
+		end = timing.Later(end, i.firstWrite())
 	}
 	minEnd := r.Fenced.Add(time.Second)
 	if end.Before(minEnd) {

@@ -45,7 +45,7 @@ func inCausalOrder(ofNova, ofHost []TimelineEntry) []TimelineEntry {
 			switch {
 			case e.Time.Sub(h.Time).Abs() > halfSecond:
 			case h.Name == event.Claimed:
-				ofNova[n].Time = later(ofNova[n].Time, h.Time)
+				ofNova[n].Time = timing.Later(ofNova[n].Time, h.Time)
 			case h.Name == event.Evacuated:
 				ofNova[n].Time = timing.Earlier(ofNova[n].Time, h.Time.Add(-time.Millisecond))
 			}
