@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 // ---- an operator who follows the advice of status
@@ -144,6 +145,7 @@ func (w *world) followAdvice() {
 		}
 		w.endHold(r, w.novaName(r.Host))
 		w.admitPeer(r)
+		w.checkOverdueHost(r)
 		w.followRecord(r.Host)
 	}
 }
@@ -171,6 +173,23 @@ func (w *world) followRecord(name string) {
 			a.follow(w, r, w.novaName(name), match)
 			return
 		}
+	}
+}
+
+// checkOverdueHost follows the advice that status adds to a record that has not changed for too long. With probes, the
+// record itself has to report a host that stays off.
+func (w *world) checkOverdueHost(r cib.Stored) {
+	const action = "check an overdue host"
+	host, about := w.novaName(r.Host), action+r.Host
+	if !w.config.noProbes || r.Phase != record.Returning || time.Since(w.actedAt[about]) < time.Minute {
+		return
+	}
+	shown := status.OfRecord(r.Record, nil).ConditionAt(time.Now())
+	if strings.Contains(shown.Text, "Check the host's console") && !w.isPoweredOn(host) {
+		w.actedAt[about] = time.Now()
+		w.needsOperator(action)
+		w.log("the status of %s asks an operator to %s", r.Host, action)
+		w.checkConsole(r, host, nil)
 	}
 }
 

@@ -49,7 +49,8 @@ var crashScenarios = map[string]func(*world){
 // hasMonitors reports whether the sites have instance_monitor=yes, and restart all instances.
 func (w *world) hasMonitors() bool {
 	w = w.first()
-	return crashScenarios[w.guards.requiredFaults()] != nil ||
+	scenario := w.guards.requiredFaults()
+	return crashScenarios[scenario] != nil || scenario == crashAfterLostShelve || scenario == guestInSecondCluster ||
 		w.guards == guards{} && w.hasOrdinaryFault("monitors") && w.hasOrdinaryFault("devices") && w.chance("monitors") < 0.4
 }
 
@@ -140,11 +141,20 @@ func (w *world) checkRestart(by, id string) {
 	switch {
 	case crashedAt.IsZero():
 		w.violate("%s restarts %s, whose guest has not crashed", by, id[:8])
-	case w.env.ledger.userEnded(id):
+	case w.env.ledger.userEnded(id) && !w.isEvacuatedSinceShelve(id):
 		w.violate("%s restarts %s, which its user has stopped", by, id[:8])
 	case len(times) > 3 && time.Since(times[len(times)-4]) < time.Hour:
 		w.violate("%s restarts %s for the fourth time in an hour", by, id[:8])
 	}
+}
+
+// isEvacuatedSinceShelve reports whether a user's last request was a shelve that was lost with the instance's host. The
+// evacuation has started the instance since, so it is like any other.
+func (w *world) isEvacuatedSinceShelve(id string) bool {
+	actions, _ := w.cloud.Actions(id, false) // newest first
+	last := slices.IndexFunc(actions, func(a novasim.Action) bool { return strings.HasPrefix(a.Request, "req-user-") })
+	isEvacuation := func(a novasim.Action) bool { return a.Name == "evacuate" }
+	return last >= 0 && actions[last].Name == "shelve" && slices.ContainsFunc(actions[:last], isEvacuation)
 }
 
 func (w *world) restartsOf(id string) int {

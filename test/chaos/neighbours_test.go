@@ -25,6 +25,9 @@ func (w *world) addCluster(cfg *novasim.Config) {
 		machines: map[string]*machine{}, names: map[string]names{}, sentBy: map[string]*process{},
 		splitRecord: map[string]bool{}}
 	o := s.second
+	if w.hasMonitors() { // without fence devices, its supervisors would know no hosts whose monitors to ask
+		o.devices.dead = map[string]bool{}
+	}
 	o.configure()
 	if w.config.defaults { // the clusters share an API, and with it api_timeout
 		o.config = w.config

@@ -1,0 +1,81 @@
+package chaos
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- sequences of events that random schedules hardly ever draw
+
+const (
+	// unprobedHostStaysOff: instances wait for a host that does not boot, and no probe can show that.
+	unprobedHostStaysOff = "an unprobed host stays off"
+	// crashAfterLostShelve: a request to shelve an instance is lost with its host, and the evacuated guest crashes.
+	crashAfterLostShelve = "crash after a lost shelve"
+	// guestInSecondCluster: a stopped instance has a guest that only the other cluster's monitors see.
+	guestInSecondCluster = "second guest in the second cluster"
+)
+
+func TestRareSequences(t *testing.T) {
+	for _, c := range []struct{ scenario, config, wantInLog string }{
+		{unprobedHostStaysOff, "off,gate,broker,poweron,autoreturn,noprobes", "asks an operator to check an overdue host"},
+		{crashAfterLostShelve, "recommended", " restarts "},
+		{guestInSecondCluster, "recommended", "status names the second guest: true"},
+	} {
+		t.Run(c.scenario, func(t *testing.T) {
+			t.Parallel()
+			o := run(t, 1, guards{extraFaults: c.scenario, config: c.config}, *seed == 1)
+			for _, v := range o.violations {
+				t.Error(v)
+			}
+			if !slices.ContainsFunc(o.trace, func(e event) bool { return strings.Contains(fmt.Sprint(e), c.wantInLog) }) {
+				t.Errorf("the log lacks %q; -seed 1 -v prints it", c.wantInLog)
+			}
+		})
+	}
+}
+
+func (w *world) burnFirstHost() {
+	w.firstCannotBoot.Store(true)
+	w.hostDies("first", w.hosts[0])
+}
+
+func (w *world) crashAfterLostShelve() {
+	id := w.runningOn(w.hosts[0])[0]
+	w.hostDies("first", w.hosts[0])
+	if err := w.cloud.Shelve(id, "req-user-shelve"); err != nil {
+		w.t.Error(err)
+	}
+	w.env.ledger.update(func(l *ledger) { l.userRequests[id] = append(l.userRequests[id], "shelve") })
+	for !slices.Contains(w.runningOn(w.hosts[1:]...), id) && time.Since(w.began) < chaosTime {
+		time.Sleep(time.Second + 59*time.Nanosecond)
+	}
+	time.Sleep(time.Minute) // the monitors see it run
+	w.crashGuest(id)
+}
+
+func ensureSecondCluster(w *world, cfg *novasim.Config) {
+	if w.env.second == nil {
+		w.addCluster(cfg)
+	}
+}
+
+func (w *world) strayIntoSecondCluster() {
+	second := w.env.second
+	second.cloud = w.cloud
+	second.start(second.nodes[second.nodeNames()[0]])
+	id, host := w.runningOn(w.hosts[0])[0], second.hosts[0]
+	if err := w.cloud.ShutDown(id); err != nil { // two running guests would count as split brain
+		w.t.Error(err)
+	}
+	w.env.ledger.update(func(l *ledger) { l.userRequests[id] = append(l.userRequests[id], "stop") })
+	w.cloud.StartBehindNova(id, host)
+	time.Sleep(3*time.Minute + 61*time.Nanosecond)
+	w.log("status names the second guest: %v", w.monitorsName(id))
+	w.cloud.Undefine(id, host)
+}
