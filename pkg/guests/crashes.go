@@ -25,6 +25,8 @@ type crash struct {
 	// requested is true once this supervisor may have asked Nova for the start. requestErr is Nova's response.
 	requested  bool
 	requestErr error
+	// ranOutOfTime is true if the last round that asked about the crash ended before Nova had answered everything.
+	ranOutOfTime bool
 	// settled is true if nothing more is to be asked, done or said.
 	settled bool
 }
@@ -71,6 +73,18 @@ func (h *host) openCrashes() (open []*crash) {
 		}
 	}
 	return open
+}
+
+// needsFacts reports whether to ask Nova about a crash in this round. A guest that only awaits its turn is always due.
+func (m *memory) needsFacts(h *host, c *crash) bool {
+	return c.isDue(m.now) || c.ranOutOfTime || m.decide(h, c).outcome == ready
+}
+
+// hostsWithCrashes returns the hosts that have a crash, beginning with those that have waited longest for a full round.
+func (m *memory) hostsWithCrashes() []*host {
+	hosts := m.hostsWhere(func(h *host) bool { return len(h.crashes) > 0 })
+	slices.SortStableFunc(hosts, func(a, b *host) int { return a.fullRoundAt.Compare(b.fullRoundAt) })
+	return hosts
 }
 
 // noteFacts takes Nova's answers about a crash on a host. It reports whether they show a crash that is news. A guest

@@ -196,7 +196,7 @@ func (m *memory) checkHost(h *host, c *crash) verdict {
 			victims = append(victims, other.facts.server.QuotedName())
 		}
 		isUndated := other.facts == nil || other.facts.awaitsStop()
-		hasFreshCrash = hasFreshCrash || isUndated && m.now.Sub(other.changedAt) < grace/2
+		hasFreshCrash = hasFreshCrash || isUndated && other.askedAt.Sub(other.changedAt) < grace/2
 	}
 	restarts := 0
 	for _, log := range h.restarts {

@@ -67,6 +67,8 @@ type host struct {
 	ioErrorSince time.Time
 	// crashes are by instance.
 	crashes map[string]*crash
+	// fullRoundAt is the last round in which the host's crashes did not have to wait for those of other hosts.
+	fullRoundAt time.Time
 	// restarts has our recent restarts on the host, by instance. It is read from Nova only when a guest has crashed.
 	restarts map[string]restartLog
 }

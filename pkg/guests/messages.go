@@ -113,9 +113,10 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 	case startFailed:
 		why, action = "its start has failed", showIt
 	case requestFailed:
-		why = "the request to start it has not taken effect"
+		why, action = "Nova has accepted its start, and has yet to carry it out", showIt
 		if c.requestErr != nil {
-			why += " (" + record.Foreign(c.requestErr.Error()) + ")"
+			why = "the request to start it has not taken effect (" + record.Foreign(c.requestErr.Error()) + ")"
+			action = startIt
 		}
 	case moved:
 		why = "it has since been moved to " + subjects

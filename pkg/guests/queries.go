@@ -39,6 +39,9 @@ const (
 	listFrom = 4
 	// maxSuspectsPerRound and maxCrashesPerRound, which is per host, bound the load that reports can put on Nova.
 	maxSuspectsPerRound, maxCrashesPerRound = 100, 10
+	// startReserve is the end of a round in which no further crash of a host is taken up. It is left for the queries in
+	// progress, for the host's restarts, and for a start.
+	startReserve = maxReportAge * 2 / 3
 )
 
 var errCellUnreachable = errors.New("its cell is unreachable")
@@ -88,14 +91,19 @@ func (w *Watcher) evacuatedFrom(ctx context.Context, server nova.Server) string 
 }
 
 // queryCrashes renews the facts of a host's crashes that are due, and returns those that are news. It changes only the
-// host's own memory.
+// host's own memory. If Nova is slow, the next round continues with the crashes that this one has left out.
 func (w *Watcher) queryCrashes(ctx context.Context, h *host) (news []*crash) {
 	m := &w.memory
-	due := slices.DeleteFunc(h.openCrashes(), func(c *crash) bool { return !c.isDue(m.now) })
+	due := slices.DeleteFunc(h.openCrashes(), func(c *crash) bool { return !m.needsFacts(h, c) })
 	slices.SortStableFunc(due, func(a, b *crash) int { return a.askedAt.Compare(b.askedAt) })
 	due = due[:min(len(due), maxCrashesPerRound)]
 	needsRestarts := false
-	for _, c := range due {
+	deadline, _ := ctx.Deadline()
+	for n, c := range due {
+		if n > 0 && time.Until(deadline) < startReserve {
+			due = due[:n]
+			break
+		}
 		var f facts
 		f, c.err = w.gather(ctx, h, c.id)
 		if c.askedAt = m.now; c.err != nil {
@@ -108,11 +116,12 @@ func (w *Watcher) queryCrashes(ctx context.Context, h *host) (news []*crash) {
 		stoppedAt, isStopped := f.stopByNova()
 		needsRestarts = needsRestarts || !c.settled && isStopped && stoppedAt.After(m.windowBegin())
 	}
+	var err error
 	if needsRestarts {
-		err := w.queryRestarts(ctx, h)
-		for _, c := range due {
-			c.err = cmp.Or(c.err, err)
-		}
+		err = w.queryRestarts(ctx, h)
+	}
+	for _, c := range due {
+		c.err, c.ranOutOfTime = cmp.Or(c.err, err), ctx.Err() != nil
 	}
 	return news
 }

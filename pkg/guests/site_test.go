@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -41,12 +42,16 @@ type site struct {
 
 // onSite runs a test with a watcher that has had its first round.
 func onSite(t *testing.T, batch novasim.Batch, test func(s *site)) {
+	onHosts(t, []string{"a", "b", "c"}, batch, test)
+}
+
+func onHosts(t *testing.T, hosts []string, batch novasim.Batch, test func(s *site)) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{T: t, rules: "leave tag:leave, restart all", hosts: map[string]*losthosts.HostState{},
 			reports: map[string]func(instancemonitor.Report) (instancemonitor.Report, error){},
-			Cloud: novasim.New(novasim.Config{Hosts: []string{"a", "b", "c"}, MoveTime: 3 * time.Minute,
+			Cloud: novasim.New(novasim.Config{Hosts: hosts, MoveTime: 3 * time.Minute,
 				LandTime: 25 * time.Second, RebuildTime: 30 * time.Second, SettleTime: 5 * time.Second})}
-		for _, name := range []string{"a", "b", "c"} {
+		for _, name := range hosts {
 			s.hosts[name] = &losthosts.HostState{Node: name, Service: nova.Service{Host: name}, Connected: true, Healthy: true}
 		}
 		batch.Host, batch.Count = "a", max(batch.Count, 1)
@@ -76,8 +81,11 @@ func (s *site) failOver() {
 	s.watcher.Round(s.Context())
 }
 
-func (s *site) Hosts() []losthosts.HostState {
-	return []losthosts.HostState{*s.hosts["a"], *s.hosts["b"], *s.hosts["c"]}
+func (s *site) Hosts() (states []losthosts.HostState) {
+	for _, name := range slices.Sorted(maps.Keys(s.hosts)) {
+		states = append(states, *s.hosts[name])
+	}
+	return states
 }
 
 func (s *site) MayRestart(context.Context, losthosts.HostState) (bool, error) {

@@ -119,8 +119,16 @@ func (w *Watcher) Round(ctx context.Context) {
 	defer cancel()
 	err := w.querySuspects(current)
 	m.judgeSuspects()
-	each(m.hostsWhere(func(h *host) bool { return len(h.crashes) > 0 }), novaConcurrency, func(_ int, h *host) {
-		w.handleCrashes(current, h)
+	each(m.hostsWithCrashes(), novaConcurrency, func(n int, h *host) {
+		if current.Err() != nil {
+			return
+		}
+		if n < novaConcurrency {
+			h.fullRoundAt = m.now
+		}
+		if c := w.nextToStart(current, h); c != nil && w.mayStart(current, h, c) {
+			w.start(ctx, h, c)
+		}
 	})
 	if ctx.Err() == nil {
 		w.failures.Observe(err, w.Log, "compare the hosts' guests with Nova")
@@ -128,8 +136,9 @@ func (w *Watcher) Round(ctx context.Context) {
 	}
 }
 
-// handleCrashes starts at most one guest of a host, so that the next round shows whether that has killed another.
-func (w *Watcher) handleCrashes(ctx context.Context, h *host) {
+// nextToStart updates a host's crashes, and returns one whose guest may be started, or nil. The others have to wait, so
+// that the next round shows whether the start has killed another guest.
+func (w *Watcher) nextToStart(ctx context.Context, h *host) *crash {
 	m := &w.memory
 	for _, c := range w.queryCrashes(ctx, h) {
 		if !c.preexisting {
@@ -145,21 +154,26 @@ func (w *Watcher) handleCrashes(ctx context.Context, h *host) {
 	open := h.openCrashes()
 	isReady := func(c *crash) bool { return c.isCurrent(m.now) && m.decide(h, c).outcome == ready }
 	if n := slices.IndexFunc(open, isReady); n >= 0 {
-		w.start(ctx, h, open[n])
+		return open[n]
 	}
+	return nil
 }
 
-// start asks Nova to start a crashed guest, if that is this supervisor's job. A request that may have reached Nova is
-// not repeated.
-func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
-	log := w.logAbout(h, c)
+// mayStart reports whether a start is this supervisor's job, and the round still has time for it.
+func (w *Watcher) mayStart(ctx context.Context, h *host, c *crash) bool {
 	allowed, err := w.State.MayRestart(ctx, h.HostState)
 	if err != nil && ctx.Err() == nil {
-		log.Warnf("check whether to %s: %v; retrying", permit.RestartGuest, err)
+		w.logAbout(h, c).Warnf("check whether to %s: %v; retrying", permit.RestartGuest, err)
 	}
-	if !allowed || ctx.Err() != nil {
-		return
-	}
+	return allowed && ctx.Err() == nil
+}
+
+// start asks Nova to start a crashed guest. A request that may have reached Nova is not repeated, so the end of the
+// round must not cut it off.
+func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
+	ctx, cancel := context.WithTimeout(ctx, maxReportAge)
+	defer cancel()
+	log := w.logAbout(h, c)
 	c.requestErr = w.Nova.Start(ctx, c.id)
 	c.requested = !errors.Is(c.requestErr, nova.ErrNotSent)
 	if c.requestErr != nil {
