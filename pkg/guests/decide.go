@@ -117,9 +117,9 @@ func (f facts) isOver(h *host) bool {
 	case f.server.VMState != "stopped":
 		return false
 	}
-	// A rebuild leaves a stopped instance stopped, which its user need not have meant.
+	// Only a stop is a decision. A rebuild, a failed start and the confirmation of a resize also leave an instance stopped.
 	n := slices.IndexFunc(f.actions, func(a nova.Action) bool { return history.SetsPower(a) && a.Name != "rebuild" })
-	return n >= 0 && !isStopByNova(f.actions[n]) && !isRestart(f.actions, n)
+	return n >= 0 && endsWithUsersStop(f.actions[n:])
 }
 
 // endsWithUsersStop reports whether the last request for a power state is a user's stop. The guest may have run all the
@@ -140,6 +140,8 @@ func (m *memory) checkInstance(h *host, c *crash) verdict {
 		return because(wrongState)
 	case !h.is(f.server.Host):
 		return because(moved, f.server.Host)
+	case len(f.actions) > 0 && slices.Contains([]string{"start", "reboot"}, f.actions[0].Name): // its user's, likewise
+		return because(startFailed)
 	case !isStopped:
 		return because(operationFollowed)
 	case history.ReadPower(f.actions[1:], history.FencingTime{}).Wanted == history.Paused:

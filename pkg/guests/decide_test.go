@@ -106,6 +106,11 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.must(s.Stop(id, "req-user"))
 			s.must(s.ResetState(id, "active", ""))
 		})},
+		"its user's start fails": {want: "its start has failed", happen: afterStop(func(s *site, id string) {
+			s.must(s.Start(id, "req-user"))
+			s.claim("a", instancemonitor.Domain{ID: id, State: instancemonitor.ShutOff})
+			s.editServer = func(server *nova.Server) { server.VMState = "stopped" }
+		})},
 		"Nova fails later": {want: "(no route)", happen: afterStop(func(s *site, _ string) { s.novaErr = errors.New("no route") })},
 		"a task is stuck": {want: "has not ended", happen: afterStop(func(s *site, id string) {
 			s.must(s.Migrate(id, "b", "req-user"))
@@ -317,4 +322,28 @@ func TestEachOutcomeHasAnExplanation(t *testing.T) {
 			t.Errorf("outcome %d: %s", o, text)
 		}
 	}
+}
+
+// Nova then has the instance stopped, without a stop among its actions.
+func TestConfirmingAResizeEndsNoPage(t *testing.T) {
+	onSite(t, novasim.Batch{}, func(s *site) {
+		id := s.ids[0]
+		s.must(s.Stop(id, "req-user"))
+		s.must(s.Start(id, "req-user"))
+		s.must(s.Resize(id, "b", "req-user"))
+		s.watchQuietly(5 * time.Minute)
+		s.must(s.Crash(id))
+		s.watch(time.Minute)
+		s.entry("b", status.Crashed, "state resized")
+		s.must(s.ConfirmResize(id, "req-user"))
+		s.watch(5 * time.Minute)
+		s.entry("b", status.Crashed, "openstack server start")
+		s.failOver()
+		s.entry("b", status.Crashed, "openstack server start")
+		s.must(s.Start(id, "req-operator"))
+		s.watchQuietly(time.Minute)
+		if s.starts.Load() > 0 {
+			t.Error("it is started")
+		}
+	})
 }

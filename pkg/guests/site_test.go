@@ -32,6 +32,8 @@ type site struct {
 	hosts   map[string]*losthosts.HostState
 	// reports replaces what a host's monitor answers.
 	reports map[string]func(instancemonitor.Report) (instancemonitor.Report, error)
+	// editServer, if set, changes what Nova says about an instance.
+	editServer func(*nova.Server)
 	// isSecond is true while another supervisor comes first.
 	isSecond bool
 	// novaErr fails the queries about instances, and startErr the starts.
@@ -166,7 +168,11 @@ func (c cloud) Server(ctx context.Context, id string) (nova.Server, error) {
 	if c.s.novaErr != nil {
 		return nova.Server{}, c.s.novaErr
 	}
-	return c.Direct.Server(ctx, id)
+	server, err := c.Direct.Server(ctx, id)
+	if c.s.editServer != nil {
+		c.s.editServer(&server)
+	}
+	return server, err
 }
 
 func (c cloud) Start(ctx context.Context, id string) error {
