@@ -61,6 +61,9 @@ func (m *memory) findings(restarts bool) *Findings {
 	} else if len(paused) > 1 { // one entry, so that every channel pages once
 		f.Entries = append(f.Entries, entryOf(&host{name: record.AllHosts}, []page{m.ioErrorPage(paused)}))
 	}
+	for _, p := range m.pausesWhere((*pause).isNamed) {
+		pages[p.host] = append(pages[p.host], page{status.GuestPaused, m.pauseMessage(p), p.activeSince, 1})
+	}
 	for _, h := range m.hosts {
 		for _, c := range h.openCrashes() {
 			if v := m.decide(h, c); restarts && m.pages(c, v) {

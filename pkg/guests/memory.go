@@ -1,5 +1,5 @@
-// Package guests watches the guests of the compute hosts through their instance monitors. It names second guests, I/O
-// errors, and monitors or libvirt daemons that do not answer. It starts the crashed guests that restart_rules selects.
+// Package guests watches the guests of the compute hosts through their instance monitors. It names second guests, paused
+// guests, and monitors or libvirt daemons that do not answer. It starts the crashed guests that restart_rules selects.
 //
 // A host's report counts only against starting something, or for the instances that Nova has on that host. It never
 // replaces a fencing, and nothing is destroyed because of it. Every supervisor watches, and only the first one acts.
@@ -65,7 +65,8 @@ type host struct {
 	troubleSince time.Time
 	// ioErrorSince is since when a guest has been paused for an I/O error; zero if none is.
 	ioErrorSince time.Time
-	// crashes are by instance.
+	// pauses and crashes are by instance.
+	pauses  map[string]*pause
 	crashes map[string]*crash
 	// fullRoundAt is the last round in which the host's crashes did not have to wait for those of other hosts.
 	fullRoundAt time.Time
@@ -106,7 +107,7 @@ func (m *memory) setHosts(states []losthosts.HostState, now time.Time, clock his
 	}
 	m.hosts = nil
 	for _, state := range states {
-		h := cmp.Or(removed[state.Node], &host{crashes: map[string]*crash{}})
+		h := cmp.Or(removed[state.Node], &host{pauses: map[string]*pause{}, crashes: map[string]*crash{}})
 		delete(removed, state.Node)
 		state.Service = cmp.Or(state.Service, h.Service) // Nova may be unavailable
 		h.HostState, h.name = state, state.Service.Host
@@ -137,6 +138,7 @@ func (m *memory) observe(h *host, a answer) {
 	}
 	h.trouble = trouble
 	m.noteCrashes(h, isFirst)
+	h.notePauses()
 	h.ioErrorSince = cmp.Or(h.ioErrorSince, m.now)
 	if len(m.pausedOn(h)) == 0 {
 		h.ioErrorSince = time.Time{}

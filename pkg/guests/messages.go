@@ -62,6 +62,27 @@ func ioErrorMessage(hosts, ids []string) record.Message {
 	}
 }
 
+// pauseMessage offers no command if another host may have a guest. An operator may have paused this one for that reason,
+// and a live migration that fails in its last phase leaves it paused.
+func (m *memory) pauseMessage(p *pause) record.Message {
+	id := p.domain.ID
+	message := record.Message{
+		Reason:  record.ReasonGuestPaused,
+		Problem: fmt.Sprintf("The guest of %s is paused on %s.", nameOf(id, p.server), p.host.name),
+		Next:    "Nova still shows it as active. QEMU's log on the host may have the cause, such as an error of KVM.",
+		Action:  "To boot it again, which discards its memory: openstack server reboot --hard " + id,
+	}
+	others := m.hostsWhere(func(h *host) bool {
+		isUnknown := !h.answers && !h.Off
+		return h != p.host && (h.isActive(id) || isUnknown)
+	})
+	if len(others) > 0 {
+		message.Action = fmt.Sprintf("Before you resume or reboot it, make sure that it has no guest on %s. %s",
+			some(displayNames(others)), seeManual)
+	}
+	return message
+}
+
 func monitorMessage(hosts []string, err string) record.Message {
 	return record.Message{
 		Reason:  record.ReasonUnprotected,

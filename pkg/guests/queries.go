@@ -77,6 +77,21 @@ func (w *Watcher) querySuspects(ctx context.Context) error {
 	return cmp.Or(errs...)
 }
 
+// queryPauses finds out whether Nova knows that guests are paused. It has its own time, and takes none from a start.
+func (w *Watcher) queryPauses(ctx context.Context) {
+	m := &w.memory
+	ctx, cancel := context.WithTimeout(ctx, roundInterval)
+	defer cancel()
+	due := m.pausesWhere(m.needsServer)
+	slices.SortStableFunc(due, func(a, b *pause) int { return a.askedAt.Compare(b.askedAt) })
+	each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, p *pause) {
+		if ctx.Err() == nil {
+			server, err := w.Nova.Server(ctx, p.domain.ID)
+			p.noteServer(server, err, m.now)
+		}
+	})
+}
+
 // evacuatedFrom returns the value of suspect.evacuatedFrom, or "" if a query fails.
 func (w *Watcher) evacuatedFrom(ctx context.Context, server nova.Server) string {
 	evacuations, err := w.Nova.EvacuationsOf(ctx, server.ID)

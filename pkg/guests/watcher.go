@@ -130,6 +130,7 @@ func (w *Watcher) Round(ctx context.Context) {
 			w.start(ctx, h, c)
 		}
 	})
+	w.queryPauses(ctx)
 	if ctx.Err() == nil {
 		w.failures.Observe(err, w.Log, "compare the hosts' guests with Nova")
 		w.publish(m.findings(w.Rules.SelectsAny()))

@@ -122,6 +122,8 @@ const (
 	ReasonSecondGuest Reason = "second_guest"
 	// ReasonIOError: guests are paused for an I/O error.
 	ReasonIOError Reason = "io_error"
+	// ReasonGuestPaused: a guest is paused, and Nova has it as active.
+	ReasonGuestPaused Reason = "guest_paused"
 	// ReasonGuestCrashed: a guest has crashed on a host that has not failed.
 	ReasonGuestCrashed Reason = "guest_crashed"
 	// ReasonUnknown: the record was written by an older version, which has no reason codes.

@@ -106,6 +106,8 @@ const (
 	SecondGuest Cause = "second_guest"
 	// IOError: guests are paused for an I/O error.
 	IOError Cause = "io_error"
+	// GuestPaused: a guest is paused for another reason, and Nova has it as active.
+	GuestPaused Cause = "paused"
 	// Crashed: a guest has crashed, and is not restarted.
 	Crashed Cause = "crashed"
 	// UnknownHost: the node matches no host in Nova, or several.
