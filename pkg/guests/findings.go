@@ -21,7 +21,8 @@ const maxLines = 10
 type Findings struct {
 	// Entries have the phase status.Guests if they page, and status.Unprotected if they warn. A host may have one of each.
 	Entries []status.Host
-	// Avoided are Nova's names of the hosts whose libvirt does not answer.
+	// Avoided are Nova's names of the hosts that cannot run guests: libvirt does not answer, guests have I/O errors, or
+	// memory is short. The pause or the crashes of a single guest may be its own doing, and show nothing about its host.
 	Avoided []string
 	// domains are the reports of this round, by Nova's names of the hosts.
 	domains map[string]map[string]instancemonitor.Domain
@@ -56,7 +57,9 @@ type page struct {
 func (m *memory) findings(restarts bool) *Findings {
 	f := &Findings{domains: map[string]map[string]instancemonitor.Domain{}}
 	pages := m.secondGuestPages()
-	if paused := m.hostsWithIOErrors(); len(paused) == 1 {
+	paused := m.hostsWithIOErrors()
+	f.Avoided = displayNames(paused)
+	if len(paused) == 1 {
 		pages[paused[0]] = append(pages[paused[0]], m.ioErrorPage(paused))
 	} else if len(paused) > 1 { // one entry, so that every channel pages once
 		f.Entries = append(f.Entries, entryOf(&host{name: record.AllHosts}, []page{m.ioErrorPage(paused)}))
@@ -66,7 +69,11 @@ func (m *memory) findings(restarts bool) *Findings {
 	}
 	for _, h := range m.hosts {
 		for _, c := range h.openCrashes() {
-			if v := m.decide(h, c); restarts && m.pages(c, v) {
+			v := m.decide(h, c)
+			if v.outcome == victim || v.outcome == hostLimit {
+				f.Avoided = append(f.Avoided, h.name)
+			}
+			if restarts && m.pages(c, v) {
 				pages[h] = append(pages[h], page{status.Crashed, crashMessage(h, c, v), c.changedAt, 1})
 			}
 		}
@@ -78,6 +85,8 @@ func (m *memory) findings(restarts bool) *Findings {
 		}
 	}
 	m.addWarnings(f)
+	slices.Sort(f.Avoided)
+	f.Avoided = slices.Compact(f.Avoided)
 	return f
 }
 

@@ -211,3 +211,33 @@ func TestTheAdviceToUseVirshIsAnswered(t *testing.T) {
 		}
 	})
 }
+
+func TestWhichFindingsHaveEvacuationsAvoidAHost(t *testing.T) {
+	crash := func(s *site, interval time.Duration, ids ...string) {
+		for _, id := range ids {
+			s.must(s.Crash(id))
+			s.watch(interval)
+		}
+	}
+	for name, c := range map[string]struct {
+		happen  func(*site)
+		avoided bool
+	}{
+		"an I/O error":           {func(s *site) { s.must(s.SetIOError(s.ids[0], true)) }, true},
+		"a restart's victim":     {func(s *site) { crash(s, time.Minute, s.ids[:2]...) }, true},
+		"too many crashes":       {func(s *site) { crash(s, 0, s.ids...) }, true},
+		"one guest's crash loop": {func(s *site) { crash(s, time.Minute, slices.Repeat(s.ids[:1], 4)...) }, false},
+		"a paused guest":         {func(s *site) { s.pauseBehindNova(s.ids[0]) }, false},
+		"a silent monitor":       {func(s *site) { s.silence("a") }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onSite(t, novasim.Batch{Count: maxPerHost + 1}, func(s *site) {
+				c.happen(s)
+				s.watch(2 * grace)
+				if f := s.watcher.Findings(); len(f.Entries) != 1 || slices.Equal(f.Avoided, []string{"a"}) != c.avoided {
+					t.Errorf("evacuations avoid %v with %+v", f.Avoided, f.Entries)
+				}
+			})
+		})
+	}
+}
