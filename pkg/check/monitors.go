@@ -1,8 +1,10 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -10,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 const monitorUnit = "nova-evac-instance-monitor.service"
@@ -125,6 +128,7 @@ func (ck *checker) checkMonitors(f Facts) {
 		ck.add(Warning, Monitors, "restart_rules", "It has no effect without instance_monitor: no crashed guest is restarted",
 			"enable "+monitorUnit+" on the compute hosts, then run 'nova-evac setup --apply --set instance_monitor=yes'")
 	}
+	ck.countRestartable(f)
 	switch {
 	case f.Monitors == nil:
 	case f.Monitors.KeyErr != nil:
@@ -133,6 +137,38 @@ func (ck *checker) checkMonitors(f Facts) {
 				"Every controller and compute host needs the same key, also without remote nodes")
 	default:
 		ck.checkMonitorAnswers(f.Monitors.Errs)
+	}
+}
+
+// countRestartable shows what restart_rules selects. Otherwise only a crash would reveal a mistyped key.
+func (ck *checker) countRestartable(f Facts) {
+	restarts := f.Supervisor.Policy.Rules.Restarts
+	if !f.Supervisor.InstanceMonitor || len(restarts) == 0 || f.Cloud == nil {
+		return
+	}
+	var names []string
+	total, unknown, factsOf := 0, 0, f.Cloud.HostFacts()
+	for _, host := range slices.Sorted(maps.Keys(f.Cloud.Instances)) {
+		facts := factsOf(host)
+		for _, i := range f.Cloud.Instances[host].Value {
+			total++
+			selected, missing := restarts.Selects(i, facts)
+			if i.Partial || missing != rules.Nothing {
+				unknown++
+			} else if selected {
+				names = append(names, cmp.Or(i.Name, i.ID))
+			}
+		}
+	}
+	found := fmt.Sprintf("It selects %d of %s for a restart after a crash", len(names), count(total, "instance"))
+	switch {
+	case total == 0:
+	case unknown > 0:
+		ck.add(Hint, Monitors, "restart_rules", fmt.Sprintf("%s. A query has failed for %d more", found, unknown), "")
+	case len(names) == 0:
+		ck.add(Hint, Monitors, "restart_rules", found, "check the rules; names, tags and keys are case-sensitive")
+	default:
+		ck.add(Fine, Monitors, "restart_rules", found+": "+abridged(names), "")
 	}
 }
 

@@ -39,7 +39,7 @@ func TestMonitors(t *testing.T) {
 	}{
 		{"it is off", nil, nil, nil, ""},
 		{"rules without it", nil, restarts, []string{warning + "restart_rules"}, "--set instance_monitor=yes"},
-		{"all answer", answers(nil, nil, nil), restarts, []string{fine}, "on 3 hosts"},
+		{"all answer", answers(nil, nil, nil), nil, []string{fine}, "on 3 hosts"},
 		{"one does not run", answers(nil, refused, nil), nil, []string{warning + "compute-2", fine}, "systemctl enable --now"},
 		{"a firewall drops all", answers(silent, silent, silent), nil, []string{warning}, "on compute-1, compute-2, compute-3"},
 		{"another key", answers(instancemonitor.ErrOtherKey, nil, nil), nil, []string{warning + "compute-1", fine}, "authkey"},
@@ -155,5 +155,27 @@ func TestMonitorsAreAskedAtOnce(t *testing.T) {
 	got = askMonitors(t.Context(), key+".missing", addresses)
 	if !errors.Is(got.KeyErr, os.ErrNotExist) || len(got.Errs) > 0 {
 		t.Errorf("without a key: %+v", got)
+	}
+}
+
+func TestTheInstancesOfRestartRulesAreCounted(t *testing.T) {
+	for text, want := range map[string]struct {
+		severity Severity
+		found    string
+	}{
+		"restart metadata:HA=true": {Fine, "1 of 2 instances for a restart after a crash: db"},
+		"restart metadata:ha=true": {Hint, "0 of 2"},
+		"restart image:ha":         {Hint, "failed for 1 more"},
+	} {
+		f := cloudOf("a", "b")
+		f.Cloud.boot("a", "db", 1, 1).Metadata = specs{"HA": "True"}
+		f.Cloud.boot("b", "web", 1, 1).Image = "unreadable"
+		f.Supervisor.InstanceMonitor = true
+		f.Supervisor.Policy.Rules.Restarts, _ = rules.ParseRestarts(text)
+		got := slices.DeleteFunc(Findings(*f), func(f Finding) bool { return f.Topic != Monitors })
+		if len(got) != 1 || got[0].Severity != want.severity || !strings.Contains(got[0].Found, want.found) {
+			t.Fatalf("%s: %+v", text, got)
+		}
+		readable(t, got[0])
 	}
 }

@@ -44,7 +44,7 @@ func (l List) Warnings() (warnings []string) {
 	for _, r := range l {
 		warnings = appendWarning(warnings, r.String(), r)
 	}
-	return warnings
+	return append(warnings, shadowed(l, Rule.covers)...)
 }
 
 // Warnings is like List.Warnings.
@@ -52,7 +52,47 @@ func (t Tiers) Warnings() (warnings []string) {
 	for _, r := range t {
 		warnings = appendWarning(warnings, r.String(), r.Selector)
 	}
+	return append(warnings, shadowed(t, TierRule.covers)...)
+}
+
+// shadowed returns a warning for each rule that an earlier one leaves no instance.
+func shadowed[R fmt.Stringer](all []R, covers func(earlier, later R) bool) (warnings []string) {
+	for n, later := range all {
+		if at := slices.IndexFunc(all[:n], func(earlier R) bool { return covers(earlier, later) }); at >= 0 {
+			warnings = append(warnings,
+				fmt.Sprintf("%q never applies, because %q matches first: change their order, or remove one", later, all[at]))
+		}
+	}
 	return warnings
+}
+
+func (r Rule) matchesAll() bool { return r.What == All || r.hasPattern() && r.Name == "*" }
+
+// covers reports whether r certainly matches every instance that another rule matches, in any cloud.
+func (r Rule) covers(other Rule) bool {
+	switch {
+	case r.matchesAll():
+		return true
+	case r.What != other.What:
+		return false
+	case r.Name == other.Name:
+		return strings.EqualFold(r.Value, other.Value)
+	}
+	return r.hasPattern() && coversPattern(r.Name, other.Name)
+}
+
+// coversPattern reports whether the pattern wide certainly matches every name that narrow matches. It takes narrow for
+// a name, which is sound if only a * of wide can match its wildcards.
+func coversPattern(wide, narrow string) bool {
+	isName := !strings.ContainsAny(narrow, `*?[\`)
+	areSimple := !strings.ContainsAny(wide, `?[\`) && !strings.ContainsAny(narrow, `[\`)
+	return (isName || areSimple) && matchGlob(wide, narrow)
+}
+
+// covers is like Rule.covers. In a rule that derives its tier, flavor:X names an extra spec, and not a flavor.
+func (r TierRule) covers(other TierRule) bool {
+	isSameKind := (r.By == "") == (other.By == "")
+	return r.Selector.matchesAll() || isSameKind && r.Selector.covers(other.Selector)
 }
 
 // appendWarning appends the first warning about a rule, if there is one. text is the whole rule.

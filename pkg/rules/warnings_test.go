@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -84,6 +85,38 @@ func TestASuspectRuleStillProtectsWhatItSpells(t *testing.T) {
 		list, err := Parse("leave name:" + pattern)
 		if got := (Set{Instances: list}).Of(nova.Server{Name: name}, HostFacts{}); err != nil || got.Skip != ByRule {
 			t.Errorf("%q does not protect %q: %v", pattern, name, err)
+		}
+	}
+}
+
+func TestAShadowedRuleGetsAWarning(t *testing.T) {
+	for _, c := range []struct {
+		first, second string
+		want          int
+	}{
+		{"all", "name:test-*", 1}, {"name:test-*", "all", 0}, {"name:*", "tag:a", 1},
+		{"tag:a", "tag:a", 1}, {"tag:a", "tag:A", 0}, {"tag:a", "name:a", 0},
+		{"metadata:ha=True", "metadata:ha=true", 1}, {"metadata:ha=yes", "metadata:ha=no", 0}, {"flavor:a", "flavor:a=b", 0},
+		{"name:db-*", "name:db-test-*", 1}, {"name:db-test-*", "name:db-*", 0}, {"name:db-[12]", "name:db-1", 1},
+		{"name:db-?", "name:db-*", 0}, {"name:*a*", "name:[ab]", 0},
+	} {
+		list, listErr := Parse("evacuate " + c.first + ", leave " + c.second)
+		restarts, restartsErr := ParseRestarts("restart " + c.first + ", leave " + c.second)
+		tiers, tiersErr := ParseTiers("1 " + c.first + ", 2 " + c.second)
+		if err := errors.Join(listErr, restartsErr, tiersErr); err != nil {
+			t.Fatal(err)
+		}
+		for _, got := range [][]string{list.Warnings(), restarts.Warnings(), tiers.Warnings()} {
+			if len(got) != c.want {
+				t.Errorf("%s before %s: %q", c.first, c.second, got)
+			}
+		}
+	}
+	for text, want := range map[string]int{
+		"1 all, tier flavor:a": 1, "tier flavor:a, priority flavor:a": 1, "tier flavor:a, 1 flavor:a": 0,
+	} {
+		if tiers, err := ParseTiers(text); err != nil || len(tiers.Warnings()) != want {
+			t.Errorf("%s: %q, %v", text, tiers.Warnings(), err)
 		}
 	}
 }
