@@ -15,13 +15,18 @@ import (
 // NoBootRetryInterval is the interval between attempts to fence such a host.
 const NoBootRetryInterval = 5 * time.Minute
 
-// showsNoLife reports whether nova-evac has powered the host on for its instances, and nothing shows that it is on. Nova
-// must hear other hosts, or its silence about this one means nothing.
+// showsNoLife reports whether nova-evac has powered the host on for its instances, and nothing shows that it is on.
 func (h *State) showsNoLife() bool {
+	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.IsSilentAfterPowerOn()
+}
+
+// IsSilentAfterPowerOn reports whether the host is recorded as powered on, and neither the probes, the cluster nor Nova
+// hear from it. Nova must hear other hosts, or its silence about this one means nothing.
+func (h *State) IsSilentAfterPowerOn() bool {
 	heard := func(s nova.Service) bool { return s.Up && !s.ForcedDown && s.Host != h.Match.Service.Host }
 	// At a cold start the hook rarely reaches Nova.
 	down := h.Match.Service.ForcedDown || h.IsColdStart() && !h.Match.Service.Up
-	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.Power == record.PowerOn && !h.UnreachableSince.IsZero() &&
+	return h.Power == record.PowerOn && !h.UnreachableSince.IsZero() &&
 		h.ComputeSilent && down && !h.isLive() && slices.ContainsFunc(h.Services, heard)
 }
 
