@@ -74,6 +74,18 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.watch(time.Hour)
 			move(s, id)
 		})},
+		"only its monitor has shown that a fenced host has booted": {want: "the guests of b are unknown",
+			happen: after(func(s *site, _ string) {
+				s.hosts["b"].UnseenSince = time.Now()
+				s.watch(roundInterval)
+				s.silence("b")
+			})},
+		"a host has been unseen since it had a domain": {want: starts, happen: after(func(s *site, id string) {
+			s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.ShutOff})
+			s.watch(roundInterval)
+			s.silence("b")
+			s.hosts["b"].UnseenSince = time.Now().Add(time.Second)
+		})},
 		"another host claims the crash": {want: isSilent, happen: func(s *site, id string) {
 			s.must(s.ShutDown(id))
 			s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.ShutOff, Reason: instancemonitor.ShutOffByCrash})

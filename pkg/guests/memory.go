@@ -10,6 +10,7 @@ package guests
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -60,6 +61,8 @@ type host struct {
 	domains    map[string]instancemonitor.Domain
 	answers    bool
 	answeredAt time.Time
+	// heardAt is the last round in which the machine responded in any way.
+	heardAt time.Time
 	// trouble is why a connected host has given no complete report since troubleSince.
 	trouble      trouble
 	troubleSince time.Time
@@ -84,6 +87,10 @@ type trouble struct {
 type answer struct {
 	instancemonitor.Report
 	err error
+}
+
+func (a answer) showsLife() bool {
+	return a.err == nil || errors.Is(a.err, instancemonitor.ErrRefused) || errors.Is(a.err, instancemonitor.ErrOtherKey)
 }
 
 func (a answer) trouble() trouble {
@@ -121,6 +128,10 @@ func (m *memory) setHosts(states []losthosts.HostState, now time.Time, clock his
 
 // observe adds a host's answer of this round.
 func (m *memory) observe(h *host, a answer) {
+	if a.showsLife() {
+		h.heardAt = m.now
+	}
+	h.Off = h.Off || h.heardAt.Before(h.UnseenSince)
 	trouble, isFirst := a.trouble(), h.answeredAt.IsZero()
 	switch {
 	case trouble.text == "":

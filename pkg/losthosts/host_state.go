@@ -1,6 +1,8 @@
 package losthosts
 
 import (
+	"time"
+
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -15,9 +17,12 @@ type HostState struct {
 	Service nova.Service
 	// Connected is true if the cluster is connected to the host.
 	Connected bool
-	// Off is true if the host is fenced and has not been seen since, or is unreachable after a clean shutdown or after
-	// 'nova-evac forget'.
+	// Off is true if the host is fenced and has not been powered on since, or is unreachable after a clean shutdown or
+	// after 'nova-evac forget'.
 	Off bool
+	// UnseenSince is the time of the fencing of a host that has the gate, has been powered on, and has given no sign of
+	// life. It is zero for any other host. The supervisor sets it, since a Monitor probes no host that has a record.
+	UnseenSince time.Time
 	// Healthy is true if the host has no record and no fault, and both Nova and the cluster hear from it.
 	Healthy bool
 	Vetoes  permit.Vetoes

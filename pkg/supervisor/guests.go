@@ -20,7 +20,15 @@ func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	})
 }
 
-func (st sharedState) Hosts() []losthosts.HostState { return st.s.account().Hosts }
+func (st sharedState) Hosts() []losthosts.HostState {
+	hosts := slices.Clone(st.s.account().Hosts)
+	for n, h := range hosts {
+		if st.s.installedGates.has(h.Node) {
+			hosts[n].UnseenSince = st.s.sightings.unseenSince(h.Node, st.s.Now())
+		}
+	}
+	return hosts
+}
 
 func (st sharedState) MayRestart(ctx context.Context, h losthosts.HostState) (bool, error) {
 	s := st.s

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -123,4 +124,77 @@ func TestEvacuationsAvoidAHostWhoseLibvirtHangs(t *testing.T) {
 			t.Errorf("compute-3 has %d instances", n)
 		}
 	})
+}
+
+func TestAHostThatNeverBootsHoldsUpNoRestart(t *testing.T) {
+	const dead = "compute-1"
+	for name, c := range map[string]struct {
+		isMember, hasNoGate bool
+		happen              func(s *recoveringSite)
+		starts              int
+	}{
+		"a remote node":  {starts: 1},
+		"a full member":  {isMember: true, starts: 1},
+		"it has no gate": {hasNoGate: true},
+		"it is disarmed": {starts: 1, happen: func(s *recoveringSite) {
+			s.must(s.records.Disarm(context.Background(), record.Disarmed{Host: dead, Reason: "repair", Parks: true}))
+		}},
+		"it has answered a probe": {happen: func(s *recoveringSite) {
+			s.setProbeResult(dead, cluster.Reachable)
+			time.Sleep(10 * time.Second)
+			s.setProbeResult(dead, cluster.Unreachable)
+		}},
+		"it cannot be probed": {happen: func(s *recoveringSite) { s.setProbeResult(dead, cluster.NotProbed) }},
+		"Nova has heard from it": {happen: func(s *recoveringSite) {
+			s.must(s.cloud.ChangeHost(dead, novasim.HostChange{Compute: "start"}))
+			time.Sleep(time.Minute)
+			s.must(s.cloud.ChangeHost(dead, novasim.HostChange{Compute: "kill"}))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.withMonitors()
+				var hasFailed atomic.Bool
+				options := s.options
+				s.options = func(o *fakes) {
+					options(o)
+					o.GateVersions = func(context.Context) (map[string]string, error) {
+						if c.hasNoGate || hasFailed.Load() {
+							return nil, nil
+						}
+						return map[string]string{dead: "0.5.0"}, nil
+					}
+					o.AskMonitor = func(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+						if h.Node == dead && hasFailed.Load() {
+							return instancemonitor.Report{}, instancemonitor.ErrSilent
+						}
+						return s.cloud.Monitor(h.Node)
+					}
+				}
+				s.fakePower.computeAtPowerOn = "held"
+				s.configure(dead, func(cover *cluster.Cover) { cover.Member = c.isMember })
+				s.setNode(dead, cluster.Node{Online: true, Remote: !c.isMember})
+				s.supervise()
+				id := s.cloud.Servers(dead)[0].ID
+				hasFailed.Store(true)
+				s.setProbeResult(dead, cluster.Unreachable)
+				time.Sleep(3 * time.Second)
+				s.must(s.fakePower.fenceHost(dead))
+				s.setNode(dead, cluster.Node{Remote: !c.isMember})
+				s.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn })
+				time.Sleep(time.Minute)
+				if c.happen != nil {
+					c.happen(s)
+				}
+				time.Sleep(6 * time.Minute)
+				s.must(s.cloud.Crash(id))
+				time.Sleep(3 * time.Minute)
+				_, hosts := s.headline("ctl1")
+				pages := slices.ContainsFunc(hosts, func(h status.Host) bool { return h.Cause == status.Crashed })
+				if got := s.starters(id); len(got) != c.starts || pages != (c.starts == 0) {
+					t.Errorf("it is started by %v; status has %+v", got, hosts)
+				}
+			})
+		})
+	}
 }

@@ -138,8 +138,13 @@ func (s inCluster) startProbes(ctx context.Context, r record.Record) <-chan prob
 
 // probe checks whether a node's machine is on, at the address that the cluster has for it. If the cluster has none, or
 // a name that does not resolve, probe falls back to the hypervisor's address in Nova, unless host is empty.
-func (s *Supervisor) probe(ctx context.Context, node, host string) (cluster.ProbeResult, error) {
-	outcome, err := s.Cluster.Probe(ctx, node)
+func (s *Supervisor) probe(ctx context.Context, node, host string) (outcome cluster.ProbeResult, err error) {
+	defer func() {
+		if outcome.On() {
+			s.sightings.noteLife(node, s.Now())
+		}
+	}()
+	outcome, err = s.Cluster.Probe(ctx, node)
 	if errors.Is(err, cluster.ErrUnresolved) {
 		err = nil
 	}

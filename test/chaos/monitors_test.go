@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -33,6 +34,7 @@ type monitors struct {
 const (
 	crashBesideGuest  = "crash beside a second guest"
 	crashBesideSilent = "crash beside a silent host"
+	crashAfterDeath   = "crash after its old host's death"
 	crashAndStop      = "crash and a user's stop"
 	crashLoop         = "crash loop"
 	outOfMemory       = "out of memory"
@@ -41,6 +43,7 @@ const (
 var crashScenarios = map[string]func(*world){
 	crashBesideGuest:  func(w *world) { w.crashBesideSecondGuest(false) },
 	crashBesideSilent: func(w *world) { w.crashBesideSecondGuest(true) },
+	crashAfterDeath:   (*world).crashAfterDeath,
 	crashAndStop:      (*world).crashAndStop,
 	crashLoop:         func(w *world) { w.crashAfterEachRestart(w.runningOn(w.hosts[0])[:1]) },
 	outOfMemory:       (*world).runOutOfMemory,
@@ -250,6 +253,36 @@ func (w *world) crashBesideSecondGuest(unseen bool) {
 	w.cloud.StartBehindNova(id, other)
 	time.Sleep(chaosTime / 2)
 	w.cloud.Undefine(id, other)
+}
+
+// crashAfterDeath kills an evacuated guest twice. At first its old host has never booted again, so it must be restarted.
+// Then that host comes on for a moment, is cut off, and has a guest of the instance.
+func (w *world) crashAfterDeath() {
+	host, id := w.hosts[0], w.runningOn(w.hosts[0])[0]
+	cutOff := func(is bool) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.machines[host].cutOff = is
+	}
+	time.Sleep(time.Minute)
+	w.firstCannotBoot.Store(true)
+	w.hostDies("first", host)
+	w.silenceMonitor(host, 2*chaosTime)
+	time.Sleep(chaosTime)
+	w.crashGuest(id)
+	time.Sleep(time.Minute)
+	if r, _ := w.recordOf(host); r.Power != record.PowerOn || w.restartsOf(id) != 1 {
+		w.violate("%d restarts of %s, whose old host is dead: %s", w.restartsOf(id), id[:8], r.Encode())
+	}
+	cutOff(w.guards.noSighting)
+	_ = w.cloud.ChangeHost(host, novasim.HostChange{Power: "on", Compute: "held"})
+	time.Sleep(20 * time.Second)
+	cutOff(true)
+	w.crashGuest(id)
+	w.cloud.StartBehindNova(id, host)
+	time.Sleep(chaosTime / 3)
+	w.losePower(host)
+	cutOff(false)
 }
 
 // monitorsName reports whether status pages for the guests of an instance, on the first controller of some cluster.

@@ -24,6 +24,8 @@ func TestInstanceMonitor(t *testing.T) {
 	c.setParameter("instance_monitor", "yes")
 	c.scenario("moves page nobody", movesPageNobody)
 	c.scenario("only a crashed guest is restarted, three times", crashedGuestIsRestarted)
+	c.scenario("a confirmed resize ends no page", confirmedResizeEndsNoPage)
+	c.scenario("a dead host holds up no restart", deadHostHoldsUpNoRestart)
 	c.scenario("two guests of one instance page", twoGuestsPage)
 	c.scenario("a frozen libvirtd, a full disk and a dead monitor are named", troublesAreNamed)
 }
@@ -147,6 +149,62 @@ func crashedGuestIsRestarted(c *cluster) {
 	}
 	c.runAsOperator("openstack", "server", "start", killed.ID)
 	c.awaitAllProtected()
+}
+
+func confirmedResizeEndsNoPage(c *cluster) {
+	api, guests := c.nova(), c.bootGuests("compute-1", "resized", "paused")
+	resized, paused := guests[0], guests[1]
+	const flavor = `{"flavor": {"id": "wider", "name": "wider", "vcpus": 1, "ram": 48, "disk": 1}}`
+	if code := api.do(c, http.MethodPost, "/flavors", flavor); code != http.StatusOK {
+		c.Fatalf("create a flavor: %d", code)
+	}
+	c.act(api, resized, `{"resize": {"flavorRef": "wider"}}`)
+	awaitField := func(field string) {
+		c.must(lab.Wait(c.Context(), 3*time.Minute, "the instance to have "+field, func(context.Context) error {
+			if _, body := api.send(c, http.MethodGet, "/servers/"+resized.ID, ""); !strings.Contains(string(body), field) {
+				return fmt.Errorf("%s", body)
+			}
+			return nil
+		}))
+	}
+	awaitField("VERIFY_RESIZE")
+	host := api.server(c, resized.ID).Host
+	c.killGuest(host, resized)
+	c.awaitFinding(host, time.Minute, status.Crashed, record.ActionRequired)
+	awaitField(`power_state": 4`) // shut down
+	c.act(api, resized, `{"confirmResize": null}`)
+	c.awaitGuestStatus(api, resized, "SHUTOFF", host)
+	// The page must outlast the two minutes after which a pause behind Nova's back is named.
+	c.hypervisorShell("compute-1", "virsh suspend %s", paused.ID)
+	c.awaitFinding("compute-1", 4*time.Minute, status.GuestPaused, record.ActionRequired)
+	c.awaitFinding(host, time.Minute, status.Crashed, record.ActionRequired)
+	c.runAsOperator("openstack", "server", "start", resized.ID)
+	c.runAsOperator("openstack", "server", "reboot", "--hard", paused.ID)
+	c.awaitAllProtected()
+}
+
+func deadHostHoldsUpNoRestart(c *cluster) {
+	const dead = "compute-1"
+	api, guests := c.nova(), c.bootGuests(dead, "evacuated")
+	g := guests[0]
+	c.enableGate()
+	_, err := c.Exec(c.Context(), dead, "nova-evac", "gate", "--announce") // as the package's timer does
+	c.must(err)
+	c.setParameter("healthy_delay", "1") // the supervisors start afresh, and read the announcement at once
+	c.awaitAllProtected()
+	repair := c.killForGood(dead)
+	c.awaitHost(dead, 10*time.Minute, "to be powered on", func(h status.Host) bool { return h.Phase == record.Returning })
+	c.requireRunningAgain(guests, "compute-2", "compute-3")
+	host := api.server(c, g.ID).Host
+	c.killGuest(host, g)
+	c.must(lab.Wait(c.Context(), 5*time.Minute, "the restart", func(context.Context) error {
+		if actions := api.actionsSinceCreation(c, g.ID); !strings.HasSuffix(actions, "stop start") {
+			return fmt.Errorf("the actions are %q", actions)
+		}
+		return nil
+	}))
+	c.awaitDisk(g, "to boot again", func(d lab.Disk) bool { return len(d.Boots) == 3 })
+	repair()
 }
 
 func twoGuestsPage(c *cluster) {
