@@ -13,7 +13,9 @@ import (
 
 // WriteMetrics writes the findings of a check in the Prometheus text format. losses and bears are nil if
 // placement did not respond; their metrics are then omitted rather than 0.
-func WriteMetrics(w io.Writer, at time.Time, findings []Finding, losses []forecast.Loss, bears *forecast.Tolerance) error {
+func WriteMetrics(
+	w io.Writer, at time.Time, findings []Finding, losses []forecast.Loss, bears *forecast.Tolerance,
+) error {
 	registry := prometheus.NewRegistry()
 	vector := func(name, help string, labels ...string) *prometheus.GaugeVec {
 		v := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels)

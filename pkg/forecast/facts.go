@@ -94,7 +94,9 @@ func (c *Cloud) HostFacts() func(host string) rules.HostFacts {
 
 // isInMaintenance reports whether a host, by its name in Nova, is in 'nova-evac maintenance'.
 func (f Facts) isInMaintenance(host string) bool {
-	return slices.ContainsFunc(f.Disarmed, func(d record.Disarmed) bool { return d.Parks && hostname.Matches(d.Host, host) })
+	return slices.ContainsFunc(f.Disarmed, func(d record.Disarmed) bool {
+		return d.Parks && hostname.Matches(d.Host, host)
+	})
 }
 
 // HasHealthyDestination reports whether a host other than failed is usable and healthy.

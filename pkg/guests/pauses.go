@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// This file finds the guests that are paused without Nova's knowledge. KVM pauses a guest after an internal error, and so
-// may a watchdog. Nova ignores that (nova/compute/manager.py, _sync_instance_power_state).
+// This file finds the guests that are paused without Nova's knowledge. KVM pauses a guest after an internal error,
+// and so may a watchdog. Nova ignores that (nova/compute/manager.py, _sync_instance_power_state).
 
 // pause is a guest that is paused for another reason than an I/O error.
 type pause struct {

@@ -42,7 +42,7 @@ func (g *sightings) observe(h *lifecycle.State, fencedBy time.Time) {
 	}
 }
 
-// unseenSince returns when a host was fenced, if it is silent now and has not been seen since. Otherwise it returns zero.
+// unseenSince returns when a host was fenced, if it is silent now and has not been seen since, or else zero.
 func (g *sightings) unseenSince(node string, now time.Time) time.Time {
 	found, _ := g.silences.Load(node)
 	seen, _ := g.seenAt.Load(node)
