@@ -194,7 +194,8 @@ func (p *siteProcess) Park(_ context.Context, node string) error {
 	err := p.inCluster("park "+node, func(s *site) {
 		if h := s.compute(node); h.parked == cluster.NotParked {
 			wasDropped := h.link == unclean && h.droppedAt.Equal(h.linkSince)
-			crashed = h.showsOldStop() || (wasDropped || h.diedInMidMessage || h.isSpared()) && !h.hasOperator
+			isMisled := h.showsOldStop() && p.supervisor != nil // the command 'maintenance' parks whatever it sees
+			crashed = isMisled || (wasDropped || h.diedInMidMessage || h.isSpared()) && !h.hasOperator
 			h.parked, h.shielded = cluster.Left, !s.noShield
 			s.configurationChanged()
 		}
