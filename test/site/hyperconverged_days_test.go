@@ -110,6 +110,7 @@ func (s *site) blackoutWithoutNova() (mend func()) {
 	s.switchPower("on", remotes...)
 	s.awaitBoot(remotes...)
 	s.switchPower("on", controllers...)
+	s.awaitListed(lateMember) // the cluster first waits for it
 	s.awaitRecord(lateMember, "to be fenced", func(h status.Host) bool { return h.Gen > 0 })
 	return mend
 }
