@@ -44,6 +44,11 @@ func startNetworkLab(t *testing.T) networkLab {
 	c := networkLab{cluster: startLabWith(t, lab.Options{Remotes: networkHosts, IPMI: true, DefaultToken: true, Config: config})}
 	c.pager = c.startPager()
 	c.shell("crm_attribute --name dc-deadtime --delete")
+	// No real machine is back before fence_ipmilan has reported its reboot. Pacemaker would exit there.
+	for _, node := range lab.Controllers {
+		_, err := c.Exec(c.Context(), node, "sh", "-c", "echo 10 >/etc/corosync/boot-seconds")
+		c.must(err)
+	}
 	c.applySetup("--set", "webhook=http://"+c.Network()+".250:"+webhookPort+"/")
 	return c
 }
