@@ -183,7 +183,7 @@ func (h host) settleFencings(began time.Time) {
 		h.left = h.left || fenced && !f.Completed.Before(began) && h.record == nil
 		settle(&h.alive)
 		h.lost = loss{}
-	case !h.failed().IsZero() && h.hasRejoinedBefore(began):
+	case !h.failed().IsZero() && (h.hasRejoinedBefore(began) || h.wasSparedByLastFailure()):
 		settle(&h.alive)
 	case !h.failed().IsZero():
 	case h.recorded(), h.handledByOperator():

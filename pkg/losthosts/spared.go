@@ -88,6 +88,14 @@ func (h host) isJoining() bool {
 	return h.cover.Member && h.verdictSpares() && h.now.Sub(h.failed()) < joinTime
 }
 
+// wasSparedByLastFailure reports whether a member's last fencing has failed because it was back, and it has had time to
+// join. If it is offline now, that is another outage.
+func (h host) wasSparedByLastFailure() bool {
+	last := h.fencings[0]
+	isOfVerdict := last.Failed && last.Completed.Sub(h.verdict.At).Abs() < joinTime
+	return h.cover.Member && h.verdict.Outcome == silence.SparedBack && isOfVerdict && !h.isJoining()
+}
+
 func (h host) verdictSpares() bool {
 	return h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
 }

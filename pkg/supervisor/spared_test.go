@@ -316,6 +316,29 @@ func TestSparedWithinTheWaitIsOneEventAndNoPage(t *testing.T) {
 	}
 }
 
+// Pacemaker's history keeps a member's sparing as a failed fencing, and a new supervisor has not seen the member's return.
+func TestSparedMemberHasNoFailedFencingAtItsNextLoss(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		failure := cluster.Fencing{Target: "compute-1", Failed: true}
+		s.configure("compute-1", func(c *cluster.Cover) { c.Member = true })
+		s.setNode("compute-1", cluster.Node{Online: true})
+		s.complete(failure, silence.SparedBack)
+		time.Sleep(5 * time.Minute)
+
+		s.setProbeResult("compute-1", cluster.Unreachable)
+		s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
+		s.setNode("compute-1", cluster.Node{Unclean: true})
+		s.restartSupervisor()
+		time.Sleep(silence.DefaultTimeout)
+		s.expectEvents(event.Spared)
+
+		failure.Completed = time.Now() // the agent has published no new verdict
+		s.world.history.set(append([]cluster.Fencing{failure}, s.world.history.orElse(nil)...)...)
+		time.Sleep(time.Minute)
+		s.expectListed("compute-1 unfenced fencing_failed")
+	})
+}
+
 func TestSparedLateAHostKeepsPaging(t *testing.T) {
 	newSparingSite(t, func(s *sparingSite) {
 		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
