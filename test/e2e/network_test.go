@@ -31,14 +31,6 @@ func TestNetworkFailures(t *testing.T) {
 		_ = c.Reconnect(c.Context(), "ctl3") // a controller that does not compute is fenced for being late
 		c.requireUnharmed("ctl3")
 	})
-	c.run("planned work", func(c networkLab) {
-		before, after := c.plannedWork()
-		c.shell(before)
-		c.cutOff("ctl3", "compute-1")
-		c.reconnectAt(100*time.Second, "ctl3", "compute-1")
-		c.shell(after)
-		c.requireUnharmed()
-	})
 	c.run("all hosts for 20 minutes", func(c networkLab) {
 		c.cutOff(all...)
 		c.awaitPage("host --fence", all...)
@@ -68,6 +60,20 @@ func TestNetworkFailures(t *testing.T) {
 		c.cutOff("ctl2")
 		c.awaitPowerCut("ctl2")
 		c.requireUnharmed("ctl2")
+	})
+	c.run("planned work", func(c networkLab) {
+		before, after := c.plannedWork()
+		c.shell(before)
+		c.cutOff("ctl3", "compute-1")
+		c.reconnectAt(100*time.Second, "ctl3", "compute-1")
+		c.shell(after)
+		c.requireUnharmed()
+
+		// A rejoin puts cancelled monitors back into the CIB. Only a failure shows that they really run.
+		c.began = time.Now()
+		c.must(c.Kill(c.Context(), "compute-2", "power"))
+		c.awaitRecovery(time.Minute, "compute-2")
+		c.requireUnharmed("compute-2")
 	})
 }
 
