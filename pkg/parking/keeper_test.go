@@ -80,7 +80,22 @@ func TestOldStopIsNoCleanDeparture(t *testing.T) {
 	})
 }
 
-// A new supervisor cannot tell this stop from the one in TestOldStopIsNoCleanDeparture. Parking a dead host delays its
+// The old stop shows when the failed controller rejoins, and its supervisor starts just then. In maintenance mode no
+// start replaces a stop, so that one of any age may be a departure.
+func TestNewSupervisorTellsAnOldStopByItsAge(t *testing.T) {
+	for maintenanceMode, want := range map[bool][]string{false: nil, true: {"park"}} {
+		simulate(t, func(f *fake) {
+			f.probe, f.view.Maintenance = cluster.Unreachable, maintenanceMode
+			f.setState(cluster.Closed)
+			time.Sleep(time.Hour)
+			f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}}
+			f.keep()
+			f.expectWrites(0, want...)
+		})
+	}
+}
+
+// A new supervisor cannot tell a recent stop from a handover of the connection. Parking a dead host delays its
 // recovery and raises an alert, which is less harmful than fencing a host that somebody has shut down.
 func TestNewSupervisorParksAHostThatLeftBeforeAControllerFailed(t *testing.T) {
 	simulate(t, func(f *fake) {
@@ -192,6 +207,19 @@ func TestHostInMaintenanceStaysParked(t *testing.T) {
 		_ = f.cib.Arm(f.Context(), window)
 		f.keeper.OnChange()
 		f.expectWrites(2*soon, "unpark", "back "+host)
+	})
+}
+
+// The connection may be that of an earlier boot. Without the ban, its monitor would fail, and the host would be fenced.
+func TestBanOutlastsMaintenanceModeUntilTheConnectionStops(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.view.Maintenance, f.connection.Parked, f.connection.Shielded = true, cluster.Left, true
+		f.keep()
+		f.expectWrites(2 * noDepartureTime)
+		f.set(func() { f.view.Maintenance = false })
+		f.expectWrites(2 * soon)
+		f.set(func() { f.setState(cluster.Closed) })
+		f.expectWrites(soon, "unpark")
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -72,7 +73,7 @@ type memory struct {
 
 	// revision is that of the connection to which the following probes belong.
 	revision int
-	// probe is the latest result. listensSince is since when a parked host has accepted connections.
+	// probe is the latest result. listensSince is since when a host has accepted connections under a ban in force.
 	probe        cluster.ProbeResult
 	series       cluster.ProbeSeries
 	listensSince time.Time
@@ -131,7 +132,14 @@ func (n node) noteDeparture() {
 }
 
 func (n node) showsNewStop() bool {
-	return n.connection.State == cluster.Closed && n.connection.StoppedAt.After(n.stoppedAt)
+	return n.connection.State == cluster.Closed && n.connection.StoppedAt.After(n.stoppedAt) && !n.showsOutdatedStop()
+}
+
+// showsOutdatedStop tells an old stop by its age, for a Keeper that has never seen the node intact. Had the node left so
+// long before a controller's fencing, it would have been parked, or the cluster would have tried it again.
+func (n node) showsOutdatedStop() bool {
+	isOld := n.controllerFencedAt.Sub(n.connection.StoppedAt) > record.MaxClockSkew
+	return isOld && n.intactAt.IsZero() && !n.leftUnparked && n.vetoes.Allow(permit.Reconnect)
 }
 
 // hasLeftCleanly reports whether the node is a remote one that is out of the cluster by intent, and is not parked.
@@ -180,7 +188,7 @@ func (n node) noteProbe(result cluster.ProbeResult) {
 	n.series.Observe(result, n.now)
 	n.hasStopped = n.hasStopped || result == cluster.Reachable || n.series.IsUnreachable()
 	switch {
-	case result != cluster.Connectable:
+	case result != cluster.Connectable, n.isBanSuspended():
 		n.listensSince = time.Time{}
 	case n.listensSince.IsZero():
 		n.listensSince = n.now
@@ -190,14 +198,18 @@ func (n node) noteProbe(result cluster.ProbeResult) {
 // isOpen reports whether the cluster has a connection to the node, or is at work on one.
 func (n node) isOpen() bool { return n.connection.State >= cluster.Connecting }
 
+// isBanSuspended reports whether maintenance mode keeps the cluster from stopping a parked host's connection. That may be
+// the connection of an earlier boot, whose failure would have the host fenced.
+func (n node) isBanSuspended() bool {
+	return n.isOpen() && n.vetoes.Has(permit.ClusterMaintenance|permit.NodeMaintenance)
+}
+
 // isBack reports whether a parked host runs a pacemaker_remote that is not about to stop. An open port alone does not
 // prove that: after Depart's ban, the old daemon listens until the cluster has disconnected.
 func (n node) isBack() bool {
 	switch c := n.connection; {
-	case n.probe != cluster.Connectable:
+	case n.probe != cluster.Connectable, n.isBanSuspended():
 		return false
-	case n.isOpen() && n.vetoes.Has(permit.ClusterMaintenance|permit.NodeMaintenance):
-		return false // the ban has had no effect yet, and the connection may be that of an earlier boot
 	case c.Shielded && c.State == cluster.Connecting: // the start may fail, and needs its shield
 		return false
 	case c.Shielded && !n.isOpen(): // it has not parked itself: its port was closed by then, or it was in maintenance
