@@ -172,7 +172,7 @@ func (h host) isGraceOver() bool {
 // isStarting reports whether a machine that is on has another grace period. After a maintenance, its gate has held
 // nova-compute until then. After a network failure, nova-compute and the cluster have yet to reconnect.
 func (h host) isStarting() bool {
-	return h.isOnOrConnected() && min(h.now.Sub(h.armedAt), h.now.Sub(h.returnedAt)) < gracePeriod
+	return h.isOnOrConnected() && h.now.Sub(h.graceRenewedAt) < gracePeriod
 }
 
 // afterGrace returns c if the grace period is over.

@@ -76,16 +76,48 @@ func TestEvidenceRules(t *testing.T) {
 }
 
 func TestAWindowThatEndsWhileNovaIsDownRenewsTheGracePeriod(t *testing.T) {
-	r := newRack()
-	r.NovaErr = errors.New("refused")
-	h := r.hosts()[0]
-	h.cover.Connection.State = cluster.Connected
-	h.wasDisarmed, h.left, h.gateWaits, h.doubtedSince = true, true, true, r.Now.Add(-time.Hour)
-	h.noteAbsence()
-	for after, want := range map[time.Duration]condition{0: pending, gracePeriod: awaitsBootRecord} {
-		h.now = r.Now.Add(after)
-		if got := h.judgeEvidence(); got != want {
-			t.Errorf("after %v the condition is %d, want %d", after, got, want)
+	for _, state := range []cluster.ConnectionState{cluster.Connecting, cluster.Connected} {
+		r := newRack()
+		r.NovaErr = errors.New("refused")
+		h := r.hosts()[0]
+		h.cover.Connection.State = state
+		h.wasDisarmed, h.left, h.gateWaits, h.doubtedSince = true, true, true, r.Now.Add(-time.Hour)
+		h.noteAbsence()
+		for after, want := range map[time.Duration]condition{0: pending, gracePeriod: awaitsBootRecord} {
+			h.now = r.Now.Add(after)
+			if got := h.judgeEvidence(); got != want {
+				t.Errorf("connection state %d: after %v the condition is %d, want %d", state, after, got, want)
+			}
+		}
+	}
+}
+
+// The machine answers, its nova-compute has been down for five minutes, and no poll has seen its connection break.
+func TestASilentComputePagesUnlessARebootIsRuledOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		connectedFor                         time.Duration
+		maintenanceMode, member, uninspected bool
+		want                                 condition
+	}{
+		"the cluster monitors the host":    {connectedFor: time.Minute, want: computeDown},
+		"maintenance mode":                 {connectedFor: time.Hour, maintenanceMode: true, want: computeDownAfterBoot},
+		"a member in maintenance mode":     {connectedFor: time.Hour, maintenanceMode: true, member: true, want: inMaintenance},
+		"uninspected after a blackout":     {connectedFor: time.Minute, uninspected: true, want: computeDownAfterBoot},
+		"uninspected, but long in service": {connectedFor: time.Hour, uninspected: true, want: computeDown},
+	} {
+		r := newRack()
+		r.View.Maintenance = c.maintenanceMode
+		h, lastBeat := r.hosts()[0], r.Now.Add(-5*time.Minute)
+		h.nova.Service.Up, h.nova.Service.Updated, h.healthyAt = false, lastBeat, lastBeat
+		h.node.Remote, h.probe = !c.member, cluster.Connectable
+		began := lastBeat.Add(-c.connectedFor)
+		h.cover.Connection.Began, h.guests = began, inspection{session: session{connectedAt: began}}
+		if !c.uninspected {
+			h.guests.inspectedUnder = began
+		}
+		h.noteAbsence()
+		if got := h.judgeEvidence(); got != c.want {
+			t.Errorf("%s: the condition is %d, want %d", name, got, c.want)
 		}
 	}
 }

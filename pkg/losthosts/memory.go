@@ -55,10 +55,10 @@ type Memory struct {
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time
-	// wasDisarmed is true if the last poll found the host disarmed. armedAt is the first poll after its last window, if
-	// the machine was on by then.
+	// wasDisarmed is true if the last poll found the host disarmed.
 	wasDisarmed bool
-	armedAt     time.Time
+	// graceRenewedAt is the first poll after its last window, if the machine was on by then, or after its last silence.
+	graceRenewedAt time.Time
 	// boot is the value of cluster.BootAttribute. gateWaits is true if no supervisor has answered it.
 	boot      string
 	gateWaits bool
@@ -138,7 +138,7 @@ func (h host) needsProbe() bool {
 
 func (h host) noteProbe(result cluster.ProbeResult) {
 	if h.isSpared() && !h.machineIsOn() && result.On() {
-		h.returnedAt = h.now
+		h.returnedAt, h.graceRenewedAt = h.now, h.now
 	}
 	if result != cluster.Unreachable || h.now.Sub(h.probedAt) > maxProbeGap {
 		h.series, h.answered = cluster.ProbeSeries{}, result.On()
@@ -198,7 +198,7 @@ func (h host) settleFencings(began time.Time) {
 func (h host) noteAbsence() {
 	h.wasComputeHost = h.isComputeHost()
 	if h.wasDisarmed && !h.disarmed && h.isOnOrConnected() {
-		h.armedAt = h.now
+		h.graceRenewedAt = h.now
 	}
 	h.wasDisarmed = h.disarmed
 	switch {

@@ -145,6 +145,9 @@ func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 			continue
 		}
 		h.returnedAt = h.now
+		if !h.wasOverdue { // otherwise its guests may have been off for long, and its page must not pause
+			h.graceRenewedAt = h.now
+		}
 		m.Log.WithField("host", h.novaName()).Warnf("the host was silent, and is back after a wait of %v: it keeps its power",
 			v.At.Sub(v.Since))
 		if m.Observer != nil {

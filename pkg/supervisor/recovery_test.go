@@ -442,10 +442,11 @@ func TestGoneHostVetoes(t *testing.T) {
 			s.setNode("compute-1", cluster.Node{Remote: true, Maintenance: true})
 		}, false},
 		"maintenance mode, and it is disarmed": {func(s *recoveringSite) { inMaintenanceMode(s); disarm(s); leaves(s) }, true},
+		// This looks just like a quick reset, after which the gate holds nova-compute.
 		"maintenance mode, and only its nova-compute is stopped": {func(s *recoveringSite) {
 			inMaintenanceMode(s)
 			s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
-		}, true},
+		}, false},
 		"its connection is stopped":   {func(s *recoveringSite) { stopConnection(s); leaves(s) }, false},
 		"its connection is unmanaged": {func(s *recoveringSite) { unmanageConnection(s); leaves(s) }, false},
 		"it is in standby": {func(s *recoveringSite) {

@@ -591,6 +591,47 @@ func TestABlipAfterAQuietTimeIsNoPage(t *testing.T) {
 	}
 }
 
+// resetQuickly has a machine boot again before Nova shows it as down. Its gate waits for a new connection.
+func (s *site) resetQuickly(h *siteHost) {
+	s.locked(func() {
+		s.gated = true
+		s.setPower(h, false, 0)
+		s.setPower(h, true, 15*time.Second)
+	})
+}
+
+func TestAHostThatResetsUnseenPagesUntilItsGuestsStart(t *testing.T) {
+	for name, failure := range map[string]func(*site, *siteHost){
+		"in maintenance mode": func(s *site, h *siteHost) {
+			_ = s.setVeto(vetoOf(maintenanceMode, ""), true)
+			s.resetQuickly(h)
+			time.Sleep(unlistedLimit + time.Minute)
+			_ = s.setVeto(vetoOf(maintenanceMode, ""), false)
+		},
+		"while its fencing fails": func(s *site, h *siteHost) {
+			s.cutOff(h, lines{cluster: true, heartbeats: true, bmc: true})
+			s.resetQuickly(h)
+			time.Sleep(unlistedLimit)
+			for agentWaits := false; !agentWaits; {
+				time.Sleep(time.Second)
+				s.locked(func() { agentWaits = h.link == unclean && h.passedOn != h.revision })
+			}
+			s.reconnect(h)
+		},
+	} {
+		day := func(s *site) {
+			failure(s, s.computes[0])
+			time.Sleep(failureTimeout + time.Minute)
+			if down := s.downInstances(); len(down) > 0 {
+				s.violate("%d guests are still off", len(down))
+			}
+		}
+		if got := runDay(t, day, func(*site) {}); got != "" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
 // neverRebooted hides the boots of all hosts.
 type neverRebooted struct{ supervisor.Nova }
 
