@@ -27,7 +27,7 @@ var (
 	seed  = flag.Uint64("seed", 0, "run this one only, and show all that happens")
 	// Faults that hardly ever meet in a thousand schedules do so if more goes wrong.
 	faultFactor = flag.Int("troubles", 1, "how many times as much goes wrong")
-	replays     = flag.Int("replays", 1, "how often TestASeedReplaysExactly repeats each schedule")
+	replays     = flag.Int("replays", 1, "how often the tests of exact replays repeat each schedule")
 	search      = flag.Uint64("search", 1000, "how many seeds to try if a guard's known seed shows no harm")
 	// A change that only moves or renames code leaves each hash as it was.
 	digests = flag.String("digests", "", "the file to write a hash of what each schedule did to")
@@ -269,12 +269,17 @@ func ceilingsApply() bool {
 
 // What the simulation finds is worth little unless it can be looked at again.
 func TestASeedReplaysExactly(t *testing.T) {
+	expectExactReplays(t, *seeds, func(t *testing.T, seed uint64) []event { return run(t, seed, guards{}, false).trace })
+}
+
+// expectExactReplays repeats each of some schedules, with their goroutines shuffled, and compares the traces.
+func expectExactReplays(t *testing.T, seeds int, traceOf func(t *testing.T, seed uint64) []event) {
 	shuffling.Store(true)
 	defer shuffling.Store(false)
-	eachSeed(t, func(t *testing.T, seed uint64) {
-		a := run(t, seed, guards{}, false).trace
+	eachSeedFrom(t, *first, seeds, func(t *testing.T, seed uint64) {
+		a := traceOf(t, seed)
 		for range *replays {
-			b := run(t, seed, guards{}, false).trace
+			b := traceOf(t, seed)
 			if at := firstDifference(a, b); at >= 0 {
 				t.Errorf("seed %d: two runs differ at line %d:\n%v\n%v", seed, at, a[at:min(at+2, len(a))], b[at:min(at+2, len(b))])
 				return

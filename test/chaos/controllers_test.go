@@ -172,6 +172,7 @@ func (w *world) kill(n *node) {
 	if p != nil {
 		w.crashes++
 		p.dead = true
+		p.stop() // first, or a goroutine that thaws may or may not begin another call
 		if p.frozen != nil {
 			close(p.frozen)
 			p.frozen = nil
@@ -180,7 +181,6 @@ func (w *world) kill(n *node) {
 	w.mu.Unlock()
 	if p != nil {
 		w.log("%s is killed", p.id)
-		p.stop()
 		<-p.ended // what it still does reaches nobody
 	}
 }

@@ -148,7 +148,7 @@ func (w *world) pause(about string, least, most time.Duration) {
 	time.Sleep(d/1000*1000 + time.Duration(w.chance("ns "+about)*1000))
 }
 
-// shuffling is set while TestASeedReplaysExactly runs.
+// shuffling is set while expectExactReplays runs.
 var shuffling atomic.Bool
 
 // yield lets other goroutines of the same moment go first, at random, while shuffling is set. A schedule that depends
