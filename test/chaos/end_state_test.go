@@ -127,6 +127,8 @@ func (w *world) damage(i novasim.InstanceState) (h harm, harmed bool) {
 	runs := i.Condition == "running" && i.VMState != "error" && i.TaskState == ""
 	stopped := i.Condition == "off" && i.VMState == "stopped" && i.TaskState == "" && w.hasBooted(i.Host)
 	crashStopped := i.CrashStopped && w.hasBooted(i.Host) && !w.mustArriveStopped(i)
+	// The cloud takes a guest's own crash for a power cut if nova-compute restarts before it has noticed that crash.
+	crashStopped = crashStopped && !(w.isOffByCrash(i) && w.monitorsName(i.ID))
 	if (runs || stopped) && !crashStopped && !w.startedUnasked(i) {
 		return harm{}, false
 	}

@@ -148,13 +148,16 @@ func (w *world) endResizes(revert bool) {
 // would end the moves. It could lose an instance that is just starting on its new host, without
 // any evacuation. A move whose other host has died never ends.
 func (w *world) awaitMoves(host string) {
-	moves := func(i novasim.InstanceState) bool {
-		return i.Host == host && slices.Contains([]string{"migrating", "resize_migrating", "resize_migrated", "resize_finish", "rebooting_hard"}, i.TaskState)
-	}
-	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end) && w.isPoweredOn(host) &&
-		slices.ContainsFunc(w.cloud.State().Instances, moves); {
+	for end := time.Now().Add(5 * time.Minute); time.Now().Before(end) && w.isPoweredOn(host) && w.hasMoves(host); {
 		time.Sleep(time.Second + 37*time.Nanosecond)
 	}
+}
+
+func (w *world) hasMoves(host string) bool {
+	tasks := []string{"migrating", "resize_migrating", "resize_migrated", "resize_finish", "rebooting_hard"}
+	return slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool {
+		return i.Host == host && slices.Contains(tasks, i.TaskState)
+	})
 }
 
 // hasFailedColdMigration reports whether the last move of an instance was a cold migration that failed.

@@ -60,9 +60,10 @@ func (m *machine) connected(now time.Time) bool {
 
 // On is stonith_admin --unfence. The cluster powers the host on even if the process dies meanwhile.
 func (p *process) On(ctx context.Context, node string) error {
+	asked, _ := p.w.recordOf(p.w.hostOfNode(node)) // an operator may replace an admit while the BMC is at work
 	err := p.power(ctx, "on", node, func(about, host string) {
 		r, _ := p.w.recordOf(host)
-		p.checkNoMaintenance(host, r.Record)
+		p.checkNoMaintenance(host, asked.Record)
 		p.w.mu.Lock()
 		p.w.machines[host].admitted = r.Request == record.RequestAdmit
 		p.w.mu.Unlock()
