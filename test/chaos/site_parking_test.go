@@ -64,7 +64,8 @@ func (h *siteHost) showsOldStop() bool {
 // seemsUnclean reports whether Pacemaker shows that it has to fence a host. A remote node whose monitor has failed looks
 // cleanly offline once its connection has been stopped, however long the fencing takes.
 func (h *siteHost) seemsUnclean() bool {
-	return h.link == unclean && (h.member || !h.droppedAt.Equal(h.linkSince) || time.Since(h.linkSince) < time.Second/4)
+	return h.fencingIsDeferred ||
+		h.link == unclean && (h.member || !h.droppedAt.Equal(h.linkSince) || time.Since(h.linkSince) < time.Second/4)
 }
 
 // depart has a connected host leave cleanly. With the compute package it parks itself first. The caller has locked the
