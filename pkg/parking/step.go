@@ -198,8 +198,8 @@ func (n node) noteProbe(result cluster.ProbeResult) {
 // isOpen reports whether the cluster has a connection to the node, or is at work on one.
 func (n node) isOpen() bool { return n.connection.State >= cluster.Connecting }
 
-// isBanSuspended reports whether maintenance mode keeps the cluster from stopping a parked host's connection. That may be
-// the connection of an earlier boot, whose failure would have the host fenced.
+// isBanSuspended reports whether maintenance mode keeps the cluster from stopping a parked host's connection. That may
+// be the connection of an earlier boot, whose failure would have the host fenced.
 func (n node) isBanSuspended() bool {
 	return n.isOpen() && n.vetoes.Has(permit.ClusterMaintenance|permit.NodeMaintenance)
 }
