@@ -338,8 +338,8 @@ func pages(t *testing.T, dir string) {
 			}
 		}
 	}
-	if found != 5 {
-		t.Errorf("%d pages, expected 5", found)
+	if found != 6 {
+		t.Errorf("%d pages, expected 6", found)
 	}
 }
 
