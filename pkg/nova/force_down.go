@@ -50,9 +50,9 @@ func (s Service) Fenced() bool {
 }
 
 // Disowned returns the change that removes the marker from a service, which remains disabled. An operator's reason is
-// restored. MaintenanceReason is not: the end of the maintenance would enable the host.
+// restored. MaintenanceReason and DrainReason are not: the end of the maintenance would enable the host.
 func (s Service) Disowned() ServiceChange {
-	if s.DisabledByUs() || s.DisabledForMaintenance() {
+	if s.DisabledByUs() || s.DisabledForMaintenance() || s.DisabledForDrain() {
 		return Disabled(DisownedReason)
 	}
 	return s.Unmarked()

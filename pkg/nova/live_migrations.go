@@ -178,14 +178,14 @@ func (m Migration) mayHaveSwitched() bool {
 // Copying reports whether, according to its record, a live migration is copying the guest's memory.
 func (m Migration) Copying() bool { return m.Status == StatusRunning || m.Status == StatusPostCopy }
 
-// maxLiveMigrationAge is how long a live migration may take. An older record is from an earlier failure of the host.
-const maxLiveMigrationAge = 24 * time.Hour
+// MaxLiveMigrationAge is how long a live migration may take. An older record is from an earlier failure of the host.
+const MaxLiveMigrationAge = 24 * time.Hour
 
 // InterruptedAt reports whether a live migration may have been in progress when its source failed, at died or later. A
 // guest that has been started on the source since then may be the second one.
 func (m Migration) InterruptedAt(died time.Time) bool {
 	if m.Copying() {
-		return !m.Created.Before(died.Add(-maxLiveMigrationAge))
+		return !m.Created.Before(died.Add(-MaxLiveMigrationAge))
 	}
 	return m.Status == StatusError && !m.Updated.Before(died)
 }

@@ -31,6 +31,12 @@ const (
 	// StatusFailed: the destination has failed (nova/compute/manager.py, rebuild_instance).
 	StatusFailed Status = "failed"
 
+	// StatusQueued: a live migration waits for one of the source's max_concurrent_live_migrations.
+	StatusQueued Status = "queued"
+	// StatusPreparing: the destination prepares for a live migration (nova/compute/manager.py, _do_live_migration).
+	StatusPreparing Status = "preparing"
+	// StatusCancelled: a live migration was aborted, on request or by Nova's own time limit.
+	StatusCancelled Status = "cancelled"
 	// StatusRunning: a live migration copies the memory, or has just switched the guest over.
 	StatusRunning Status = "running"
 	// StatusPostCopy: a live migration has switched the guest over, and still copies the memory

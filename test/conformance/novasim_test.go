@@ -25,7 +25,8 @@ func TestTheSimulatedCloud(t *testing.T) {
 
 func simulated(t *testing.T, microversion string) {
 	cloud := novasim.New(novasim.Config{Hosts: []string{"compute-1", "compute-2", "compute-3", "compute-4"},
-		RebuildTime: 50 * time.Millisecond, ReportInterval: 100 * time.Millisecond, RPCTimeout: 500 * time.Millisecond})
+		MigrationLimit: 1,
+		RebuildTime:    50 * time.Millisecond, ReportInterval: 100 * time.Millisecond, RPCTimeout: 500 * time.Millisecond})
 	listsFaults := microversion == "2.96"
 	server := httptest.NewServer(api.New(cloud, api.Config{MaxMicroversion: microversion, ListsFaults: listsFaults}))
 	defer server.Close()
@@ -102,6 +103,13 @@ func simulated(t *testing.T, microversion string) {
 				for _, i := range cloud.State().Instances {
 					if i.ID == value {
 						cloud.DestroyGuest(i.Name, host)
+					}
+				}
+				return nil
+			case "migrate_fault":
+				for _, i := range cloud.Servers(host) {
+					if err := cloud.SetMigrationFault(i.ID, novasim.MigrationFault(value)); err != nil {
+						return err
 					}
 				}
 				return nil

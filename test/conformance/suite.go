@@ -50,7 +50,7 @@ type Cloud struct {
 	// spawn_fail, spawn_hang, cut_off; an empty value resets the knob. With resume_guests its
 	// nova-compute starts the guests that ran when the host lost its power. power_sync says when
 	// Nova first syncs power states after a start of nova-compute: now or never. undefine removes the domain of a
-	// server.
+	// server. migrate_fault makes the live migrations from the host stall, fail, or end in error.
 	Knob func(host, knob, value string) error
 	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
 	SoftDelete func(server string) error
@@ -139,6 +139,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"the source's return completes its records, and only then it can be forced up", (*suite).sourceReturns},
 		{"a power cut leaves a guest defined and off, and Nova's power sync stops it", func(s *suite) { s.powerCut(spare) }},
 		{"a soft-deleted server is on its hypervisor, and not in the list", (*suite).softDeleted},
+		{"live migrations queue, are aborted, fail, and find no host", (*suite).liveMigrations},
 	} {
 		if !t.Run(c.name, func(t *testing.T) {
 			one := *s

@@ -38,6 +38,7 @@ type host struct {
 	rebuilding     int             // slots taken
 	waiting        []func()        // rebuilds that wait for a slot
 	hung           []func()
+	outgoing       []*move   // live migrations, in the order of their queue
 	queue          []letter  // messages that nobody takes while nova-compute is dead
 	unread         []letter  // messages that a nova-compute got while it was stopping
 	stopped        time.Time // when nova-compute was told to stop
@@ -333,7 +334,7 @@ func (c *Cloud) killCompute(h *host) {
 	h.lastBeat = c.beat(h)
 	h.compute, h.draining = false, false
 	h.boot++ // so that startLater does not start it any more
-	h.rebuilding, h.waiting, h.hung = 0, nil, nil
+	h.rebuilding, h.waiting, h.hung, h.outgoing = 0, nil, nil, nil
 }
 
 // startCompute is init_host. nova-compute destroys the guests that were evacuated from its host. If nova.conf says so,

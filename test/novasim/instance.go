@@ -48,7 +48,10 @@ type instance struct {
 	// second one would use the same disk.
 	arrivedOff bool
 	// stoppedOff is the same for a stop.
-	stoppedOff bool
+	stoppedOff     bool
+	migrationFault MigrationFault
+	// copyBegan is when its latest live migration began to run.
+	copyBegan time.Time
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
 }
@@ -67,7 +70,7 @@ func (c *Cloud) AddInstances(batch Batch) ([]string, error) {
 	if batch.VMState != "" && !slices.Contains(vmStates, batch.VMState) {
 		return nil, fmt.Errorf("vm_state %s: Nova has %v", batch.VMState, vmStates)
 	}
-	if err := batch.Defect.Check(); err != nil {
+	if err := cmp.Or(batch.Defect.Check(), batch.MigrationFault.check()); err != nil {
 		return nil, err
 	}
 	return c.addInstances(batch), nil
@@ -85,6 +88,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			bootVolume: batch.BootVolume, dataVolume: batch.DataVolume, ephemeral: batch.Ephemeral,
 			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
 			created: c.now, updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
+			migrationFault: batch.MigrationFault,
 		}
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""

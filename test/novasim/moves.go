@@ -106,6 +106,16 @@ func (c *Cloud) LiveMigrate(id, target, request string) error {
 //   - empty: nothing fails.
 func (c *Cloud) LiveMigrateAndLose(id, target, request string, loses nova.Status) error {
 	return c.ask(id, request, "live-migration", func(i *instance) error {
+		if i.migrationFault == MigrationRefused {
+			return Refuse(409, "Operation 'live-migration' not supported for vTPM-enabled instance (%s).", id)
+		}
+		if why := c.conductorFailure(i, target); why != "" {
+			err := wrongState(i, "os-migrateLive", []string{"active", "paused"}, true)
+			if err == nil {
+				c.giveUp(i, why)
+			}
+			return err
+		}
 		to, err := c.destination(i, "os-migrateLive", target, "active", "paused")
 		if err != nil {
 			return err
@@ -127,7 +137,7 @@ func (c *Cloud) LiveMigrateAndLose(id, target, request string, loses nova.Status
 				return
 			}
 			m.loses = loses
-			m.from.cast(func() { c.copyMemory(m) }, nil)
+			m.from.cast(func() { c.enqueue(m) }, nil)
 		})
 		return nil
 	})
@@ -149,11 +159,15 @@ func (c *Cloud) copyMemory(m *move) {
 	}
 	c.set(m.migration, "running")
 	from, to := m.from.boot, m.to.cuts
-	c.after(c.cfg.MoveTime, func() {
+	i.copyBegan = c.now
+	var end func()
+	end = func() {
 		switch { // the hypervisors copy, even if no nova-compute runs
 		case i.deleted, m.Status != "running", !m.from.guests[i.id]:
-		case !m.to.power, m.to.cuts != to:
+		case !m.to.power, m.to.cuts != to, i.migrationFault == MigrationFails:
 			c.next(m.from, 0, func() { c.rollBack(m, "failed") })
+		case i.migrationFault == MigrationStalls, i.migrationFault == MigrationHangs:
+			c.after(jobPoll, end)
 		default:
 			// From here on the guest runs on its new host, and Nova still has the instance on the old one.
 			delete(m.from.guests, i.id)
@@ -165,7 +179,8 @@ func (c *Cloud) copyMemory(m *move) {
 				c.next(m.from, c.cfg.LandTime, func() { c.land(m) })
 			}
 		}
-	})
+	}
+	c.after(c.cfg.MoveTime, end)
 }
 
 // rollBack is _rollback_live_migration.

@@ -39,19 +39,19 @@ func TestALiveMigration(t *testing.T) {
 		end   string
 		room  string // on source and destination
 	}{
-		{"as ever", 11 * time.Second, func(*sim) {}, "ACTIVE active migrating compute-1, running compute-2",
+		{"as ever", 11 * time.Second, func(*sim) {}, "MIGRATING active migrating compute-1, running compute-2",
 			"compute-2", "ACTIVE active - compute-2, completed compute-2", "compute-2", "/instance"},
 		{"the source dies while it is copied", 5 * time.Second, func(s *sim) { s.down("compute-1") },
-			"ACTIVE active migrating compute-1, running compute-2", "",
-			"ACTIVE active migrating compute-1, running compute-2", "", "live-migration/instance"},
+			"MIGRATING active migrating compute-1, running compute-2", "",
+			"MIGRATING active migrating compute-1, running compute-2", "", "live-migration/instance"},
 		{"the source dies after the switch-over", 11 * time.Second, func(s *sim) { s.down("compute-1") },
-			"ACTIVE active migrating compute-1, running compute-2", "compute-2",
-			"ACTIVE active migrating compute-1, running compute-2", "compute-2", "live-migration/instance"},
+			"MIGRATING active migrating compute-1, running compute-2", "compute-2",
+			"MIGRATING active migrating compute-1, running compute-2", "compute-2", "live-migration/instance"},
 		{"the destination dies while it is copied", 5 * time.Second, func(s *sim) { s.down("compute-2") },
-			"ACTIVE active migrating compute-1, running compute-2", "compute-1",
+			"MIGRATING active migrating compute-1, running compute-2", "compute-1",
 			"ACTIVE active - compute-1, failed compute-2", "compute-1", "instance/"},
 		{"the destination dies after the switch-over", 11 * time.Second, func(s *sim) { s.down("compute-2") },
-			"ACTIVE active migrating compute-1, running compute-2", "",
+			"MIGRATING active migrating compute-1, running compute-2", "",
 			"ERROR error - compute-2, error compute-2", "", "live-migration/instance"},
 		{"the source's nova-compute dies after the switch-over, and starts again", 11 * time.Second, func(s *sim) {
 			s.host("compute-1", HostChange{Compute: "kill"})

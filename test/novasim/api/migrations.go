@@ -1,7 +1,9 @@
 package api
 
 import (
+	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -35,6 +37,11 @@ func (s *Server) listMigrations(r *request) (any, error) {
 	slices.Reverse(list) // newest first
 	uuid := func(m novasim.Migration) string { return m.UUID }
 	return page(s, r, "migrations", list, uuid, migrationBody, "Marker %s could not be found.")
+}
+
+func (s *Server) abortMigration(r *request) (any, error) {
+	number, _ := strconv.Atoi(r.PathValue("number")) // no migration has the number 0
+	return reply{code: http.StatusAccepted}, s.cloud.AbortMigration(r.PathValue("id"), number, r.version >= 65, r.id)
 }
 
 func migrationBody(r *request, m novasim.Migration) object {

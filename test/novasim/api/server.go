@@ -131,6 +131,7 @@ func (s *Server) routes() {
 		"GET /network/v2.0/ports":                                 {"ports", s.dependency(nova.Neutron, s.listPorts)},
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},
+		"DELETE /v2.1/servers/{id}/migrations/{number}":           {"action", s.nova(s.abortMigration)},
 		"GET /v2.1/os-migrations":                                 {"migrations", s.nova(s.listMigrations)},
 		"GET /v2.1/os-hypervisors":                                {"hypervisors", s.nova(s.listHypervisors)},
 		"GET /v2.1/os-hypervisors/detail":                         {"hypervisors", s.nova(s.listHypervisors)},

@@ -44,6 +44,9 @@ func app() *cli.App {
 			&cli.DurationFlag{Name: "rebuild-time", Value: 3 * time.Second, Usage: "how long a rebuild takes"},
 			&cli.IntFlag{Name: "rebuild-limit",
 				Usage: "how many instances a host rebuilds at once, 0 for any number, as Nova does"},
+			&cli.DurationFlag{Name: "migration-time", Usage: "how long a migration copies"},
+			&cli.IntFlag{Name: "migration-limit", Value: 1,
+				Usage: "how many live migrations a host runs at once, 0 for any number"},
 			&cli.DurationFlag{Name: "schedule-time", Value: 100 * time.Millisecond,
 				Usage: "how long the scheduler takes"},
 			&cli.DurationFlag{Name: "claim-delay", Usage: "how long a destination takes before it touches anything"},
@@ -76,6 +79,7 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 	cloud = novasim.Config{
 		Hosts: strings.Split(c.String("hosts"), ","), ResumeGuests: c.Bool("resume-guests"), Seed: c.Uint64("seed"),
 		RebuildTime: c.Duration("rebuild-time"), RebuildLimit: c.Int("rebuild-limit"),
+		MoveTime: c.Duration("migration-time"), MigrationLimit: c.Int("migration-limit"),
 		ScheduleTime: c.Duration("schedule-time"), ClaimDelay: c.Duration("claim-delay"),
 		ServiceDownTime: c.Duration("service-down-time"), BootTime: c.Duration("boot-time"),
 		GuestBootTime: c.Duration("guest-boot-time"), RebootTime: c.Duration("reboot-time"),

@@ -1,0 +1,128 @@
+package novasim
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// This file has the queue of a host's live migrations, their faults, and their abortion.
+
+// MigrationFault is what goes wrong in each live migration of an instance.
+type MigrationFault string
+
+// The faults. The guest runs on at the source in each.
+const (
+	// MigrationRefused: nova-api refuses the request with 409, as it does for an instance with a vTPM.
+	MigrationRefused MigrationFault = "refuse"
+	// MigrationErrs: the conductor meets an exception that it does not expect, and puts the instance in error.
+	MigrationErrs MigrationFault = "error"
+	// MigrationFails: libvirt's job fails, and Nova rolls the migration back.
+	MigrationFails MigrationFault = "fail"
+	// MigrationStalls: the guest changes its memory faster than that is copied.
+	MigrationStalls MigrationFault = "stall"
+	// MigrationHangs is MigrationStalls with a libvirt that does not abort the job.
+	MigrationHangs MigrationFault = "hang"
+)
+
+// jobPoll is how often a migration that waits checks whether it can go on.
+const jobPoll = 100 * time.Millisecond
+
+func (f MigrationFault) check() error {
+	all := []MigrationFault{MigrationRefused, MigrationErrs, MigrationFails, MigrationStalls, MigrationHangs}
+	if f != "" && !slices.Contains(all, f) {
+		return fmt.Errorf("migration fault %s: there are %v", f, all)
+	}
+	return nil
+}
+
+// SetMigrationFault replaces an instance's fault. Without one, a migration that has stalled completes.
+func (c *Cloud) SetMigrationFault(id string, fault MigrationFault) error {
+	if err := fault.check(); err != nil {
+		return err
+	}
+	return c.ask(id, "", "", func(i *instance) error { i.migrationFault = fault; return nil })
+}
+
+// conductorFailure returns why the conductor gives up a live migration before it has a destination, or "".
+func (c *Cloud) conductorFailure(i *instance, target string) string {
+	switch {
+	case target == "" && c.choose(i, "") == nil:
+		return "No valid host was found. "
+	case i.migrationFault == MigrationErrs:
+		return "Migration error: Remote error: libvirtError"
+	}
+	return ""
+}
+
+// giveUp accepts a live migration that the conductor then gives up (nova/conductor/manager.py, _live_migrate).
+func (c *Cloud) giveUp(i *instance, why string) {
+	asked := i.asked
+	i.taskState, i.updated = "migrating", c.now
+	c.conductor.through(func() {
+		c.set(c.record(LiveMigration, i, "", nova.StatusAccepted), nova.StatusError)
+		i.taskState, i.updated = "", c.now
+		if i.migrationFault == MigrationErrs {
+			i.err(c, "", why)
+		}
+		if asked != nil {
+			c.finish(asked, c.begin(asked, "conductor_live_migrate_instance", ""), why)
+		}
+	})
+}
+
+// enqueue is live_migration of nova/compute/manager.py. The queue is in the memory of the source's nova-compute.
+func (c *Cloud) enqueue(m *move) {
+	h := m.from
+	h.outgoing = append(h.outgoing, m)
+	var try func()
+	try = func() {
+		h.outgoing = slices.DeleteFunc(h.outgoing, func(o *move) bool { return o != m && (o.of.deleted || !o.UnderWay()) })
+		switch {
+		case m.Status == nova.StatusCancelled:
+		case c.cfg.MigrationLimit == 0, slices.Index(h.outgoing, m) < c.cfg.MigrationLimit:
+			c.copyMemory(m)
+		default:
+			m.Status = nova.StatusQueued
+			c.next(h, jobPoll, try)
+		}
+	}
+	try()
+}
+
+// AbortMigration is DELETE /servers/{id}/migrations/{migration}. inQueue is true from microversion 2.65 on. A migration
+// whose guest has been switched over completes all the same (nova/compute/api.py, live_migrate_abort).
+func (c *Cloud) AbortMigration(id string, number int, inQueue bool, request string) error {
+	return c.ask(id, request, "live_migration_cancel", func(i *instance) error {
+		if i.taskState != "migrating" {
+			return Refuse(409, "Cannot 'abort live migration' instance %s while it is in task_state %s", id, i.taskState)
+		}
+		if number < 1 || number > len(c.migrations) || c.migrations[number-1].of != i {
+			return Refuse(404, "Migration %d not found for instance %s", number, id)
+		}
+		status := c.migrations[number-1].Status
+		if status != nova.StatusRunning && (status != nova.StatusQueued || !inQueue) {
+			return Refuse(400, "Migration %d state of instance %s is %s. "+
+				"Cannot abort live migration while the migration is in this state.", number, id, status)
+		}
+		h := c.host(i.host)
+		h.cast(func() {
+			for _, m := range h.outgoing {
+				if m.ID == number && m.UnderWay() && h.guests[id] && i.migrationFault != MigrationHangs {
+					c.rollBack(m, nova.StatusCancelled)
+				}
+			}
+		}, nil)
+		return nil
+	})
+}
+
+// progress is the percentage of an instance's memory that a live migration has copied.
+func (c *Cloud) progress(i *instance) int {
+	if i.taskState != "migrating" || c.cfg.MoveTime == 0 || i.copyBegan.Before(i.updated) {
+		return 0
+	}
+	return min(int(100*c.now.Sub(i.copyBegan)/c.cfg.MoveTime), 99)
+}
