@@ -1,5 +1,5 @@
 // Package forecast predicts what Nova's scheduler would do with the instances of a failed host: on which hosts they fit,
-// and which obstacles keep them from being evacuated at all.
+// and which obstacles keep them from being evacuated at all. Drain predicts the same for live migrations.
 //
 // Cloud.QueryInventory and the Forecaster query the cloud. Everything that is derived from the Facts is pure.
 package forecast

@@ -84,11 +84,11 @@ var obstacles = []obstacleKind{
 		func(d Demand) bool { return d.hasShares }},
 	{"accelerator-port", Refused, "Nova does not evacuate instances with an accelerator port",
 		"make the service redundant across hosts, or use an SR-IOV port instead",
-		func(d Demand) bool { return d.hasVNIC("accelerator-direct", "accelerator-direct-physical") }},
+		Demand.hasAcceleratorPort},
 	{"vtpm", Refused, "Nova does not evacuate instances with a vTPM (hw:tpm_version of the flavor, " +
 		"or hw_tpm_version of the image)",
 		"make the service redundant across hosts, or recreate the instance without a vTPM",
-		func(d Demand) bool { return d.hardware("tpm_version") != "" }},
+		Demand.hasVTPM},
 	{"hypervisor", Fails, "the hypervisor's driver does not support evacuation",
 		"use the hypervisor's own high availability",
 		func(d Demand) bool { return !d.hypervisor.SupportsEvacuation() }},
@@ -160,6 +160,12 @@ func (d Demand) hasNUMATopology() bool {
 		d.hardware("numa_nodes") != "" || d.hardware("mem_page_size") != "" || d.ExtraSpecs["hw:pmem"] != ""
 }
 
+func (d Demand) hasAcceleratorPort() bool {
+	return d.hasVNIC("accelerator-direct", "accelerator-direct-physical")
+}
+
+func (d Demand) hasVTPM() bool { return d.hardware("tpm_version") != "" }
+
 // needsPCI reports whether the instance needs a PCI device.
 func (d Demand) needsPCI() bool {
 	return d.ExtraSpecs["pci_passthrough:alias"] != "" || slices.ContainsFunc(d.vnics, nova.IsSRIOV)
@@ -173,8 +179,10 @@ func (k obstacleKind) appliesTo(d Demand) bool {
 }
 
 // Obstacle returns the first obstacle that applies to the instance, or nil.
-func (d Demand) Obstacle() *Obstacle {
-	for _, k := range obstacles {
+func (d Demand) Obstacle() *Obstacle { return d.firstOf(obstacles) }
+
+func (d Demand) firstOf(kinds []obstacleKind) *Obstacle {
+	for _, k := range kinds {
 		if k.appliesTo(d) {
 			return &Obstacle{k.id, k.outcome, k.cause, k.remedy, d.evidence[k.id]}
 		}

@@ -99,6 +99,8 @@ type inventory struct {
 	byName map[string][]*hostCapacity
 	// inZone and outsideZone cache the pools of destinations, by availability zone.
 	inZone, outsideZone map[string]*pool
+	// instanceOf returns what an instance needs of a destination. hypervisor is the ID of that of its host, home.
+	instanceOf func(d Demand, hypervisor string, home *hostCapacity) instance
 }
 
 // newInventory combines the facts from placement and Nova. ok is false if placement was not queried, or did not
@@ -128,6 +130,11 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		}
 	}
 	allocations, isListed, avoided := p.allocations(), map[string]bool{}, f.AvoidedHosts("")
+	inv.instanceOf = func(d Demand, hypervisor string, home *hostCapacity) instance {
+		inst := newInstance(d, allocations.of(d.ID, hypervisor), groups[d.ID], home)
+		inst.confined, inst.uncertain = confined[d.Project], d.isUncertain()
+		return inst
+	}
 	for _, h := range p.Hypervisors {
 		service, known := services[h.Host]
 		if !known || service.Partial || h.Type == nova.Ironic {
@@ -168,8 +175,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 				inv.unclaimable[i.ID] = obstacle.Outcome == NoHost
 				continue
 			}
-			inst := newInstance(d, allocations.of(i.ID, h.ID), groups[i.ID], dest)
-			inst.confined, inst.uncertain = confined[i.Project], d.isUncertain()
+			inst := inv.instanceOf(d, h.ID, dest)
 			if shared, _ := facts.SharesDiskOf(i); shared {
 				inst.peers, inst.shape = peersOf[aggregates], inst.shape+" of "+h.Host
 			}
