@@ -19,7 +19,7 @@ import (
 func disarmCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "disarm",
-		Usage:     "start a maintenance window: suspend evacuations until a given time",
+		Usage:     "suspend evacuations until a given time; hosts are still fenced",
 		ArgsUsage: "[NAME…]",
 		Description: "Without NAME, this applies to the whole cloud. " +
 			"A host that fails during the window is still fenced. It is\n" +
@@ -39,7 +39,7 @@ func disarmCommand() *cli.Command {
 				return misuse("disarm: %w", err)
 			}
 			if d.Reason == "" {
-				return misuse("disarm: --reason is missing: explain the maintenance to the operator on call")
+				return misuse("disarm: --reason is missing: explain the suspension to the operator on call")
 			}
 			b, err := openBackend(c.String("records"))
 			if err != nil {
@@ -87,7 +87,7 @@ func disarmCommand() *cli.Command {
 func armCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "arm",
-		Usage:     "end a maintenance window early",
+		Usage:     "allow evacuations again before the time that disarm has set",
 		ArgsUsage: "[NAME…]",
 		Description: "Without NAME, this ends the window of the whole cloud. " +
 			"Hosts that were disarmed by name stay disarmed.",

@@ -111,7 +111,7 @@ func (ck *checker) checkNames(f Facts, h computeHosts) {
 	for _, s := range h.directory.Services {
 		switch {
 		case nodes[s.Host] != "" || candidates[s.Host]:
-		case s.Up && s.MeantToBeEnabled():
+		case s.Up && s.InUse():
 			ck.add(Warning, Names, s.Host,
 				"This Nova host is not a cluster node: if it fails, it is neither fenced nor evacuated",
 				"add it as a remote node with a fence device, then run nova-evac setup --apply")

@@ -527,7 +527,7 @@ func returnCommand(service nova.Service) string {
 	switch {
 	case service.OutOfService():
 		return "nova-evac admit " + service.Host
-	case service.Up && service.DisabledForMaintenance():
+	case service.Up && (service.DisabledForMaintenance() || service.DisabledForDrain()):
 		return "nova-evac maintenance --end " + service.Host
 	case service.Up && service.DisabledByOperator(): // admit does not undo an operator's decision
 		return "openstack compute service set --enable " + service.Host + " nova-compute"

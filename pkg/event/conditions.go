@@ -130,6 +130,7 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 	switch c := h.ConditionAt(now); {
 	case c.Urgency == record.ActionRequired:
 		all = append(all, of(hostNeeds, NeedsOperator, c, pageAfter))
+	case h.Phase == status.Draining: // the host is protected, and nothing waits
 	case unrecorded, h.Phase == status.Held: // these have events of their own, and so do the next
 	case c.Reason == "", c.Reason == record.ReasonInProgress, c.Reason == record.ReasonInstanceSuspect:
 	default:

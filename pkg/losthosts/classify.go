@@ -165,6 +165,9 @@ func (a *Account) count(h host, c condition) bool {
 		if !h.disarmed { // it would not be evacuated, and status has an entry that says so
 			a.Census.Protected++
 			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
+			if h.nova.Service.DisabledForDrain() {
+				a.Census.Draining = append(a.Census.Draining, h.novaName())
+			}
 		}
 	case pending, awaited:
 		a.Census.Pending = append(a.Census.Pending, h.novaName())

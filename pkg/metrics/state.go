@@ -24,7 +24,7 @@ type Source interface {
 // phases are all phases of a host. Each has a metric, also if no host is in it.
 var phases = []record.Phase{
 	record.Fenced, record.Evacuating, record.Evacuated, record.Returning, status.Held, status.Malformed, status.Unfenced,
-	status.Unprotected, status.Asked, status.Disarmed, status.Verifying, status.Guests,
+	status.Unprotected, status.Asked, status.Disarmed, status.Draining, status.Verifying, status.Guests,
 }
 
 var (

@@ -97,10 +97,11 @@ func (d Disarmed) Message() Message {
 	if host == AllHosts {
 		host, command = "a compute host", "nova-evac arm"
 	}
-	until := "an operator ends the maintenance"
+	until := "an operator arms it"
 	if !d.Until.IsZero() {
 		until = FormatTime(d.Until)
 	}
-	return AsConfigured(ReasonMaintenance, fmt.Sprintf("Maintenance (%s).", Foreign(d.Reason)),
-		fmt.Sprintf("If %s fails, its instances stay down until %s.", host, until)).WithCommand("end it early", command)
+	return AsConfigured(ReasonMaintenance, fmt.Sprintf("Disarmed (%s).", Foreign(d.Reason)),
+		fmt.Sprintf("If %s fails, it is still fenced, and its instances stay down until %s.", host, until)).
+		WithCommand("end it early", command)
 }

@@ -63,6 +63,8 @@ const (
 	ReasonOperatorHold Reason = "operator_hold"
 	// ReasonMaintenance: the host is disarmed, or it or the cluster is in maintenance mode.
 	ReasonMaintenance Reason = "maintenance"
+	// ReasonDraining: `nova-evac maintenance --migrate` has disabled the host, and its maintenance has not begun.
+	ReasonDraining Reason = "draining"
 	// ReasonStorm: too many hosts are down, `storm_delay` is not over, or nova-evac is checking whether more
 	// have failed.
 	ReasonStorm Reason = "storm"

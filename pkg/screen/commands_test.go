@@ -11,6 +11,7 @@ func TestSpansFindTheCommands(t *testing.T) {
 	for name, marked := range map[string]string{
 		"after a colon":     "To bind the port: {openstack port set --host compute-1.example.org 5b1c}",
 		"alone":             "{nova-evac admit compute-1}",
+		"a maintenance":     "To end that: {nova-evac maintenance --end compute-1}",
 		"a remedy":          "It is stopped -> {crm_resource --meta -r x -p target-role -v Stopped}, then remove it",
 		"two in a sentence": "It failed -> {crm_mon -1rf} shows why; then {crm_resource --cleanup -r x}",
 		"before a sentence": "check it: {openstack volume show VOLUME}. If it is gone, run {nova-evac check} again",

@@ -15,6 +15,8 @@ type Census struct {
 	// Names and ProtectedNames list the hosts that those two count.
 	Names          []string `json:"names,omitempty"`
 	ProtectedNames []string `json:"protected_names,omitempty"`
+	// Draining are the protected hosts that have nova.DrainReason.
+	Draining []string `json:"draining,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
 	// after it has announced a reboot.
 	Pending []string `json:"pending,omitempty"`
@@ -61,7 +63,7 @@ func (c *Census) gaps() (text string) {
 		text = " Being checked: " + hostname.Few(c.Pending) + "."
 	}
 	if len(c.Maintenance) > 0 {
-		text += " In maintenance, and not monitored: " + hostname.Few(c.Maintenance) + "."
+		text += " Not monitored, as configured: " + hostname.Few(c.Maintenance) + "."
 	}
 	return text
 }

@@ -24,14 +24,14 @@ func TestHeadlineClaimsOnlyWhatTheCensusProves(t *testing.T) {
 		"the last record has just been deleted": {nil, Viewer{Census: &Census{Hosts: 1}},
 			"No host is known to be protected yet."},
 		"all are in maintenance": {nil, Viewer{Census: &Census{Hosts: 1, Maintenance: []string{"compute-1"}}},
-			"No host is protected. In maintenance, and not monitored: compute-1."},
+			"No host is protected. Not monitored, as configured: compute-1."},
 		"there are no hosts": {nil, Viewer{Census: &Census{}}, "No host is protected: the cluster has no compute hosts."},
 		"no supervisor runs anywhere": {nil, Viewer{NoSupervisor: true, Unsupervised: true, Census: &Census{Hosts: 2, Protected: 2}},
 			unsupervised},
 		"all other hosts are fine": {evacuated, Viewer{Census: &Census{Hosts: 2, Protected: 1}},
 			"Nothing to do. No instances are down."},
 		"another host is off for maintenance": {evacuated, Viewer{Census: &Census{Hosts: 2, Maintenance: []string{"compute-2"}}},
-			"Nothing to do. In maintenance, and not monitored: compute-2."},
+			"Nothing to do. Not monitored, as configured: compute-2."},
 	} {
 		if got := Summary(c.hosts, Pace{}, c.view); got != c.want {
 			t.Errorf("%s: %s\nwant: %s", name, got, c.want)

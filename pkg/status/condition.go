@@ -53,5 +53,5 @@ func (h Host) InstancesDown() (n int, counted bool) { return h.down() }
 
 // HasRecord reports whether the entry stands for a record.
 func (h Host) HasRecord() bool {
-	return !slices.Contains([]record.Phase{Unfenced, Unprotected, Asked, Disarmed, Verifying, Guests}, h.Phase)
+	return !slices.Contains([]record.Phase{Unfenced, Unprotected, Asked, Disarmed, Draining, Verifying, Guests}, h.Phase)
 }

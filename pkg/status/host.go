@@ -31,6 +31,8 @@ type Host struct {
 	Reason         record.Reason  `json:"reason,omitempty"`
 	Urgency        record.Urgency `json:"urgency"`
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
+	// InMaintenance is true if the host is in 'nova-evac maintenance', and not merely disarmed.
+	InMaintenance bool `json:"in_maintenance,omitempty"`
 	// Outage is when the guests of a host went off that has the cause Rebooted.
 	Outage record.Outage `json:"outage,omitzero"`
 	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.
@@ -55,6 +57,8 @@ const (
 	Asked record.Phase = "asked"
 	// Disarmed: an operator does not want the host to be evacuated. The host has no record.
 	Disarmed record.Phase = "disarmed"
+	// Draining: 'nova-evac maintenance --migrate' has disabled the host, which is still protected. It has no record.
+	Draining record.Phase = "draining"
 	// Verifying: the host has no record any more, and instances that were evacuated from it are not known to work.
 	Verifying record.Phase = "verifying"
 	// Guests: the host has not failed, and the instance monitors show guests that need an operator. It has no record.
@@ -173,7 +177,7 @@ func (h Host) downWithHost() (n int, counted bool) {
 	switch {
 	case h.Phase == Disarmed:
 		return h.Total, true
-	case h.Phase == Unprotected, h.Phase == Verifying, h.Phase == Guests:
+	case h.Phase == Unprotected, h.Phase == Verifying, h.Phase == Guests, h.Phase == Draining:
 		return 0, true
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true

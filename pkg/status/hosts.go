@@ -88,11 +88,35 @@ func WithGuests(hosts, known []Host) []Host {
 // WithDisarmed adds an entry for each maintenance window, of a host or of the whole cloud. A host that is already
 // listed keeps its own status.
 func WithDisarmed(hosts []Host, disarmed []record.Disarmed) []Host {
+	hosts = slices.Clone(hosts)
 	for _, d := range disarmed {
 		if len(Named(hosts, d.Host)) == 0 {
 			hosts = append(hosts,
 				Host{Host: d.Host, Phase: Disarmed, Since: d.At, Updated: d.At}.WithStatus(record.Join(d.Message())))
 		}
+		for _, named := range Named(hosts, d.Host) {
+			n := slices.IndexFunc(hosts, func(h Host) bool { return h.Host == named.Host })
+			hosts[n].InMaintenance = hosts[n].InMaintenance || d.Parks
+		}
+	}
+	return hosts
+}
+
+// withDraining adds an entry for each host that is being drained, unless it is already listed. Nothing shows whether the
+// command still runs.
+func withDraining(hosts []Host, census *Census) []Host {
+	if census == nil {
+		return hosts
+	}
+	for _, name := range census.Draining {
+		if len(Named(hosts, name)) > 0 {
+			continue
+		}
+		message := record.AsConfigured(record.ReasonDraining,
+			"Disabled in Nova for a drain, and still protected: do not switch it off.",
+			"If 'nova-evac maintenance --migrate' has ended, repeat it to continue.").
+			WithCommand("enable the host instead", "nova-evac maintenance --end "+name)
+		hosts = append(hosts, Host{Host: name, Phase: Draining}.WithStatus(record.Join(message)))
 	}
 	return hosts
 }
@@ -129,7 +153,7 @@ type Unrecorded struct {
 // AddTo adds the entries to the recorded and unfenced hosts. Of several entries for a host, the most urgent one wins.
 func (u Unrecorded) AddTo(hosts []Host) []Host {
 	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census)
-	hosts = WithUnprotected(WithGuests(hosts, u.Known), u.Known)
+	hosts = withDraining(WithUnprotected(WithGuests(hosts, u.Known), u.Known), u.Census)
 	return WithNewestVerifications(hosts, u.Verifications, u.Known)
 }
 

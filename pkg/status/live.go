@@ -180,6 +180,8 @@ func gone(h Host) string {
 	switch h.Phase {
 	case Unprotected:
 		return host + ": no longer unprotected"
+	case Draining:
+		return host + ": no longer being drained"
 	case Guests:
 		return host + ": its guests no longer need an operator"
 	case Unfenced:

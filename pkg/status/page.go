@@ -194,7 +194,7 @@ func (h Host) verdict(now time.Time) string {
 
 func (h Host) card(now time.Time) card {
 	c := card{
-		Name: h.displayName(), Anchor: anchor(h.Host), Phase: phase(h), Tone: h.tone(now), Verdict: h.verdict(now),
+		Name: h.displayName(), Anchor: anchor(h.Host), Phase: h.label(), Tone: h.tone(now), Verdict: h.verdict(now),
 		Facts:  capitalized(strings.Join(circumstances(h, now), ", ")),
 		Advice: h.displayLines(now),
 	}

@@ -50,7 +50,7 @@ func (p Page) hostGroups() []hostGroup {
 			allDisarmed = allDisarmed || h.Phase == Disarmed
 		case h.Phase != Verifying: // that one is about instances on other hosts
 			entries = append(entries, h)
-			add(capitalized(phase(h)), h.tone(p.Now), h.Host)
+			add(capitalized(h.label()), h.tone(p.Now), h.Host)
 		}
 	}
 	for _, name := range p.Census.Names {
@@ -61,7 +61,7 @@ func (p Page) hostGroups() []hostGroup {
 	}
 	add("Protected", good, p.Census.ProtectedNames...)
 	add("Being checked", neutral, p.Census.Pending...)
-	add("In maintenance", neutral, p.Census.Maintenance...)
+	add("Not monitored", neutral, p.Census.Maintenance...)
 	add("Out of use", neutral, p.Census.Unused...)
 	add("Not known to be protected", warning, p.Census.Names...) // the others share a cause that concerns all hosts
 	for _, g := range groups {
@@ -69,6 +69,14 @@ func (p Page) hostGroups() []hostGroup {
 	}
 	slices.SortStableFunc(groups, func(a, b hostGroup) int { return compareTones(a.Tone, b.Tone) })
 	return groups
+}
+
+// label is the host's phase for the page. Scripts know a maintenance by the phase Disarmed, so only the page renames it.
+func (h Host) label() string {
+	if h.Phase == Disarmed && h.InMaintenance {
+		return "in maintenance"
+	}
+	return phase(h)
 }
 
 var number = regexp.MustCompile(`[0-9]+`)

@@ -112,6 +112,14 @@ func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
 	}
 }
 
+func TestPageTellsDisarmFromMaintenance(t *testing.T) {
+	hosts := WithDisarmed(nil, []record.Disarmed{{Host: "compute-1", Parks: true}, {Host: "compute-2"}})
+	want := []string{"compute-1 in maintenance", "compute-2 disarmed"}
+	if got := textsOf(render(t, pageOf(0, hosts...)), `<div class="title">(.*)`); !slices.Equal(got, want) {
+		t.Errorf("cards: %q\nwant: %q", got, want)
+	}
+}
+
 func TestPageListsEachHostOnce(t *testing.T) {
 	p := pageOf(0, evacuating("compute-1"), paused("compute-2"), Host{Host: "compute-9", Phase: Verifying})
 	p.Census = &Census{
@@ -123,7 +131,7 @@ func TestPageListsEachHostOnce(t *testing.T) {
 	page := render(t, p)
 	want := []string{
 		"Held 1 compute-2", "Not known to be protected 1 compute-6", "Evacuating 1 compute-1",
-		"Being checked 1 compute-3", "In maintenance 1 compute-4", "Out of use 1 compute-5",
+		"Being checked 1 compute-3", "Not monitored 1 compute-4", "Out of use 1 compute-5",
 		"Protected 2 compute-9 compute-10",
 	}
 	if got := textsOf(page, `(?s)<div class="group \w+">(.*?)</div>`); !slices.Equal(got, want) {

@@ -58,7 +58,7 @@ func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
 
 func phaseStyle(h Host) screen.Style {
 	switch h.Phase {
-	case record.Evacuating, record.Returning, Verifying:
+	case record.Evacuating, record.Returning, Verifying, Draining:
 		return screen.Cyan
 	case record.Evacuated:
 		if h.Skipped > 0 {

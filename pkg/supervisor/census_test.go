@@ -247,7 +247,7 @@ func TestAccount(t *testing.T) {
 				s.must(s.records.Disarm(s.Context(), record.Disarmed{Host: "compute-1"}))
 				s.shutDown("compute-1")
 			},
-			headline: "Nothing to do. 2 of 3 hosts are protected. In maintenance, and not monitored: compute-1.",
+			headline: "Nothing to do. 2 of 3 hosts are protected. Not monitored, as configured: compute-1.",
 		},
 		"a connection is unmanaged": {
 			event: func(s *site) { s.configure("compute-1", func(c *cluster.Cover) { c.Connection.Unmanaged = true }) },

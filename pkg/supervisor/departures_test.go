@@ -389,7 +389,7 @@ func TestStatusIsCurrentAfterAChange(t *testing.T) {
 		s.expectListed()
 		s.must(s.records.Arm(s.Context(), record.Disarmed{Host: "compute-1"}))
 		time.Sleep(time.Second)
-		if headline, _ := s.headline("ctl1"); strings.Contains(headline, "In maintenance") {
+		if headline, _ := s.headline("ctl1"); strings.Contains(headline, "Not monitored") {
 			s.Error(headline)
 		}
 	})

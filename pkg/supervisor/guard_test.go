@@ -44,6 +44,9 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		{"it does not answer Nova", service("a", func(s *nova.Service) { s.Up = false }), nil, cluster.View{}, false, 1, 2},
 		{"its cell is down", service("a", func(s *nova.Service) { s.Up, s.Partial = false, true }), nil, cluster.View{}, false, 0, 2},
 		{"an operator has disabled it", service("a", func(s *nova.Service) { s.Up, s.Enabled = false, false }), nil, node(cluster.Node{}), false, 0, 1},
+		{"it fails in its drain", service("a", func(s *nova.Service) {
+			s.Up, s.Enabled, s.DisabledReason = false, false, nova.DrainReason
+		}), nil, node(cluster.Node{}), false, 1, 2},
 		{"it has lost libvirt", service("a", withoutLibvirt), nil, node(cluster.Node{Online: true}), false, 0, 2},
 		{"it has lost libvirt, and then the cluster", service("a", withoutLibvirt), nil, node(cluster.Node{}), false, 1, 2},
 		{"it lost libvirt a week ago, and was never deleted", service("a", func(s *nova.Service) {

@@ -170,7 +170,7 @@ func TestStatusCountsTheGuestsThatAreDownInAMaintenance(t *testing.T) {
 			windows, _ := s.records.Disarmed(s.Context())
 			hosts := status.Unrecorded{Known: response.Hosts, Census: response.Census, Disarmed: windows}.AddTo(nil)
 			got := status.Summary(hosts, status.Pace{}, status.Viewer{Now: time.Now(), Census: response.Census})
-			if want += " In maintenance, and not monitored: compute-1."; got != want {
+			if want += " Not monitored, as configured: compute-1."; got != want {
 				s.Errorf("headline: %s\nwant:     %s", got, want)
 			}
 			if slices.ContainsFunc(hosts, func(h status.Host) bool { return h.NeedsOperator(time.Now()) }) {

@@ -185,7 +185,7 @@ func laterInNova(marker record.NovaMarker, r record.Record) bool {
 // forces the host down, only updated_at differs from a host whose record was lost.
 func (l lostRecord) mayBeOver(clock history.Clock) bool {
 	corroborated := l.lastSeen != nil || l.stored != nil && l.stored.Unfinished()
-	return !corroborated && l.service.DisabledByOperator() && !clock.UntouchedSinceFencing(l.service)
+	return !corroborated && l.service.TakenOutOfUse() && !clock.UntouchedSinceFencing(l.service)
 }
 
 // heldIfUnproven returns the record r that restores l, on hold if its fencing may be over. Such a record moves no

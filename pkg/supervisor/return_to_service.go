@@ -86,6 +86,8 @@ func (c *claim) returnToService() error {
 	switch {
 	case service.DisabledForMaintenance():
 		c.log.Info("the host is back; it stays disabled until its maintenance ends")
+	case service.DisabledForDrain():
+		c.log.Info("the host is back; it stays disabled until an operator continues or ends its drain")
 	case service.DisabledByOperator():
 		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
 	case service.DisabledByNova():

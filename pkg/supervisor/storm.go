@@ -46,7 +46,7 @@ func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() &&
 			n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
-		return !s.DisabledByOperator() && (!past || s.DisabledByUs() || c.recorded[s.Host])
+		return !s.TakenOutOfUse() && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	downInNova := func(s nova.Service) bool {
 		return !s.Up && !s.Partial && !(s.ForcedDown && s.DisabledByUs() && c.on[s.Host])

@@ -161,7 +161,7 @@ func TestDisarmedHostIsInMaintenanceUntilItsGuestsAreInspected(t *testing.T) {
 		s.failing.Store(true)
 		s.reboot("compute-1", 10*time.Minute)
 		time.Sleep(30 * time.Second)
-		if headline, _ := s.headline("ctl1"); !strings.Contains(headline, "In maintenance") {
+		if headline, _ := s.headline("ctl1"); !strings.Contains(headline, "Not monitored") {
 			s.Errorf("headline: %s", headline)
 		}
 	})

@@ -191,7 +191,7 @@ func testOperatorCommands(c *cluster) {
 	say("disarm", "compute-1", "--until", "1h", "--reason", "new power supplies")
 	c.must(c.Kill(c.Context(), "compute-1", "power"))
 	h := c.awaitHost("compute-1", time.Minute, "to wait", func(h status.Host) bool { return h.Phase == "held" && h.Owner == "" })
-	if !strings.Contains(h.WaitingFor, "during maintenance (new power supplies)") ||
+	if !strings.Contains(h.WaitingFor, "disarmed (new power supplies)") ||
 		!strings.Contains(h.WaitingFor, "nova-evac resume compute-1") || h.Done > 0 {
 		c.Errorf("it has died while it was disarmed: %+v", h)
 	}
