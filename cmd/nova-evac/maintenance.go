@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 	"strings"
@@ -22,20 +24,28 @@ import (
 func maintenanceCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "maintenance",
-		Usage:     "take hosts into maintenance, so that you can work on their machines; --end ends it",
+		Usage:     "prepare hosts so that you may switch them off; --migrate empties them first",
 		ArgsUsage: "NAME…",
 		Description: "Works for a host in any state, and returns when you may switch it off. Until the maintenance ends, " +
 			"the host\nis disabled in Nova, Pacemaker does not fence a remote node, and nova-evac neither switches the " +
-			"host nor\nstarts its evacuation. Instances stay where they are: migrate them first. " +
-			"Shut a full member of the cluster\ndown cleanly.\n\n" +
+			"host nor\nstarts its evacuation. Instances stay where they are, unless you use --migrate. " +
+			"Shut a full member\nof the cluster down cleanly.\n\n" +
+			"With --migrate, it says what will move, disables the hosts, and live-migrates their running instances. " +
+			"The\nhosts stay protected until all are empty. If a guest remains, it names the cause, and no maintenance " +
+			"begins.\nRepeat the command to continue.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
 			"connected to each host whose pacemaker_remote runs.",
-		Flags: append(parameterFlags(config.Login, "domain"),
+		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records"), []cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"},
-			&cli.BoolFlag{Name: "end", Usage: "end the maintenance", DisableDefaultText: true}),
+			&cli.BoolFlag{Name: "end", Usage: "end the maintenance, or the drain", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "migrate", Usage: "first empty the hosts; the options below need this", DisableDefaultText: true},
+		}, drainFlags()),
 		Action: func(c *cli.Context) error {
 			names, err := hostNames(c)
 			if err != nil {
+				return err
+			}
+			if err := checkDrainFlags(c); err != nil {
 				return err
 			}
 			m := parking.Maintenance{
@@ -44,6 +54,13 @@ func maintenanceCommand() *cli.Command {
 				BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
 				Probe:         cluster.NewPower(time.Now).Probe, Now: time.Now,
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
+			}
+			if c.IsSet("records") { // without a cluster there are only drains
+				m.Disarmings = &cib.Memory{}
+				m.Coverage = func(context.Context) (cluster.Coverage, error) { return cluster.Coverage{}, nil }
+			}
+			if c.Bool("migrate") {
+				return drainHosts(c, m, names)
 			}
 			m.Nova, m.Directory, m.NovaErr = maintenanceNova(c)
 			if c.Bool("end") {
@@ -64,9 +81,13 @@ func maintenanceNova(c *cli.Context) (parking.Nova, func([]nova.Service) hostnam
 	if err != nil {
 		return nil, nil, err
 	}
-	return client, func(services []nova.Service) hostname.Directory {
+	return client, directoryOf(cfg, client), nil
+}
+
+func directoryOf(cfg config.Config, client *nova.Client) func([]nova.Service) hostname.Directory {
+	return func(services []nova.Service) hostname.Directory {
 		return hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew()))
-	}, nil
+	}
 }
 
 // resolveMaintenanceName is resolveDisarmName. If Nova does not resolve the name, it also accepts a full member that the
@@ -83,25 +104,50 @@ func resolveMaintenanceName(c *cli.Context, name string) (string, error) {
 	return "", err
 }
 
-func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {
-	window := record.Disarmed{At: time.Now(), By: machine(), Reason: strings.TrimSpace(c.String("reason"))}
-	if window.Reason == "" {
-		return misuse("maintenance: --reason is missing: explain the maintenance to the operator on call")
+// maintenanceRequest is what an operator has asked for. nodes is as in parking.Maintenance.Begin.
+type maintenanceRequest struct {
+	reason string
+	nodes  map[string]string
+}
+
+func (r maintenanceRequest) window() record.Disarmed {
+	return record.Disarmed{At: time.Now(), By: machine(), Reason: r.reason}
+}
+
+// readMaintenanceRequest resolves all names, before anything is changed.
+func readMaintenanceRequest(c *cli.Context, names []string) (maintenanceRequest, error) {
+	r := maintenanceRequest{reason: strings.TrimSpace(c.String("reason")), nodes: map[string]string{}}
+	if r.reason == "" {
+		return r, misuse("maintenance: --reason is missing: explain the maintenance to the operator on call")
 	}
-	nodes := map[string]string{}
-	for _, name := range names { // resolve all names before changing anything
+	for _, name := range names {
 		host, err := resolveMaintenanceName(c, name)
 		if err == nil {
-			nodes[host], err = nodeOf(c.Context, host, name)
+			r.nodes[host], err = nodeOf(c.Context, host, name)
 		}
 		if err != nil {
-			return err
+			return r, err
 		}
 	}
-	inNova, err := m.Begin(c.Context, window, nodes)
+	return r, nil
+}
+
+func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {
+	r, err := readMaintenanceRequest(c, names)
+	if err != nil {
+		return err
+	}
+	inNova, err := m.Begin(c.Context, r.window(), r.nodes)
 	if err != nil {
 		return fmt.Errorf("maintenance: do not switch the machines off yet: %w", err)
 	}
+	return announceMaintenance(c, c.App.Writer, m, r.nodes, inNova)
+}
+
+// announceMaintenance tells the operator that the maintenance has begun.
+func announceMaintenance(
+	c *cli.Context, out io.Writer, m parking.Maintenance, nodes map[string]string, inNova map[string]parking.InNova,
+) error {
 	view, err := m.View(c.Context)
 	for _, host := range slices.Sorted(maps.Keys(nodes)) {
 		printNotes(c, host, notesAtBeginning(inNova[host]))
@@ -109,16 +155,16 @@ func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) err
 		if state := view.Nodes[nodes[host]]; state.Online && !state.Remote {
 			advice = "it is a full member of the cluster, so shut it down cleanly before you switch it off"
 		}
-		fmt.Fprintf(c.App.Writer, "%s: in maintenance; %s. Afterwards: nova-evac maintenance --end %[1]s\n", host, advice)
+		fmt.Fprintf(out, "%s: in maintenance; %s. Afterwards: nova-evac maintenance --end %[1]s\n", host, advice)
 	}
 	if err == nil {
-		warnOfQuorum(c, m, view)
+		warnOfQuorum(c, out, m, view)
 	}
 	return err
 }
 
 // warnOfQuorum warns if the cluster would lose its majority without the full members that are in maintenance.
-func warnOfQuorum(c *cli.Context, m parking.Maintenance, view cluster.View) {
+func warnOfQuorum(c *cli.Context, out io.Writer, m parking.Maintenance, view cluster.View) {
 	windows, _ := m.Disarmings.Disarmed(c.Context) // they have just been written
 	var leaving []string
 	for _, window := range windows {
@@ -128,7 +174,7 @@ func warnOfQuorum(c *cli.Context, m parking.Maintenance, view cluster.View) {
 	}
 	online, _ := view.CountMembers(nil)
 	if staying, members := view.CountMembers(leaving); staying < online && 2*staying <= members {
-		fmt.Fprintf(c.App.Writer, "WARNING: without the hosts in maintenance, %d of %d controllers run. "+
+		fmt.Fprintf(out, "WARNING: without the hosts in maintenance, %d of %d controllers run. "+
 			"The cluster would lose its quorum, and recover no host. Do not shut them all down.\n", staying, members)
 	}
 }
@@ -139,12 +185,32 @@ func endMaintenance(c *cli.Context, m parking.Maintenance, names []string) error
 		return err
 	}
 	var windows []record.Disarmed
+	var drained []nova.Service
 	for _, name := range names {
 		window, err := findDisarmed(c.Command.Name, all, name)
-		if err != nil {
-			return err
+		if err == nil {
+			windows = append(windows, window)
+			continue
 		}
-		windows = append(windows, window)
+		services, novaErr := m.ServicesOf(c.Context, []string{name})
+		switch {
+		case exitCode(novaErr) == exitNoNova:
+			return fmt.Errorf("%w. It is unknown whether it is being drained: %v", err, novaErr)
+		case novaErr != nil || !services[0].DisabledForDrain():
+			return err
+		case !services[0].AwaitsEndOfDrain():
+			return refused("maintenance: %s: %s", name, fencedInDrain)
+		}
+		drained = append(drained, services[0])
+	}
+	for _, service := range drained {
+		if err := m.Nova.Enable(c.Context, service); err != nil {
+			return fmt.Errorf("maintenance: %w", err)
+		}
+		fmt.Fprintf(c.App.Writer, "%s: the drain is over, and the host is enabled\n", service.Host)
+	}
+	if len(windows) == 0 {
+		return nil
 	}
 	absent, inNova, err := m.End(c.Context, windows)
 	if err != nil {

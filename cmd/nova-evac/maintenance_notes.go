@@ -41,13 +41,18 @@ func notesAtBeginning(host parking.InNova) (notes []string) {
 	return notes
 }
 
+// fencedInDrain is why --end does not enable a host.
+const fencedInDrain = "it was fenced during its drain, and stays disabled in Nova: repeat this command when it is back"
+
 // notesAtEnd returns why a host is not enabled after its maintenance, if it is not.
 func notesAtEnd(host parking.InNova) []string {
 	switch s := host.Service; {
 	case host.Err != nil:
 		return []string{fmt.Sprintf("it could not be enabled in Nova; a supervisor does that later: %v", host.Err)}
-	case s.Enabled, s.AwaitsEndOfMaintenance():
+	case s.Enabled, s.AwaitsEndOfMaintenance(), s.AwaitsEndOfDrain():
 		return nil
+	case s.DisabledForDrain():
+		return []string{fencedInDrain}
 	case s.DisabledByUs(), s.DisabledForMaintenance():
 		return []string{"it stays disabled in Nova until it has returned to service: see 'nova-evac status'"}
 	}

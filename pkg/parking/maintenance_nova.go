@@ -93,7 +93,7 @@ func (m Maintenance) disable(ctx context.Context, host *InNova) {
 }
 
 func (m Maintenance) enable(ctx context.Context, host *InNova) {
-	if host.Service.AwaitsEndOfMaintenance() {
+	if host.Service.AwaitsEndOfMaintenance() || host.Service.AwaitsEndOfDrain() {
 		host.Err = m.Nova.Enable(ctx, host.Service)
 	}
 }
@@ -126,7 +126,7 @@ func (m Maintenance) findGuests(ctx context.Context, host *InNova) {
 		case errors.Is(err, nova.ErrNotFound): // the ID is a migration's, or the instance was deleted
 		case err != nil:
 			host.GuestsErr = err
-		case i.TaskState != "", i.VMState == "building":
+		case i.Busy():
 			host.Arriving = append(host.Arriving, i)
 		}
 	}
