@@ -6,13 +6,22 @@ argument_specs:
       nova_evac_patch_migrate:
         description: Live-migrate the host's instances first, and stop if a guest remains. Otherwise they are down during the reboot.
         type: bool
+      nova_evac_patch_allow_down:
+        description: >-
+          The instances that may go down with their host if they cannot migrate, by the selectors of instance_rules, such
+          as name:test-*.
+        type: list
+        elements: str
+      nova_evac_patch_controllers:
+        description: Also reboot the controllers that are no compute hosts. All controllers then come first.
+        type: bool
       nova_evac_patch_tasks:
         description: A file of your tasks, such as a package upgrade. They run in the maintenance, before the reboot.
         type: path
       nova_evac_patch_checks:
         description: >-
-          A file of your tasks that wait for the database and the storage. They run before and after the maintenance of
-          a compute host that is a controller.
+          A file of your tasks that wait for the database and the storage. They run before and after the reboot of
+          a controller.
         type: path
       nova_evac_patch_host_checks:
         description: >-

@@ -1,10 +1,17 @@
 ---
-# A controller that also computes has a node of the broker and of the database. The others must be able to do without it.
+# A controller has a node of the broker and of the database. The others must be able to do without it.
 - name: Read the cluster
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
 
 - name: Note the controllers
   ansible.builtin.set_fact: {nova_evac_members: "{{ nova_evac_cluster.members }}"}
+
+- name: Require a majority without this controller
+  ansible.builtin.assert:
+    that: nova_evac_members | length >= 3
+    fail_msg: The cluster has fewer than three controllers, and could not recover a host during this reboot.
+    quiet: true
+  when: not nova_evac_is_compute
 
 - name: Wait for all controllers
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: online}

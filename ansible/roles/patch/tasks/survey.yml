@@ -1,4 +1,7 @@
 ---
+- name: Keep Ansible from rebooting its own machine
+  ansible.builtin.import_tasks: own_machine.yml
+
 - name: Note whether any of your checks run for the host
   ansible.builtin.set_fact:
     nova_evac_is_checked: >-
@@ -16,9 +19,13 @@
   when: nova_evac_unchecked | length > 0
   run_once: true
 
-- name: Require that the instances can be migrated safely
+- name: Name the instances that probably cannot migrate
   nova_evac.ha.nova:
     login: "{{ nova_evac_login }}"
-    refuse_paused: "{{ nova_evac_machine.node }}"
-  when: nova_evac_patch_migrate | bool
+    drain: "{{ nova_evac_machine.node }}"
+    allow_down: "{{ nova_evac_patch_allow_down }}"
+  check_mode: true
+  changed_when: false
+  throttle: 2  # each forecast reads the whole cloud
+  when: nova_evac_patch_migrate | bool and nova_evac_is_compute
   delegate_to: "{{ nova_evac_leader }}"

@@ -7,3 +7,6 @@ nova_evac_end:
   - >-
     {{ nova_evac_prefix | join(' ') }} cibadmin --query --xpath "//nvpair[contains(@value, '{{ nova_evac_mark }}')]";
     case $? in 0) exec /usr/sbin/nova-evac maintenance --end {{ nova_evac_machine.node | quote }};; 105) ;; *) exit 1;; esac
+nova_evac_identify: cat /proc/sys/kernel/random/boot_id && readlink /proc/self/ns/pid
+# That of a machine which is no container (Linux, PROC_PID_INIT_INO). Its reboot ends all containers.
+nova_evac_first_namespace: "pid:[4026531836]"
