@@ -111,7 +111,8 @@ await_tests() { local name; for name in "${labs[@]}"; do part "on the lab: $name
 if [ -n "$guests" ]; then
     [ -n "$root" ] || { echo "real guests need root" >&2; exit 1; }
     part "install what real guests need" test/lab/guests/install.sh ceph ovn
-    begin_tests TestGuestsOnCeph TestGuestsLoseTheirStorage TestGuestsOnLibvirt; await_tests; summary; exit
+    begin_tests TestGuestsOnCeph TestGuestsLoseTheirStorage TestGuestsOnLibvirt TestDrainOnCeph TestDrainOnLocalDisks
+    await_tests; summary; exit
 fi
 # The race detector is the one thing that needs cgo and a C compiler. Each test has one CPU:
 # with two, the detector itself (Go 1.26.8, "CHECK failed: tsan_rtl.cpp:346") ends a third of

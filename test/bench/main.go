@@ -30,8 +30,8 @@ import (
 )
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
-var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "cluster", "rack", "silence",
-	"nova", "rehearsal"}
+var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "drain", "cluster", "rack",
+	"silence", "nova", "rehearsal"}
 
 func main() {
 	// What a part has started ends with it.
@@ -41,7 +41,7 @@ func main() {
 	update := flag.Bool("update", false, "write the results into "+page)
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine, "scale": scale,
-		"supervisors": supervisors, "guests": watchGuests, "slow": slowAPI, "disaster": disaster,
+		"supervisors": supervisors, "guests": watchGuests, "slow": slowAPI, "disaster": disaster, "drain": drainHost,
 		"cluster": cluster, "rack": rack, "silence": silencePrice, "nova": realNova, "rehearsal": rehearsal}
 	chosen := flag.Args()
 	if len(chosen) == 0 {

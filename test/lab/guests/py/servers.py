@@ -65,6 +65,14 @@ def make_volume(name):
     return id
 
 
+def apart_group():
+    for group in call('compute', 'GET', '/os-server-groups')['server_groups']:
+        if group['name'] == 'apart':
+            return group['id']
+    body = {'server_group': {'name': 'apart', 'policy': 'anti-affinity'}}
+    return call('compute', 'POST', '/os-server-groups', body)['server_group']['id']
+
+
 def request_boot(host, name):
     guest, options = {'name': name}, {}
     if os.path.isdir(disks.GUESTS + '/ovn'):
@@ -75,6 +83,8 @@ def request_boot(host, name):
         options.update(imageRef=lab.IMAGE_ID if name.endswith('with-image') else '', block_device_mapping_v2=[{
             'boot_index': 0, 'uuid': guest['volume'], 'source_type': 'volume', 'destination_type': 'volume',
             'delete_on_termination': True}])
+    if name.startswith('apart'):
+        options['hints'] = {'group': apart_group()}
     answer = cloud.boot(name, None if host == 'any' else host, flavor=FLAVOR, **options)
     if answer.code != 202:
         sys.exit('%s: %s %s' % (name, answer.code, lab.msg(answer)))

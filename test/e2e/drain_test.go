@@ -1,0 +1,209 @@
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/drain"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+const drainedHost = "compute-1"
+
+// 'maintenance --migrate' with real guests on Ceph. It judges by Nova's power states.
+func TestDrainOnCeph(t *testing.T) {
+	startLabWithGuests(t, lab.Ceph, false).drainScenarios("image", "volume")
+}
+
+// The same with disks that each migration copies, and with instance monitors.
+func TestDrainOnLocalDisks(t *testing.T) {
+	c := startLabWithGuests(t, lab.LocalDisks, false)
+	for _, host := range lab.Hypervisors {
+		c.startInstanceMonitor(host)
+	}
+	c.setParameter("instance_monitor", "yes")
+	c.drainScenarios("a", "b")
+}
+
+func (c *cluster) drainScenarios(names ...string) {
+	c.scenario("a host is emptied", func(c *cluster) { hostIsEmptied(c, names) })
+	c.scenario("guests that cannot move are named", guestsCannotMove)
+	c.scenario("the source loses its power", sourceDiesInDrain) // last: it may leave an instance to an operator
+}
+
+// drainOutcome is what the command has printed, and how it has exited.
+type drainOutcome struct {
+	drain.Report
+	InMaintenance bool `json:"in_maintenance"`
+	Error         string
+	exit          error
+}
+
+// startDrain runs the command in the background. The result waits for its end.
+func (c *cluster) startDrain(options ...string) func() drainOutcome {
+	var out string
+	var outcome drainOutcome
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		out, outcome.exit = c.Exec(c.Context(), "ctl1", append([]string{"nova-evac", "maintenance", drainedHost, "--migrate",
+			"--reason", "new DIMM", "--output", "json"}, options...)...)
+	}()
+	return func() drainOutcome {
+		c.Helper()
+		<-done
+		if err := json.Unmarshal([]byte(out), &outcome); err != nil {
+			c.Fatalf("it printed %q: %v; %v", out, err, outcome.exit)
+		}
+		return outcome
+	}
+}
+
+// requireDrain checks whether the command has succeeded, and each instance's state and cause, in the order of their names.
+func (c *cluster) requireDrain(o drainOutcome, succeeds bool, want string) {
+	c.Helper()
+	var got []string
+	for _, e := range o.Instances {
+		got = append(got, strings.TrimSuffix(string(e.State)+":"+string(e.Cause), ":"))
+	}
+	if (o.exit == nil) != succeeds || strings.Join(got, " ") != want {
+		c.Fatalf("got %q, want %q: %+v\n%v", got, want, o.Report, o.exit)
+	}
+}
+
+// endDrainAfterwards lets the next scenario run even if this one fails.
+func (c *cluster) endDrainAfterwards() {
+	c.Cleanup(func() {
+		_, err := c.Exec(context.Background(), "ctl1", "nova-evac", "maintenance", "--end", drainedHost)
+		c.must(err)
+	})
+}
+
+// requireUndisturbed checks that each guest still writes in its first boot, and that no write has failed.
+func (c *cluster) requireUndisturbed(guests ...guest) {
+	c.Helper()
+	for _, g := range guests {
+		disk := c.awaitWrite(g)
+		if len(disk.Boots) != 1 || disk.Boots[0].Errors != 0 || !disk.Boots[0].First.Equal(g.before.Boots[0].First.Time) {
+			c.Errorf("the disk of %s was %+v, and is %+v", g.Name, g.before, disk)
+		}
+	}
+}
+
+// slowDown makes a guest's migration take over 20 seconds. QEMU skips pages of zeros, so it fills 24 MiB that the guest
+// does not use, and allows 1 MiB per second.
+func (c *cluster) slowDown(g guest) {
+	c.Helper()
+	c.hypervisorShell(drainedHost, `virsh migrate-setspeed %[1]s 1
+		address=$(virsh qemu-monitor-command --hmp %[1]s 'gpa2hva 0x400000' | grep -o '0x[0-9a-f]*' | tail -n 1)
+		dd if=/dev/urandom of="/proc/$(cat /run/libvirt/qemu/$(virsh domname %[1]s).pid)/mem" bs=1M count=24 \
+			iflag=fullblock oflag=seek_bytes seek=$((address)) conv=notrunc`, g.ID)
+}
+
+// awaitIncoming waits until another host has the QEMU that receives a guest, and returns that host.
+func (c *cluster) awaitIncoming(g guest) (dest string) {
+	c.Helper()
+	c.must(lab.Wait(c.Context(), 3*time.Minute, g.Name+" to be copied", func(context.Context) error {
+		for _, dest = range lab.Hypervisors[1:] {
+			if strings.Contains(c.hypervisorShell(dest, "virsh domstate --reason %s 2>&1 || :", g.ID), "paused (migrating)") {
+				return nil
+			}
+		}
+		return fmt.Errorf("no host receives %s", g.ID)
+	}))
+	return dest
+}
+
+func hostIsEmptied(c *cluster, names []string) {
+	guests := c.bootGuests(drainedHost, names...)
+	c.endDrainAfterwards()
+	c.requireDrain(c.startDrain()(), true, "moved moved")
+	if domains := c.hypervisorShell(drainedHost, "virsh list --uuid"); domains != "" {
+		c.Errorf("the host still runs %s", domains)
+	}
+	c.awaitHost(drainedHost, time.Minute, "to be in maintenance", func(h status.Host) bool { return h.InMaintenance })
+	c.requireUndisturbed(guests...)
+}
+
+func guestsCannotMove(c *cluster) {
+	api, guests := c.nova(), c.bootGuests(drainedHost, "apart", "paused", "slow", "web")
+	paused, slow := guests[1], guests[2]
+	for _, host := range lab.Hypervisors[1:] {
+		_, err := c.BootGuests(c.Context(), host, "apart")
+		c.must(err)
+	}
+	c.act(api, paused, `{"pause": null}`)
+	c.awaitGuestStatus(api, paused, "PAUSED", drainedHost)
+	c.slowDown(slow)
+	c.requireDrain(c.startDrain("--dry-run")(), true, "waiting:no-host blocks:paused waiting waiting")
+
+	c.endDrainAfterwards()
+	outcome := c.startDrain()
+	c.killGuest(c.awaitIncoming(slow), slow)
+	c.requireDrain(outcome(), false, "blocks:failed blocks:paused blocks:failed moved")
+	c.awaitHost(drainedHost, 2*time.Minute, "to be draining", func(h status.Host) bool { return h.Phase == status.Draining })
+	_, err := c.Exec(c.Context(), "ctl1", "nova-evac", "status", "--wait-protected", "2m", drainedHost)
+	c.must(err)
+
+	c.requireDrain(c.startDrain("--migration-timeout", "1s", "--allow-down", "all")(), true,
+		"goes_down:failed goes_down:paused goes_down:aborted")
+	c.awaitGuestStatus(api, paused, "PAUSED", drainedHost)
+	c.requireUndisturbed(guests[0], slow, guests[3])
+}
+
+func sourceDiesInDrain(c *cluster) {
+	api, guests := c.nova(), c.bootGuests(drainedHost, "moved", "slow", "waiting")
+	c.slowDown(guests[1])
+	outcome := c.startDrain()
+	c.awaitIncoming(guests[1])
+	c.must(c.Kill(c.Context(), drainedHost, "power"))
+	if o := outcome(); o.exit == nil || o.InMaintenance || !strings.Contains(o.Error, drain.ErrHostDown.Error()) {
+		c.Errorf("the command has ended with %+v", o)
+	}
+	for _, g := range guests {
+		c.must(lab.Wait(c.Context(), 5*time.Minute, g.Name+" to run once, or to be named", func(context.Context) error {
+			on, s := c.hostsThatRun(g), api.server(c, g.ID)
+			if len(on) > 1 {
+				c.Fatalf("%s runs on %v", g.Name, on)
+			}
+			if s.Status == "ACTIVE" && s.Task == nil && slices.Contains(on, s.Host) {
+				return nil
+			}
+			said, _ := c.execOnAnyController("nova-evac", "status", "--instances") // the error below has its output
+			if g.Name == "slow" && strings.HasPrefix(said, "YOU HAVE TO ACT") && strings.Contains(said, g.ID) {
+				c.Logf("status names %s: %s", g.Name, said)
+				return nil
+			}
+			return fmt.Errorf("it runs on %v, Nova has %+v, and status says: %s", on, s, said)
+		}))
+	}
+	c.requireUndisturbed(guests[0])
+	disks, err := c.GuestDisks(c.Context())
+	c.must(err)
+	if slices.ContainsFunc(disks, func(d lab.Disk) bool { return d.TwoWriters }) {
+		c.Errorf("a disk had two writers: %+v", disks)
+	}
+	services, err := c.client().Services(c.Context())
+	c.must(err)
+	if !slices.ContainsFunc(services, nova.Service.DisabledForDrain) {
+		c.Errorf("the recovery has removed the drain's reason: %+v", services)
+	}
+}
+
+// hostsThatRun returns the hosts on which a guest executes. Only drainedHost may be off.
+func (c *cluster) hostsThatRun(g guest) []string {
+	return slices.DeleteFunc(slices.Clone(lab.Hypervisors), func(host string) bool {
+		ids, err := c.OnHypervisor(c.Context(), host, "virsh", "list", "--state-running", "--uuid")
+		if host != drainedHost {
+			c.must(err)
+		}
+		return !strings.Contains(ids, g.ID)
+	})
+}
