@@ -381,6 +381,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/check.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/configuring.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/deployments.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/draining.md",
 		"-rwxr-xr-x root root /usr/share/doc/nova-evac/examples/ceph-locks.sh",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/computes-outside.crm",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/examples/instance-rules.crm",
