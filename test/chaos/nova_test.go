@@ -156,6 +156,9 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if marker, fenced := s.FencingMarker(); fenced && p.w.guards.noNoteDoubt && marker.Since.Before(p.w.novaBegan) {
 			services[n].Updated = marker.FencedAt
 		}
+		if p.w.guards.noDrainReason {
+			services[n].DisabledReason = strings.Replace(s.DisabledReason, nova.DrainReason, nova.MaintenanceReason, 1)
+		}
 		if p.w.guards.noSource && s.ForcedDown {
 			services[n].Updated = p.w.novaBegan
 		}

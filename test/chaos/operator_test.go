@@ -194,8 +194,8 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		peer := peerWanted.FindStringSubmatch(err.Error())[1]
 		w.log("an operator admits %s first: %v", peer, w.admit("peer "+about, peer, o))
 	case peerDisabled.MatchString(err.Error()):
-		peer, enabled := peerDisabled.FindStringSubmatch(err.Error())[1], "enabled"
-		w.log("an operator enables %s first: %v", peer, w.cloud.SetService(peer, nova.ServiceChange{Status: &enabled}))
+		peer := peerDisabled.FindStringSubmatch(err.Error())[1]
+		w.log("an operator enables %s first: %v", peer, w.enable(peer))
 	case strings.Contains(err.Error(), "to merge the records"):
 		if w.isPoweredOn(host) { // 'nova-evac host' wants it to be off
 			w.switchOff(w.nth("one "+about), host)
@@ -342,7 +342,7 @@ func (w *world) recoverForgotten() {
 			w.admitAsAsked(cib.Stored{}, h.Name, nil)
 		}
 		// forget leaves the reason with which an operator had disabled the host.
-		disowned := h.DisabledReason == nova.DisownedReason || his && h.DisabledReason == drainReason
+		disowned := h.DisabledReason == nova.DisownedReason || his && h.DisabledReason == operatorReason
 		down := h.ForcedDown && disowned || his && h.Power == "off"
 		if !down || w.machines[h.Name] == nil || time.Since(w.actedAt["forgotten "+h.Name]) <= 5*time.Minute {
 			continue

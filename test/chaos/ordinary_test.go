@@ -33,6 +33,7 @@ var ordinaryFaults = []struct {
 	{"brokernode", (*world).brokerLosesNode},
 	{"cell", (*world).otherCellDies},
 	{"drains", (*world).operatorsDrain},
+	{"migrate", (*world).commandDrains},
 	{"maintenance", (*world).operatorsMaintain},
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"monitors", (*world).guestsCrash},

@@ -46,7 +46,7 @@ func (s *site) checkNoOperatorIsBlamed() {
 func (w *world) leaveOldNote() {
 	host, then := w.hosts[0], w.cloud.Now().Add(-72*time.Hour)
 	marker := record.NovaMarker{Gen: 1, ID: "76xfrfcl13b4", Since: then, FencedAt: then, Claim: "ctl1/c2wfp7n4/5"}
-	reason, _ := record.AppendMarker(drainReason, marker.DisabledReason())
+	reason, _ := record.AppendMarker(operatorReason, marker.DisabledReason())
 	w.log("%s has an old note: %v", host, w.cloud.SetService(host, nova.Disabled(reason)))
 }
 

@@ -129,8 +129,8 @@ func (w *world) instancesOf(recorded string) (text string) {
 // peerWanted finds the hosts that an instance with a shared disk waits for.
 var peerWanted = regexp.MustCompile(`(?:Return one of them to service|If that one cannot return): nova-evac admit (\S+)`)
 
-// peerDisabled finds such a host that an operator has disabled.
-var peerDisabled = regexp.MustCompile(`openstack compute service set --enable (\S+) nova-compute`)
+// peerDisabled finds such a host that an operator has disabled or drained.
+var peerDisabled = regexp.MustCompile(`(?:openstack compute service set --enable|nova-evac maintenance --end) (\S+)`)
 
 // admitPeer has an operator admit the first of those hosts that can return, if a record asked for that ten minutes ago
 // and does so now. It may have said something else in between.

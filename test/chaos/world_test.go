@@ -82,6 +82,7 @@ type world struct {
 	firstCannotBoot atomic.Bool
 	longOutage      atomic.Bool // a service has failed for five minutes
 	backups         sync.Map    // see backedUp
+	drained         sync.Map    // the hosts that have to keep nova.DrainReason
 	// actedAt is when an operator last did something, by what it was and to which host or instance.
 	actedAt map[string]time.Time
 	// unblocked is when an operator last fenced another host that a host's evacuation waited for, by the latter.
