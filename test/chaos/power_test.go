@@ -253,7 +253,7 @@ func (w *world) recordPowerOn(about, host string) {
 
 // View is the cluster as a compute host sees it.
 func (w *world) View(context.Context) (cluster.View, error) {
-	v := cluster.View{Quorum: true, Nodes: map[string]cluster.Node{}}
+	v := cluster.View{Quorum: w.hasQuorum(), Nodes: map[string]cluster.Node{}}
 	for _, of := range w.names {
 		v.Nodes[of.node] = cluster.Node{Remote: true, Online: true}
 	}
