@@ -477,8 +477,7 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 		m = explainLock(m, s.History.Host)
 	case !inst.Guest.Exists || inst.Last.Dest == "":
 	case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
-		m.Problem = fmt.Sprintf("A live migration has moved the guest of %s to %s without Nova's knowledge.",
-			name, inst.MigratedTo)
+		m.Problem = mayHaveMigrated(name, inst.MigratedTo) // Nova cannot tell it from an incomplete copy
 		m.Next = "nova-evac starts no second guest, and rebuilds the instance there once that one is gone."
 		m = m.Requiring(fmt.Sprintf(
 			"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",

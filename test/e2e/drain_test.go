@@ -35,7 +35,7 @@ func TestDrainOnLocalDisks(t *testing.T) {
 func (c *cluster) drainScenarios(names ...string) {
 	c.scenario("a host is emptied", func(c *cluster) { hostIsEmptied(c, names) })
 	c.scenario("guests that cannot move are named", guestsCannotMove)
-	c.scenario("the source loses its power", sourceDiesInDrain) // last: it may leave an instance to an operator
+	c.scenario("the source loses its power", sourceDiesInDrain) // last: the host stays disabled
 }
 
 // drainOutcome is what the command has printed, and how it has exited.
@@ -168,7 +168,7 @@ func sourceDiesInDrain(c *cluster) {
 		c.Errorf("the command has ended with %+v", o)
 	}
 	for _, g := range guests {
-		c.must(lab.Wait(c.Context(), 5*time.Minute, g.Name+" to run once, or to be named", func(context.Context) error {
+		c.must(lab.Wait(c.Context(), 4*time.Minute, g.Name+" to run once", func(context.Context) error {
 			on, s := c.hostsThatRun(g), api.server(c, g.ID)
 			if len(on) > 1 {
 				c.Fatalf("%s runs on %v", g.Name, on)
@@ -177,10 +177,6 @@ func sourceDiesInDrain(c *cluster) {
 				return nil
 			}
 			said, _ := c.execOnAnyController("nova-evac", "status", "--instances") // the error below has its output
-			if g.Name == "slow" && strings.HasPrefix(said, "YOU HAVE TO ACT") && strings.Contains(said, g.ID) {
-				c.Logf("status names %s: %s", g.Name, said)
-				return nil
-			}
 			return fmt.Errorf("it runs on %v, Nova has %+v, and status says: %s", on, s, said)
 		}))
 	}
