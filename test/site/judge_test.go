@@ -22,7 +22,11 @@ var command = regexp.MustCompile(`: ((?:nova-evac|crm) [^|]*[^| ])`)
 
 // adviceOf returns the first command of a page, or "" if the host needs no operator or status offers no command.
 func adviceOf(h status.Host) string {
-	match := command.FindStringSubmatch(h.WaitingFor)
+	text := h.WaitingFor
+	if c := h.ConditionAt(time.Now()); c.OfArrivals { // the host's own status is no part of that page
+		text = c.Text
+	}
+	match := command.FindStringSubmatch(text)
 	if match == nil || h.Host == "" || !h.NeedsOperator(time.Now()) {
 		return ""
 	}
