@@ -45,12 +45,12 @@ mount --make-rslave /srv/container/dev
 umount --lazy /srv/container/dev
 install "$here/../image/nova-compute" /srv/container/usr/bin/nova-compute
 
-apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-apt podman crun >/dev/null
+apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-apt podman crun sudo nftables >/dev/null
 tar -c -C /srv/container . |
     podman --root /srv/store --storage-driver overlay --cgroup-manager cgroupfs --events-backend none import \
         --change 'ENTRYPOINT ["dumb-init", "--single-child", "--"]' - registry.example.org/hacluster-pacemaker:1
 install_libvirt
-offer docker.io docker-cli
+offer docker.io docker-cli prometheus
 rm -rf /srv/container /usr/sbin/policy-rc.d
 apt-get clean
 
