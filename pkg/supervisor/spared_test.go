@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
@@ -70,15 +71,18 @@ func (s *sparingSite) cutOff(hosts ...string) {
 	}
 }
 
-// judge has a fencing of a remote node succeed with a verdict. Pacemaker then tries to connect.
+// judge has a fencing of a remote node succeed with a verdict. Pacemaker then tries to connect. As on a cluster, the
+// verdict and the history come before the node's state.
 func (s *sparingSite) judge(host string, outcome silence.Outcome) {
+	s.complete(cluster.Fencing{Target: host, MayRun: true, NeedsRecord: true}, outcome)
 	s.setConnection(host, cluster.Node{Remote: true, Online: true}, func(c *cluster.Connection) {
 		c.State, c.Fenced = cluster.Connecting, true
 	})
-	s.complete(cluster.Fencing{Target: host, MayRun: true, NeedsRecord: true}, outcome)
 }
 
 func (s *sparingSite) complete(f cluster.Fencing, outcome silence.Outcome) {
+	synctest.Wait() // a poll of this instant must not see a part of the fencing, or else the scheduler decides the test
+	defer synctest.Wait()
 	f.Completed = time.Now()
 	v := silence.Verdict{Outcome: outcome, Power: cluster.ReportedOn, Since: f.Completed.Add(-5 * time.Second), At: f.Completed}
 	s.set(func() { s.verdicts[cluster.KeyOf(f.Target)] = v.String() })
