@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -102,6 +103,8 @@ func Advice(err error) string {
 	switch isNovaErr := errors.As(err, &e); {
 	case errors.Is(err, cluster.ErrUnavailable):
 		return "run this as root on a controller, or pass credentials"
+	case nova.CertificateError(err) != nil:
+		return certificateAdvice(nova.CertificateError(err))
 	case isNovaErr && e.Proxy != "":
 		return bypassProxy(e.Proxy)
 	case isNovaErr && e.Code == http.StatusUnauthorized:
@@ -116,6 +119,17 @@ func Advice(err error) string {
 	return "correct the authentication parameters"
 }
 
+// certificateAdvice returns the remedy for an error of crypto/x509.
+func certificateAdvice(err error) string {
+	if wrong, ok := errors.AsType[x509.HostnameError](err); ok {
+		return "use a name that the certificate has, in auth_url and in the catalogue, or have it issued for " + wrong.Host
+	}
+	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
+		return "check this machine's clock, and renew the API's certificate or the one in cacert"
+	}
+	return "set cacert to a file with the certificate of the API's CA, and keep that file on every controller"
+}
+
 func bypassProxy(proxy string) string {
 	return "add the hosts of the cloud's APIs to no_proxy, or check the proxy " + proxy + " (http_proxy, https_proxy)"
 }
@@ -125,6 +139,8 @@ func (ck *checker) addQueryError(err error, s Severity, what, policy string) {
 	e := &nova.Error{}
 	_ = errors.As(err, &e) // all errors of package nova are of this type
 	switch {
+	case nova.CertificateError(err) != nil:
+		ck.add(s, NovaAPI, "", what+": "+oneLine(err), Advice(err))
 	case e.Proxy != "":
 		ck.add(s, NovaAPI, "", what+": "+oneLine(err), bypassProxy(e.Proxy))
 	case e.Policy != "":

@@ -2,6 +2,7 @@ package nova
 
 import (
 	"bytes"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -84,6 +85,14 @@ func IsHostOfAnotherCell(err error) bool {
 // too.
 func IsUnreachable(err error) bool {
 	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrUnknownOutcome)
+}
+
+// CertificateError returns the error of crypto/x509 if a request has failed for the server's certificate, or else nil.
+func CertificateError(err error) error {
+	if unverified, ok := errors.AsType[*tls.CertificateVerificationError](details(err).cause); ok {
+		return unverified.Err
+	}
+	return nil
 }
 
 // errNoEndpoint is the cause of a request to a service that the catalogue lacks.

@@ -2,7 +2,6 @@ package nova
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -232,7 +231,6 @@ func isUnanswered(err error) bool { return details(err).Code == 0 && details(err
 // isDistrust reports whether one side did not trust the other's certificate.
 func isDistrust(err error) bool {
 	cause := details(err).cause
-	var ours *tls.CertificateVerificationError
 	var theirs *net.OpError // with this Op, crypto/tls reports an alert of the other side
-	return errors.As(cause, &ours) || errors.As(cause, &theirs) && theirs.Op == "remote error"
+	return CertificateError(err) != nil || errors.As(cause, &theirs) && theirs.Op == "remote error"
 }

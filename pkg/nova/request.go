@@ -3,6 +3,7 @@ package nova
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -289,6 +290,7 @@ func (c *Client) transportMessage(ctx context.Context, err error) string {
 		err = wrapped.Err // without the address, which Op has
 	}
 	var netErr net.Error
+	var unverified *tls.CertificateVerificationError
 	switch {
 	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 		return "no answer before the deadline"
@@ -298,6 +300,10 @@ func (c *Client) transportMessage(ctx context.Context, err error) string {
 		return fmt.Sprintf("no answer within %s", c.options.Timeout)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return "the connection was closed before the response"
+	case errors.As(err, &unverified) && c.access.Load().trust.cacert == "":
+		return "the certificate fails verification, and cacert is not set: " + c.clean(unverified.Err.Error())
+	case errors.As(err, &unverified):
+		return "the certificate fails verification with cacert: " + c.clean(unverified.Err.Error())
 	}
 	return c.clean(err.Error())
 }
