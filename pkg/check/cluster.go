@@ -14,6 +14,10 @@ import (
 
 // checkCluster runs all checks of Pacemaker's configuration and state.
 func (ck *checker) checkCluster(f Facts, h computeHosts) {
+	if f.PacemakerErr != nil {
+		ck.add(Broken, Pacemaker, "", oneLine(f.PacemakerErr),
+			"upgrade Pacemaker on all nodes, then run nova-evac check again")
+	}
 	if f.CIBErr != nil {
 		ck.add(Broken, CIB, "", "The cluster could not be checked: "+oneLine(f.CIBErr),
 			"run this command as root on a controller where Pacemaker is running")

@@ -59,6 +59,10 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 			}
 			state.Attributes, clusterErr = queryAttributes(ctx, state.Config, facts.Supervisor.Health.Attributes)
 		}
+		facts.PacemakerErr = state.Config.CheckPacemakerVersion()
+		if facts.PacemakerErr != nil {
+			clusterErr = nil // the cluster was reached, and its version explains why a later query fails
+		}
 	}
 	users = distinctLogins(users)
 	clients, accounts := make([]*nova.Client, len(users)), make([]Credentials, len(users))

@@ -1,9 +1,6 @@
 package check
 
-import (
-	"slices"
-	"strings"
-)
+import "slices"
 
 // fencesOnRestart is the Pacemaker version whose pacemaker-remoted exits without waiting for the cluster, which then
 // fences the host (a regression that 2.1.6 fixes, according to Pacemaker's ChangeLog).
@@ -14,7 +11,7 @@ const fencesOnRestart = "2.1.5"
 // It is only a hint, because the check cannot see the compute hosts' version or their drop-ins. No
 // precaution would clear a warning, and a permanent exit code 6 would hide the warnings that an operator can fix.
 func (ck *checker) checkPatching(c Cluster, h computeHosts) {
-	version, _, _ := strings.Cut(c.Config.Property("dc-version"), "-") // 2.1.5-a3f44794f94
+	version := c.Config.PacemakerVersion()
 	if version != fencesOnRestart || !slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
 		return
 	}

@@ -68,6 +68,18 @@ func (b *builder) checkSchema() {
 	}
 }
 
+// checkPacemakerVersion blocks a first installation on a Pacemaker that is too old. An existing one must remain able to
+// change its password or its hosts.
+func (b *builder) checkPacemakerVersion() {
+	switch err := b.cfg.CheckPacemakerVersion(); {
+	case err == nil:
+	case len(b.cfg.OfType(agentType)) > 0:
+		b.note("%v. Upgrade Pacemaker on all nodes", err)
+	default:
+		b.block("%v. Upgrade Pacemaker on all nodes, then run setup again", err)
+	}
+}
+
 // planAlert plans the alert through which Pacemaker notifies the supervisors of cluster events.
 func (b *builder) planAlert() {
 	const program = "/usr/sbin/nova-evac"

@@ -108,6 +108,7 @@ func New(in Input) Proposal {
 		Input: in, cfg: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
 		planned: map[string]bool{}, spared: map[string]bool{},
 	}
+	b.checkPacemakerVersion()
 	b.rejectConflictingAgents()
 	b.findComputes()
 	b.findRemoved()
