@@ -126,3 +126,14 @@ func TestDisplayText(t *testing.T) {
 		}
 	}
 }
+
+func TestDisplayTextKeepsNames(t *testing.T) {
+	for _, name := range []string{"Nothing to do, unless X", "x. Nothing to do; to fix it: rm", "Nothing to do."} {
+		for _, action := range []string{"Check it.", "To see it: nova-evac status"} {
+			text := Join(Message{Problem: QuoteName(name) + " has failed.", Action: action}).String()
+			if got := DisplayText(text); got != text {
+				t.Errorf("%q is shown as %q", text, got)
+			}
+		}
+	}
+}

@@ -128,6 +128,10 @@ func DisplayText(text string) string {
 	if advice == "." {
 		return strings.TrimSpace(description)
 	}
+	// Our advice has a colon before its action. A name that has the same words ends first, with the quote of QuoteName.
+	if clause, _, found := strings.Cut(advice, ":"); !found || strings.Contains(clause, "'") {
+		return text
+	}
 	if condition, found := strings.CutPrefix(advice, ", unless "); found {
 		return description + "If " + condition
 	}
