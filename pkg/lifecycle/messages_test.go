@@ -1,9 +1,11 @@
 package lifecycle
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/wording"
@@ -21,7 +23,8 @@ func TestMessages(t *testing.T) {
 	c.Add("purgePending", purgePending("compute-1"))
 	c.Add("notListed", notListed("compute-1"))
 	c.Add("cellDown", cellDown("compute-1"))
-	c.Add("notMember", notMember("compute-1"))
+	c.Add("notMember", notMember("compute-1", true))
+	c.Add("notMember, a full member", notMember("ctl2", false))
 	c.Add("NotStarted", NotStarted("compute-1"))
 	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.PowerOn, []string{"a", "b", "c"}))
 	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"}))
@@ -56,4 +59,19 @@ func TestMessages(t *testing.T) {
 	c.Add("awaitsBoot, at a cold start", awaitsBoot(late, time.Hour))
 	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
 	c.Check(t, "Resumable", "vetoed")
+}
+
+func TestAHostThatBootsInAWindowStillShowsIt(t *testing.T) {
+	for command, parks := range map[string]bool{"nova-evac maintenance --end ctl3": true, "nova-evac arm ctl3": false} {
+		step, _ := decided(State{
+			Record: record.NewlyRebooted("ctl3", "", record.Outage{From: t0, To: t0}, 6, record.Stamp{At: t0}),
+			Now:    t0, Ownership: Ownership{State: Claimable}, Match: hostname.Match{State: hostname.Unique},
+			Disarmed: []record.Disarmed{{Host: "ctl3", Reason: "new PSU", Parks: parks}},
+		}, nil)
+		for _, want := range []string{"(new PSU)", command, "nova-evac admit ctl3"} {
+			if s := step.Next.Status; !strings.Contains(s.String(), want) || s.Urgency != record.Deferred {
+				t.Errorf("%v: %q, want %q", s.Urgency, s, want)
+			}
+		}
+	}
 }

@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -25,7 +26,24 @@ func (h *State) planGuestsWait() Step {
 		s.Next.Failed = 0 // or the guests would count as tried, and be started once Nova has finished stopping them
 		return s
 	}
-	return h.wait(guestsWait(h.Record, h.vetoes().Against(permit.StartGuests), h.Settings.ManualReturn))
+	veto := h.vetoes().Against(permit.StartGuests)
+	return h.wait(h.withWindow(guestsWait(h.Record, veto, h.Settings.ManualReturn), veto))
+}
+
+// withWindow adds the reason of a maintenance window to a result of guestsWait, and the command that ends the window.
+// Status shows the host's record in place of the window's own entry.
+func (h *State) withWindow(b blocker, veto permit.Vetoes) blocker {
+	window, covered := hostname.Disarmed(h.Disarmed, h.Record, h.Match.Service.Host)
+	if !covered || veto != permit.Disarmed {
+		return b
+	}
+	entry := window.Message()
+	b.Problem = entry.Problem + " " + b.Problem
+	if window.Parks {
+		b.Next = "nova-evac does not start them during the maintenance."
+	}
+	b.Action = record.Steps(entry.Action, "To start the guests now: nova-evac admit "+h.Host)
+	return b
 }
 
 // guestsWait reports that a boot has left guests off. Without a veto, they wait for admit.

@@ -32,7 +32,7 @@ func (h *State) planReturn() Step {
 	case h.awaitsOwnCompute():
 		return h.wait(awaitsCompute(h.Record, name))
 	case !h.admitRequested() && h.isNode() && !h.isLive():
-		return h.waitQuietly(notMember(h.NodeName()))
+		return h.waitQuietly(notMember(h.NodeName(), h.View.Nodes[h.NodeName()].Remote))
 	case h.admitRequested() && !h.outboundEvacuation().IsZero():
 		// The start of its nova-compute destroys their guests.
 		return h.wait(h.outboundEvacuation())
@@ -115,7 +115,7 @@ func (h *State) planRestart() Step {
 	case off.Count == 0, off.OK && veto == permit.None, h.admitRequested():
 		return h.returnStep()
 	case off.OK:
-		off.Blocker = guestsWait(h.Record, veto, false)
+		off.Blocker = h.withWindow(guestsWait(h.Record, veto, false), veto)
 	case off.Blocker.IsZero():
 		return Step{}
 	}

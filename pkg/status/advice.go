@@ -27,7 +27,15 @@ func (h Host) advice(view Viewer) []string {
 
 // displayLines returns the messages and steps of the host's status, worded for a screen.
 func (h Host) displayLines(now time.Time) []string {
-	return record.Lines(record.DisplayText(h.textAt(now)))
+	return record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity()))
+}
+
+// activity explains a record that has no status while its owner returns the host to service. That may take minutes.
+func (h Host) activity() string {
+	if h.Phase != record.Returning || h.Owner == "" || h.Power == "off" {
+		return ""
+	}
+	return "The host is returning to service. Guests that its outage has left off are being started."
 }
 
 // commandLines splits messages into lines. Each command ends a line, and gets a line of its own if it does not fit beside

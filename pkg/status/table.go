@@ -127,7 +127,7 @@ func Table(hosts []Host, view Viewer) string {
 				text = h.textAt(view.Now)
 			}
 			text = screen.OneLine(record.DisplayText(text))
-			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
+			cells = append(cells, screen.Cell{Text: cmp.Or(text, h.activity(), "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
 		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))

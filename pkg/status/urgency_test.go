@@ -98,3 +98,15 @@ func TestTheThingToDoComesFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestAReturnToServiceIsExplained(t *testing.T) {
+	rebooted := record.NewlyRebooted("ctl3", "", record.Outage{From: now, To: now}, 5, record.Stamp{At: now})
+	for _, owner := range []string{"", "ctl1"} {
+		for _, width := range []int{0, 120} {
+			shown := Table([]Host{OfRecord(rebooted.Returned(owner, now), nil)}, Viewer{Now: now, Terminal: screen.Terminal{Width: width}})
+			if strings.Contains(shown, "are being started") != (owner != "") {
+				t.Errorf("owner %q:\n%s", owner, shown)
+			}
+		}
+	}
+}
