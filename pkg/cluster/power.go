@@ -110,9 +110,16 @@ func dial(ctx context.Context, address string) error {
 	return err
 }
 
+// ErrNoDeviceSucceeded means that Pacemaker has failed to power a node on. Its own words for a dead BMC are "No data
+// available".
+var ErrNoDeviceSucceeded = errors.New("no fence device has succeeded; the BMC may be down, or refuse the login")
+
 // On powers a node on through the devices of its fencing level. It has no effect on a node that is already on.
 func (p *Power) On(ctx context.Context, node string) error {
-	_, _, err := pacemaker.Run(ctx, fenceTimeout, "stonith_admin", "--unfence", node)
+	_, code, err := pacemaker.Run(ctx, fenceTimeout, "stonith_admin", "--unfence", node)
+	if code > 0 && !pacemaker.Away(err) {
+		return fmt.Errorf("%w (%w)", ErrNoDeviceSucceeded, err)
+	}
 	return err
 }
 

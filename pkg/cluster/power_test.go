@@ -307,6 +307,16 @@ func TestAHostIsPoweredOnAndOffByItsFencingLevel(t *testing.T) {
 	}
 }
 
+func TestAFailedPowerOnBlamesTheDevicesOnlyIfPacemakerRuns(t *testing.T) {
+	tool := fakeTools(t)
+	for code, want := range map[int]bool{0: false, 1: true, 124: true, 102: false} {
+		tool.says("stonith_admin", "", code, "Couldn't unfence ctl1: No data available")
+		if err := NewPower(stoppedClock().now).On(t.Context(), "ctl1"); errors.Is(err, ErrNoDeviceSucceeded) != want {
+			t.Errorf("exit code %d: %v", code, err)
+		}
+	}
+}
+
 func TestANodeIsKeptApartByAConstraintOfOurs(t *testing.T) {
 	tool := fakeTools(t)
 	tool.says("cibadmin", string(printed(t, "remotes.xml")), 0, "")
