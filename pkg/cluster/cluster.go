@@ -55,6 +55,23 @@ func (v View) CountMembers(leaving []string) (staying, all int) {
 	return staying, all
 }
 
+// IsStarting reports whether not even this node has joined. Until the first DC is elected, which takes dc-deadtime
+// (20 seconds by default), Pacemaker shows every node as unclean.
+func (v View) IsStarting() bool {
+	live, all := v.CountMembers(nil)
+	return !v.Quorum && live == 0 && all > 0
+}
+
+// HasSupervisor reports whether a supervisor runs. Local also lists the commands that evacuate a single host.
+func (v View) HasSupervisor() bool {
+	for name, runs := range v.Supervisors {
+		if _, isCommand := record.OwnerNode(name); runs && !isCommand {
+			return true
+		}
+	}
+	return false
+}
+
 // HasLostMember reports whether a full member has to be fenced.
 func (v View) HasLostMember() bool {
 	for _, n := range v.Nodes {

@@ -78,6 +78,18 @@ func LacksSupervisors(resources []Resource) bool {
 	return slices.ContainsFunc(resources, isWanted) && !slices.ContainsFunc(resources, Resource.IsWorkingSupervisor)
 }
 
+// AllSupervisorsDegraded reports whether supervisors run, and each has told Pacemaker that it cannot evacuate.
+func AllSupervisorsDegraded(c cibconfig.Config, view View) bool {
+	results := Results(c.Status)
+	for node := range view.Supervisors {
+		isDegraded := func(p cibconfig.Primitive) bool { return results[node][p.ID].Degraded() }
+		if !slices.ContainsFunc(c.OfType("nova-evacuate"), isDegraded) {
+			return false
+		}
+	}
+	return len(view.Supervisors) > 0
+}
+
 // MembersWithoutPacemaker returns the nodes that corosync has as members, and on which Pacemaker has stopped or has yet
 // to join. crm_mon shows such a node as pending, or just like one that is off.
 func (Pacemaker) MembersWithoutPacemaker(ctx context.Context, view View) ([]string, error) {

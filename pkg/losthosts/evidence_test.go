@@ -3,6 +3,7 @@ package losthosts
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -158,5 +159,15 @@ func TestNovasFirstAnswerRenewsTheGracePeriodOnce(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestAStartingClusterHasLostNoHost(t *testing.T) {
+	for want, self := range map[string]cluster.Node{"The cluster is starting": {Unclean: true}, "The cluster has lost": {Online: true}} {
+		r := newRack()
+		r.View.Quorum, r.View.Nodes["ctl1"], r.View.Nodes["c1"] = false, self, cluster.Node{Unclean: true}
+		if h := Classify(r.Facts).Named[0]; !strings.HasPrefix(h.WaitingFor, want) || h.Urgency != record.ActionRequired {
+			t.Errorf("%+v, want %q", h, want)
+		}
 	}
 }

@@ -355,7 +355,8 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 func checkPage(t *testing.T, page string, shown status.Snapshot, degraded string, now time.Time) {
 	squeeze := func(text string) string { return strings.Join(strings.Fields(text), "") }
 	page = squeeze(html.UnescapeString(regexp.MustCompile(`(?s)<style>.*</style>|<[^>]*>`).ReplaceAllString(page, "")))
-	want := []string{shown.Headline(now), degraded}
+	view := status.Viewer{Now: now, Census: shown.Census, NoQuorum: shown.NoQuorum, Degraded: degraded != ""}
+	want := []string{status.Summary(shown.Hosts, status.Pace{}, view), degraded}
 	for _, h := range shown.Hosts {
 		want = append(want, h.Host, string(h.Phase), h.Arrivals.String())
 		if c := h.ConditionAt(now); !c.OfArrivals {

@@ -27,7 +27,7 @@ func TestHeadlineClaimsOnlyWhatTheCensusProves(t *testing.T) {
 			"No host is protected. Not monitored, as configured: compute-1."},
 		"there are no hosts": {nil, Viewer{Census: &Census{}}, "No host is protected: the cluster has no compute hosts."},
 		"no supervisor runs anywhere": {nil, Viewer{NoSupervisor: true, Unsupervised: true, Census: &Census{Hosts: 2, Protected: 2}},
-			unsupervised},
+			"WARNING. " + noneEvacuates + " No host has a record."},
 		"all other hosts are fine": {evacuated, Viewer{Census: &Census{Hosts: 2, Protected: 1}},
 			"Nothing to do. No instances are down."},
 		"another host is off for maintenance": {evacuated, Viewer{Census: &Census{Hosts: 2, Maintenance: []string{"compute-2"}}},

@@ -118,7 +118,8 @@ func (p Page) data() pageData {
 		Style: screen.PageStyle, Script: template.JS(pageScript), Node: screen.OneLine(p.Node),
 		Time: p.Now.UTC().Format("2006-01-02 15:04:05 UTC"), Tone: p.tone(), HasCensus: p.Census != nil,
 	}
-	d.Headline.Lead = p.Headline(p.Now)
+	d.Headline.Lead = Summary(p.Hosts, Pace{},
+		Viewer{Now: p.Now, Census: p.Census, NoQuorum: p.NoQuorum, Degraded: p.hasFault()})
 	if lead, rest, found := strings.Cut(d.Headline.Lead, ". "); found {
 		d.Headline = banner{lead + ".", rest}
 	}
@@ -150,6 +151,9 @@ func (p Page) data() pageData {
 	return d
 }
 
+// hasFault reports whether the supervisor cannot be relied on to evacuate.
+func (p Page) hasFault() bool { return p.Stuck != nil || p.Degraded != "" }
+
 // tone returns the colour of the headline. It is good only if nothing speaks against that.
 func (p Page) tone() tone {
 	tones := []tone{good}
@@ -159,8 +163,11 @@ func (p Page) tone() tone {
 	if p.NoQuorum {
 		tones = append(tones, urgent)
 	}
+	if p.hasFault() {
+		tones = append(tones, warning)
+	}
 	noneProtected := p.Census != nil && p.Census.Protected == 0
-	if p.Stuck != nil || p.Degraded != "" || !p.Census.isComplete() || noneProtected {
+	if !p.Census.isComplete() || noneProtected {
 		tones = append(tones, neutral)
 	}
 	return slices.MinFunc(tones, compareTones)

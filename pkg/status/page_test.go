@@ -100,11 +100,11 @@ func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
 		"fencing is off":    {pageOf(3, allAtRisk), warning},
 		"no quorum":         {with(func(p *Page) { p.NoQuorum = true }), urgent},
 		"just started":      {with(func(p *Page) { p.Census = &Census{Starting: true} }), neutral},
-		"stuck":             {with(func(p *Page) { p.Stuck = errors.New("stuck") }), neutral},
-		"degraded":          {with(func(p *Page) { p.Degraded = "wrong password" }), neutral},
+		"stuck":             {with(func(p *Page) { p.Stuck = errors.New("stuck") }), warning},
+		"degraded":          {with(func(p *Page) { p.Degraded = "wrong password" }), warning},
 	} {
 		headline, _, _ := strings.Cut(Table(c.page.Hosts,
-			Viewer{Now: now, Census: c.page.Census, NoQuorum: c.page.NoQuorum}), "\n")
+			Viewer{Now: now, Census: c.page.Census, NoQuorum: c.page.NoQuorum, Degraded: c.page.hasFault()}), "\n")
 		got := textsOf(render(t, c.page), `<div class="banner `+string(c.want)+`">(.*)`)
 		if !slices.Contains(got, headline) {
 			t.Errorf("%s: the %s banners are %q, want %q", name, c.want, got, headline)

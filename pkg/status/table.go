@@ -19,10 +19,14 @@ type Viewer struct {
 	Instances bool
 	// NoQuorum is true if the queried partition of the cluster has no quorum.
 	NoQuorum bool
+	// Starting is true if it has none because it is starting.
+	Starting bool
 	// NoSupervisor is true if no supervisor responded.
 	NoSupervisor bool
-	// Unsupervised is true if no supervisor runs in the whole cluster.
+	// Unsupervised is true if no supervisor runs in the whole cluster, or for the records file.
 	Unsupervised bool
+	// Degraded is true if the queried supervisor cannot evacuate or, if none responded, no other one can.
+	Degraded bool
 	// Census accounts for the hosts without an entry. It is nil if only the records are known.
 	Census *Census
 }

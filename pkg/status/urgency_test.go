@@ -1,6 +1,7 @@
 package status
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -106,6 +107,35 @@ func TestAReturnToServiceIsExplained(t *testing.T) {
 			shown := Table([]Host{OfRecord(rebooted.Returned(owner, now), nil)}, Viewer{Now: now, Terminal: screen.Terminal{Width: width}})
 			if strings.Contains(shown, "are being started") != (owner != "") {
 				t.Errorf("owner %q:\n%s", owner, shown)
+			}
+		}
+	}
+}
+
+func TestTheHeadlineWarnsIfNoSupervisorCanEvacuate(t *testing.T) {
+	for _, c := range []struct {
+		hosts []Host
+		want  string
+	}{
+		{nil, "WARNING."},
+		{WithDisarmed(nil, []record.Disarmed{{Host: "h"}}), "WARNING."},
+		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}, Updated: now}}, "WARNING."},
+		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}}}, "YOU HAVE TO ACT for h."},
+	} {
+		for _, census := range []*Census{nil, {Hosts: 3, Protected: 3}} {
+			for _, view := range []Viewer{{Degraded: true}, {Unsupervised: true}, {Unsupervised: true, NoSupervisor: true}} {
+				view.Now, view.Census = now, census
+				got := Summary(c.hosts, Pace{}, view)
+				reassures := strings.Contains(got, "are protected") || strings.Contains(got, "being started")
+				if !strings.HasPrefix(got, c.want) || !strings.Contains(got, "supervisor") || reassures {
+					t.Errorf("%+v: %s", view, got)
+				}
+			}
+			for _, page := range []Page{{Degraded: "refused"}, {Stuck: errors.New("stuck")}} {
+				page.Now, page.Hosts, page.Census = now, c.hosts, census
+				if got := page.data().Headline.Lead; got != c.want {
+					t.Errorf("%+v: %s", page, got)
+				}
 			}
 		}
 	}
