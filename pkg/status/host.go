@@ -3,8 +3,10 @@
 package status
 
 import (
+	"cmp"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -159,6 +161,22 @@ func (h Host) WithStatus(s record.Status) Host {
 	h.WaitingFor, h.Reason, h.Urgency, h.TimeoutSeconds = s.String(), s.Reason, s.Urgency, int(s.Timeout.Seconds())
 	if s.IsZero() {
 		h.Urgency = record.NoAction
+	}
+	return h
+}
+
+// WithMembership shows a host as on that is recorded as off, and is a full member that has joined the cluster. The record
+// may learn that only from its nova-compute. The urgency stays, since the host has yet to return to service. Pacemaker
+// shows even a dead remote node as online while it tries to connect.
+func (h Host) WithMembership(view cluster.View) Host {
+	node := view.Nodes[cmp.Or(h.Node, h.Host)]
+	if h.Power != "off" || node.Remote || !node.Live() {
+		return h
+	}
+	h.Power = "on"
+	if h.Reason == record.ReasonPowerOn { // its text asks for a power-on
+		h.WaitingFor = h.Host + " is online in the cluster again. If it does not return to service within five minutes, " +
+			"check its nova-compute and its fence device, then run: nova-evac admit " + h.Host
 	}
 	return h
 }

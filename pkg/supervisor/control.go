@@ -64,6 +64,9 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 			current = c.current()
 		}
 		h := status.OfRecord(current, r.Err)
+		if s.backend.hasPower() {
+			h = h.WithMembership(s.cluster.last())
+		}
 		if instances && r.Err == nil {
 			var err error
 			if h.Instances, err = s.instancesOn(ctx, current); err != nil {
