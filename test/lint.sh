@@ -12,7 +12,7 @@ while IFS= read -r file; do
         shell+=("$file")
     elif [[ $file == *.py || $first == '#!'*python* ]]; then
         python+=("$file")
-        [[ $file == test/* || $file == */testdata/* ]] || typed+=("$file")
+        [[ $file == test/* || $file == */testdata/* || $file == ansible/* ]] || typed+=("$file")
     fi
 done < <(  # not git ls-files: a source archive has no repository
     find . \( -name .git -o -path ./bin -o -path ./dist -o -path ./vendor \) -prune -o -type f -printf '%P\n' |
@@ -32,10 +32,9 @@ check() {  # check TOOL ARGUMENT...
 collections=$(mktemp -d); trap 'rm -rf "$collections"' EXIT
 mkdir -p "$collections/ansible_collections/nova_evac"
 cp -RL ansible "$collections/ansible_collections/nova_evac/ha"
-# One at a time: mypy refuses two programs of one name. The modules import the collection's module_utils.
-for file in "${typed[@]}"; do
-    MYPYPATH=$collections check mypy --strict --namespace-packages --no-error-summary --cache-dir="$collections/mypy" "$file"
-done
+mypy=(mypy --strict --namespace-packages --no-error-summary --cache-dir="$collections/mypy")
+MYPYPATH=$collections check "${mypy[@]}" --package ansible_collections.nova_evac.ha.plugins
+for file in "${typed[@]}"; do check "${mypy[@]}" "$file"; done  # one at a time: mypy refuses two programs of one name
 cd "$collections/ansible_collections/nova_evac/ha"
 ANSIBLE_COLLECTIONS_PATH=$collections XDG_CACHE_HOME=$collections/cache LC_ALL=C.UTF-8 \
     check ansible-lint --offline --strict -q playbooks roles

@@ -81,6 +81,7 @@ func (s *site) read(path string) string {
 
 func (s *site) write(name, content string) {
 	s.Helper()
+	s.must(os.MkdirAll(filepath.Dir(s.path(name)), 0o700))
 	s.must(os.WriteFile(s.path(name), []byte(content), 0o600))
 }
 
@@ -101,6 +102,13 @@ func (s *site) cut(name, at, end string) {
 	s.write(collection+name, before+end)
 }
 
+// edit replaces a text in one of the collection's files.
+func (s *site) edit(name, old, replacement string) {
+	s.Helper()
+	_, rest, _ := strings.Cut(s.read(s.path(collection+name)), old)
+	s.cut(name, old, replacement+rest)
+}
+
 func (s *site) command(name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(s.Context(), name, args...)
 	cmd.Dir, cmd.Env = s.dir, s.env
@@ -110,6 +118,8 @@ func (s *site) command(name string, args ...string) *exec.Cmd {
 type result struct {
 	Changed, Failed bool
 	Msg, Lacks      string
+	Notes           []string
+	Problems        []struct{ Text string }
 }
 
 // module runs a module. It must fail with a message that contains why, or succeed if why is empty.
@@ -131,7 +141,7 @@ func (s *site) play(playbook, release string, variables object) (string, error) 
 	s.write("inventory.yml", s.read("testdata/inventories/"+release+".yml"))
 	s.writeJSON("variables.json", variables)
 	out, err := s.command("/usr/bin/ansible-playbook", "-i", "inventory.yml", "nova_evac.ha."+playbook, "-e", "@variables.json",
-		"-e", "ansible_connection=local ansible_become=false ansible_python_interpreter="+python).CombinedOutput()
+		"-e", "ansible_connection=local ansible_host=127.0.0.1 ansible_become=false ansible_python_interpreter="+python).CombinedOutput()
 	return string(out), err
 }
 
@@ -145,7 +155,9 @@ func (s *site) startCloud(instances ...novasim.Batch) (*novasim.Cloud, string) {
 
 func TestPlugins(t *testing.T) {
 	s := newSite(t)
-	if out, err := s.command(python, "-c", s.read("testdata/plugins.py")).CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s", err, out)
+	for _, file := range []string{"plugins.py", "preflight.py"} {
+		if out, err := s.command(python, "-c", s.read("testdata/"+file)).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", file, err, out)
+		}
 	}
 }

@@ -15,11 +15,14 @@ import (
 	"testing"
 )
 
+// machineUUID is what each BMC reports.
+const machineUUID = "4c4c4544-0032-3510-8051-b7c04f4e5a32"
+
 // startBMCs returns the ports of the BMCs of testdata/bmcs.py, and that of one with Redfish, whose certificate is in
 // redfish.pem.
 func (s *site) startBMCs() (ports map[string]int) {
 	s.require("/usr/sbin/cibadmin", "/usr/sbin/fence_ipmilan", "/usr/bin/ipmitool", "/usr/lib/python3/dist-packages/pyghmi")
-	cmd := s.command(python, "-W", "ignore", "-c", s.read("testdata/bmcs.py"))
+	cmd := s.command(python, "-W", "ignore", "-c", s.read("testdata/bmcs.py"), machineUUID)
 	cmd.Stderr, cmd.SysProcAttr = s.Output(), &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.StdoutPipe()
 	s.must(err)
@@ -32,11 +35,17 @@ func (s *site) startBMCs() (ports map[string]int) {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
+		path, hasSlash := strings.CutSuffix(r.URL.Path, "/")
+		if !hasSlash { // as iLO 4 does
+			http.Redirect(w, r, path+"/", http.StatusPermanentRedirect)
+			return
+		}
 		fmt.Fprint(w, map[string]string{
 			"/redfish/v1":           `{"Systems": {"@odata.id": "/redfish/v1/Systems"}}`,
-			"/redfish/v1/Systems":   `{"Members": [{"@odata.id": "/redfish/v1/Systems/1"}]}`,
-			"/redfish/v1/Systems/1": `{"PowerState": "On"}`,
-		}[r.URL.Path])
+			"/redfish/v1/Systems":   `{"Members": [{"@odata.id": "/redfish/v1/Systems/0"}, {"@odata.id": "/redfish/v1/Systems/1"}]}`,
+			"/redfish/v1/Systems/0": `{"PowerState": "On"}`,
+			"/redfish/v1/Systems/1": `{"PowerState": "On", "UUID": "` + machineUUID + `", "Actions": {"#ComputerSystem.Reset": {}}}`,
+		}[path])
 	}))
 	redfish.Config.ErrorLog = log.New(io.Discard, "", 0) // clients refuse its certificate
 	redfish.StartTLS()
@@ -92,6 +101,26 @@ func TestADeviceMustNotReportARunningMachineAsOff(t *testing.T) {
 
 	s.writeCIB(installed("in-repair", "fence_ipmilan", ports["dark"])) // it is tried for the shared password
 	s.module("fencing", step("try", on), "")
+}
+
+func TestTheTrialJudgesTheSystemThatTheAgentWouldSwitch(t *testing.T) {
+	skipUnlessSlow(t)
+	s := newSite(t)
+	s.require("/usr/sbin/fence_redfish", "/usr/sbin/fence_ilo5")
+	ports := s.startBMCs()
+	redfish := device(ports["redfish"], object{"agent": "fence_redfish", "password": "redfish-secret", "ssl_insecure": true})
+	for _, bmc := range []object{
+		redfish, device(ports["first"], object{"agent": "fence_ilo5"}),
+		device(ports["first"], object{"agent": "fence_idrac", "lanplus": true}),
+	} {
+		args := step("try", bmc)
+		args["machines"].([]object)[0]["uuid"] = machineUUID
+		if r := s.module("fencing", args, ""); len(r.Notes) > 0 {
+			t.Errorf("%s is not proven: %q", bmc["agent"], r.Notes)
+		}
+	}
+	redfish["systems_uri"] = "/redfish/v1/Systems/0"
+	s.module("fencing", step("try", redfish), "offers no way to switch")
 }
 
 func TestAPasswordMayBeInQuotes(t *testing.T) {

@@ -4,5 +4,5 @@
   hosts: hacluster:hacluster-remote
   gather_facts: false
   tasks:
-    - name: Show the warnings
+    - name: Show the summary
       ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: report}

@@ -6,6 +6,7 @@ from difflib import get_close_matches
 from typing import Any, Iterable
 
 from ansible.errors import AnsibleFilterError  # type: ignore
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import YES
 
 PREFIX = "nova_evac_"
 NODE = re.compile(r"^[ \t]*node\s*\{[^{}]*\}[ \t]*\n", re.MULTILINE)
@@ -19,6 +20,19 @@ def unknown_variables(names: Iterable[str], known: Iterable[str]) -> list[str]:
         nearest, = get_close_matches(name[len(PREFIX):], suffixes, n=1, cutoff=0)
         sentences.append(f"WARNING: the variable {name} is unknown, and has no effect. Did you mean {PREFIX}{nearest}?")
     return sentences
+
+
+def login(account: dict[str, Any], parameters: dict[str, Any], has_cacert: bool) -> dict[str, str]:
+    """Returns all of nova-evac's parameters that a login needs, except the password."""
+    values = {**account, "user_domain": "Default", "project_domain": "Default"}
+    if has_cacert:
+        values["cacert"] = "/etc/nova-evac/ca.crt"
+    for name in ("user_domain", "project_domain", "region_name", "endpoint_type", "cacert"):
+        if parameters.get(name):
+            values[name] = parameters[name]
+    if str(parameters.get("insecure")).lower() in YES:
+        values["insecure"] = "true"
+    return {name: str(value).strip() for name, value in values.items()}
 
 
 def corosync_nodes(conf: str) -> dict[str, dict[str, str]]:
@@ -58,4 +72,5 @@ def without_corosync_node(conf: str, name: str) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Any]:
-        return {f.__name__: f for f in (unknown_variables, corosync_nodes, with_corosync_node, without_corosync_node)}
+        filters: list[Any] = [unknown_variables, login, corosync_nodes, with_corosync_node, without_corosync_node]
+        return {f.__name__: f for f in filters}

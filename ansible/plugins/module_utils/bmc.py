@@ -1,17 +1,20 @@
 """Asks fence devices for their status and their machine's UUID, without switching anything."""
 from __future__ import annotations
 
-import json
 import re
 import socket
-import subprocess
+import time
 import uuid
 from dataclasses import dataclass, field
 from xml.etree.ElementTree import ParseError, fromstring
 
-from ansible.module_utils.urls import open_url  # type: ignore
+from ansible_collections.nova_evac.ha.plugins.module_utils import redfish
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import NO, YES
+from ansible_collections.nova_evac.ha.plugins.module_utils.command import run
 
-TIMEOUT_SECONDS = 60
+# The names under which fence_ipmilan is installed, each with its default for lanplus.
+IPMI_AGENTS = {"fence_ipmilan": "0", "fence_idrac": "0", "fence_imm": "0", "fence_ipmilanplus": "1",
+               "fence_ilo3": "1", "fence_ilo4": "1", "fence_ilo5": "1"}
 SECRET = re.compile("password|(.+_)?passwd")
 IPMITOOL_OPTIONS = {"ip": "-H", "ipport": "-p", "username": "-U", "cipher": "-C", "privlvl": "-L", "target": "-t"}
 
@@ -39,20 +42,11 @@ class Status:
     """A device's answer. failure is why the agent cannot read the power, or an empty text."""
     is_off: bool = False
     failure: str = ""
-
-
-def run(command: list[str], stdin: str) -> subprocess.CompletedProcess[str]:
-    try:
-        return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=TIMEOUT_SECONDS,
-                              errors="replace", check=False)
-    except subprocess.TimeoutExpired:
-        return subprocess.CompletedProcess(command, 1, "", f"no answer in {TIMEOUT_SECONDS} seconds")
-    except OSError as error:
-        return subprocess.CompletedProcess(command, 1, "", str(error))
+    seconds: float = 0
 
 
 def is_installed(prefix: list[str], agent: str) -> bool:
-    return run([*prefix, "test", "-x", f"/usr/sbin/{agent}"], "").returncode == 0
+    return run([*prefix, "test", "-x", f"/usr/sbin/{agent}"]).returncode == 0
 
 
 def bare_flags(prefix: list[str], agent: str) -> set[str]:
@@ -69,9 +63,10 @@ def status(prefix: list[str], device: Device) -> Status:
     # An agent removes one pair of quotes from its input, but none from what a password script prints.
     secrets = {name: re.sub('^".*"$', r'"\g<0>"', secret) for name, secret in device.secrets.items()}
     parameters = {**device.options, **secrets, "action": "status"}
+    began = time.monotonic()
     result = run([*prefix, f"/usr/sbin/{device.agent}"], "".join(f"{k}={v}\n" for k, v in parameters.items()))
     if result.returncode == 0 or result.returncode == 2 and "Status: OFF" in result.stdout:
-        return Status(is_off=result.returncode == 2)
+        return Status(is_off=result.returncode == 2, seconds=time.monotonic() - began)
     lines = [line.rpartition("ERROR: ")[2].strip() for line in result.stderr.splitlines()]
     text = "; ".join(dict.fromkeys(filter(None, lines[-4:]))) or f"it has exited with {result.returncode}"
     in_cib = [v for k, v in device.options.items() if SECRET.fullmatch(k) or k in ("community", "hexadecimal_kg")]
@@ -80,49 +75,37 @@ def status(prefix: list[str], device: Device) -> Status:
     return Status(failure=text)
 
 
-def machine_uuid(prefix: list[str], device: Device) -> bytes | None:
-    """Returns the UUID of the machine that a BMC switches, or None if it does not tell."""
-    try:
-        if device.agent == "fence_redfish":
-            return redfish_uuid(device)
-        return ipmi_guid(prefix, device) if device.agent == "fence_ipmilan" else None
-    except (OSError, ValueError, LookupError, TypeError, AttributeError):
-        return None
+def answer_seconds(prefix: list[str], device: Device) -> float:
+    """Times a status call, without what a busy controller needs to start the agent or its container."""
+    began = time.monotonic()
+    run([*prefix, f"/usr/sbin/{device.agent}"], "action=metadata\n")
+    overhead = time.monotonic() - began
+    return status(prefix, device).seconds - overhead
 
 
-def ipmi_guid(prefix: list[str], device: Device) -> bytes | None:
+def systems(prefix: list[str], device: Device) -> list[redfish.System]:
+    """Returns the machines of a BMC, or none if it does not tell. Its agent switches the last one."""
+    if device.agent == "fence_redfish":
+        return redfish.systems(device.options, device.secrets.get("password", ""))
+    return [redfish.System(ipmi_guid(prefix, device))] if device.agent in IPMI_AGENTS else []
+
+
+def ipmi_guid(prefix: list[str], device: Device) -> bytes:
     options = [word for name, flag in IPMITOOL_OPTIONS.items() if name in device.options
                for word in (flag, device.options[name])]
-    interface = "lanplus" if is_true(device.options.get("lanplus", "")) else "lan"
+    interface = "lanplus" if is_true(device.options.get("lanplus", IPMI_AGENTS[device.agent])) else "lan"
     get_system_guid = ["raw", "0x06", "0x37"]
     result = run([*prefix, "ipmitool", "-I", interface, *options, "-f", "/dev/stdin", *get_system_guid],
                  device.secrets.get("password", "") + "\n")
-    return uuid.UUID("".join(result.stdout.split())).bytes if result.returncode == 0 else None
-
-
-def redfish_uuid(device: Device) -> bytes:
-    host = device.options["ip"]
-    base = f"https://{f'[{host}]' if ':' in host else host}:{device.options.get('ipport', 443)}"
-
-    def get(path: str) -> str:
-        return str(open_url(
-            base + path, url_username=device.options.get("username"), url_password=device.secrets.get("password"),
-            force_basic_auth=True, follow_redirects="none", use_proxy=False, timeout=TIMEOUT_SECONDS,
-            validate_certs=not is_true(device.options.get("ssl_insecure", ""))).read().decode())
-
-    system = device.options.get("systems_uri", "")
-    if not system:
-        only, = json.loads(get("/redfish/v1/Systems"))["Members"]  # of several, the agent may switch another one
-        system = only["@odata.id"]
-    return uuid.UUID(json.loads(get(system))["UUID"]).bytes
+    return redfish.uuid_bytes("".join(result.stdout.split()))
 
 
 def is_true(value: str) -> bool:
-    return value.lower() in ("1", "yes", "on", "true")
+    return value.lower() in YES
 
 
 def is_false(value: str) -> bool:
-    return value.lower() in ("0", "no", "off", "false")
+    return value.lower() in NO
 
 
 def byte_orders(value: bytes) -> set[bytes]:
@@ -134,10 +117,7 @@ def owners(uuids: dict[str, str]) -> dict[bytes, str]:
     """Maps each order of the machines' UUIDs to their nodes. A value that machines share identifies none."""
     found: dict[bytes, set[str]] = {}
     for node, text in uuids.items():
-        try:
-            value = uuid.UUID(text.strip()).bytes
-        except ValueError:
-            continue
+        value = redfish.uuid_bytes(text.strip())
         if len(set(value)) > 1:  # firmware without a UUID has all zeros, or all ones
             for order in byte_orders(value):
                 found.setdefault(order, set()).add(node)

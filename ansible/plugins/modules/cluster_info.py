@@ -5,7 +5,9 @@ import re
 from xml.etree import ElementTree
 
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
-from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, OWN_FENCE_AGENTS, has_record
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import (
+    OWN_DEVICE, OWN_FENCE_AGENTS, asks_instance_monitors, has_record, supervisors)
+from ansible_collections.nova_evac.ha.plugins.module_utils.pacemaker import why_too_old
 
 DOCUMENTATION = """
 module: cluster_info
@@ -51,7 +53,6 @@ remove: {description: Those that delete its stopped resources., type: list, retu
 """
 
 NO_SUCH_ATTRIBUTE = 78
-YES = ("1", "yes", "on", "true")  # as in pkg/config/values.go
 # These may run on compute hosts: the probes that pkg/cibconfig/probes.go knows, and our own, which setup places.
 UNCONFINED = ("ping", "pingd", "ethmonitor", "storage-mon", "SysInfo", "HealthCPU", "HealthIOWait", "HealthSMART",
               "nova-evacuate", "nova-evac-gate", "NovaEvacuate")
@@ -78,16 +79,6 @@ def resources_of(config: ElementTree.Element, agents: tuple[str, ...]) -> list[s
     """Returns the primitives of these agents, or their clones. A group may have other members, and is left out."""
     return [top.attrib["id"] for top in config.iterfind("resources/*")
             if any(p.get("type") in agents for p in [top, *(top.findall("primitive") if top.tag == "clone" else [])])]
-
-
-def supervisors(config: ElementTree.Element) -> list[ElementTree.Element]:
-    """Returns their primitives, also in a group or under the name of the older agent."""
-    return [p for p in config.iter("primitive") if p.get("type") in ("nova-evacuate", "NovaEvacuate")]
-
-
-def asks_instance_monitors(config: ElementTree.Element) -> bool:
-    return any(pair.get("value", "").strip().lower() in YES for p in supervisors(config)
-               for pair in p.iterfind("instance_attributes/nvpair[@name='instance_monitor']"))
 
 
 def ban_from_remote_nodes(resource: str) -> ElementTree.Element:
@@ -172,7 +163,9 @@ def main() -> None:
     def run(*command: str, also_fine: int = 0) -> str:
         code, out, err = module.run_command(module.params["prefix"] + list(command), handle_exceptions=False)
         if code not in (0, also_fine):
-            module.fail_json(msg=f"cannot read the cluster: {command[0]} has exited with {code}: {err.strip()}")
+            _, version, _ = module.run_command([*module.params["prefix"], command[0], "--version"])
+            why = why_too_old(version) or f"{command[0]} has exited with {code}: {err.strip()}"
+            module.fail_json(msg=f"cannot read the cluster: {why}")
         return str(out)
 
     try:

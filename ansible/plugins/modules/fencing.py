@@ -2,18 +2,21 @@
 from __future__ import annotations
 
 import os
-import re
-import shlex
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from itertools import chain, combinations, count, groupby
+from itertools import combinations, groupby
 from pathlib import Path
-from typing import Any
 from xml.etree.ElementTree import Element, SubElement, fromstring, tostring
 
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
 from ansible_collections.nova_evac.ha.plugins.module_utils import bmc
-from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, OWN_FENCE_AGENTS, has_record
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, has_record, read_any
+from ansible_collections.nova_evac.ha.plugins.module_utils.command import run
+from ansible_collections.nova_evac.ha.plugins.module_utils.devices import (
+    OLD_NAMES, SCRIPTS, SELECTORS, Cluster, Failure, devices_of, has_script, is_hook, is_same_target, new_id,
+    parameters_of, script_for, script_of, target_of, text)
+from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Problem, problem
+from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
 
 DOCUMENTATION = """
 module: fencing
@@ -23,7 +26,7 @@ author: nova-evac
 options:
   step:
     description:
-      - C(try) changes nothing. It fails if a device does not answer, reports off, or may switch another machine.
+      - C(try) changes nothing. It fails if a device could not fence its machine, or may switch another one.
       - C(store) writes the scripts that print the passwords. C(configure) writes the devices and their levels.
       - Both rely on C(try).
     choices: [try, store, configure]
@@ -49,175 +52,43 @@ options:
     type: list
     elements: str
     default: []
+  agent_prefix:
+    description: The command that runs the fence agents, if that container does not have them yet.
+    type: list
+    elements: str
+    default: []
+  stored_cib:
+    description: The file that C(try) reads if no cluster runs.
+    type: str
+    default: ""
 """
 
 RETURN = """
-lacks: {description: What kept the step try from looking at everything., type: str, returned: success}
-notes: {description: What an operator should know., type: list, returned: success}
+problems: {description: All that the step try has found., type: list, returned: unless the step is cut short}
+lacks: {description: The agents that it could not try., type: str, returned: with problems}
+notes: {description: What an operator should know., type: list, returned: with problems}
 """
 
-SCRIPTS = "/etc/nova-evac/fencing"
 # The manual's devices use this script, and so did the collection's before it had one for each.
 SHARED_SCRIPT = "/etc/nova-evac/ipmi-password"
-DEFAULT_PORTS = {"fence_ipmilan": "623", "fence_redfish": "443"}
-# With the address, these decide which machine is switched.
-SELECTORS = ("ipport", "plug", "target", "systems_uri")
 # On a device that another level follows, nova-evac setup replaces these values by 1 (pkg/cibconfig/retries.go).
 LAST_LEVEL_RETRIES = {"pcmk_off_retries": "20", "pcmk_reboot_retries": "20"}
-OLD_NAMES = {"ipaddr": "ip", "port": "plug", "login": "username", "passwd_script": "password_script"}
-
-
-class Failure(Exception):
-    pass
-
-
-def text(value: Any) -> str:
-    """Agents ignore white space at the end of a value, and a vaulted one often ends with a line break."""
-    return str(int(value) if isinstance(value, bool) else value).rstrip()
-
-
-def device_of(node: str, given: dict[str, Any], level: int = 1, position: int = 1) -> bmc.Device:
-    values = {OLD_NAMES.get(name, name): text(value) for name, value in given.items() if value not in ("", None)}
-    agent = values.pop("agent", "")
-    if agent in DEFAULT_PORTS:
-        values.setdefault("ipport", DEFAULT_PORTS[agent])
-    secrets = {name: values.pop(name) for name in list(values) if bmc.SECRET.fullmatch(name)}
-    device = bmc.Device(node, agent, values, secrets, level, position)
-    if not re.fullmatch(r"fence_\w+", agent):
-        raise Failure(f"{device} needs an agent, such as fence_ipmilan.")
-    if "community" in values:
-        raise Failure(f"{device}: a community would be readable in the CIB. Use SNMPv3, with a password.")
-    if any("\n" in value for value in [*values.values(), *secrets.values()]):
-        raise Failure(f"{device}: a value has a line break.")
-    if level == 1 and not secrets.get("password"):
-        raise Failure(f"{device} has no nova_evac_bmc_password.")
-    return device
-
-
-def devices_of(machines: list[dict[str, Any]]) -> list[bmc.Device]:
-    devices = []
-    for machine in machines:
-        if machine["bmc"]["ip"]:
-            devices.append(device_of(machine["node"], machine["bmc"]))
-        for level, given in enumerate(machine["levels"], start=2):
-            if not isinstance(given, list) or not all(isinstance(one, dict) for one in given):
-                raise Failure(f"nova_evac_fence_levels of {machine['node']} must be a list of lists of devices.")
-            devices += [device_of(machine["node"], one, level, n) for n, one in enumerate(given, start=1)]
-    return devices
-
-
-def script_of(device: bmc.Device, secret: str) -> str:
-    return f"{SCRIPTS}/{device.node}-{device.level}-{device.position}-{secret}"
-
-
-def script_for(secret: str) -> str:
-    return f"#!/bin/sh\nprintf '%s\\n' {shlex.quote(secret)}\n"
-
-
-def has_script(path: str, secret: str) -> bool:
-    return os.path.exists(path) and Path(path).read_text(encoding="utf-8") == script_for(secret)
-
-
-def parameters_of(device: bmc.Device) -> dict[str, str]:
-    """Returns the device's parameters in the CIB."""
-    options = dict(device.options)
-    plug = options.pop("plug", "")
-    target = {"pcmk_host_map": f"{device.node}:{plug}"} if plug else {"pcmk_host_list": device.node}
-    return {**target, **options, **{f"{name}_script": script_of(device, name) for name in device.secrets}}
-
-
-class Cluster:
-    """The fence devices and levels in a CIB."""
-
-    def __init__(self, cib: Element) -> None:
-        self.cib = cib
-        self.devices = cib.findall("configuration//primitive[@class='stonith']")
-        self.levels = cib.findall("configuration/fencing-topology/fencing-level")
-
-    @staticmethod
-    def parameters(primitive: Element) -> dict[str, str]:
-        pairs = primitive.iterfind("instance_attributes/nvpair")
-        return {OLD_NAMES.get(p.attrib["name"], p.attrib["name"]): p.get("value", "") for p in pairs}
-
-    def plugs(self, primitive: Element) -> dict[str, str]:
-        """Returns the nodes that a device names, each with its plug or an empty text."""
-        values = self.parameters(primitive)
-        mapped = [re.split("[:=]", entry + ":") for entry in re.split(r"[\s;]+", values.get("pcmk_host_map", ""))]
-        plugs = {node: "" for node in re.split(r"[\s,;]+", values.get("pcmk_host_list", ""))}
-        return {node: plug for node, plug in {**plugs, **{e[0]: e[1] for e in mapped}}.items() if node}
-
-    def as_device(self, primitive: Element, node: str) -> bmc.Device:
-        agent, options = primitive.get("type", ""), self.parameters(primitive)
-        if agent in DEFAULT_PORTS:
-            options.setdefault("ipport", DEFAULT_PORTS[agent])
-        if self.plugs(primitive).get(node):
-            options["plug"] = self.plugs(primitive)[node]
-        return bmc.Device(node, agent, {k: v for k, v in options.items() if not k.startswith("pcmk_")}, {})
-
-    def own(self, device: bmc.Device) -> Element | None:
-        ids = (f"ipmi-{device.node}", f"bmc-{device.node}") if device.level == 1 else (new_id(device),)
-        return next((p for p in self.devices if p.get("id") in ids and p.get("description") == OWN_DEVICE), None)
-
-    def foreign(self, node: str) -> list[Element]:
-        """Returns the operator's devices for a node."""
-        in_levels = {name for level in self.levels_of(node) for name in level.attrib["devices"].split(",")}
-        return [p for p in self.devices if p.get("description") != OWN_DEVICE and not is_hook(p)
-                and (node in self.plugs(p) or p.get("id") in in_levels)]
-
-    def kept_options(self, device: bmc.Device, is_confirmed: bool) -> dict[str, str]:
-        """Returns the parameters of the existing device that stay unless the inventory has other values."""
-        primitive = self.own(device)
-        if primitive is None and device.level == 1:
-            primitive = next((p for p in self.foreign(device.node)
-                              if is_same_target(self.as_device(p, device.node), device)), None)
-        if primitive is None:
-            return {}
-        replaced = [*SELECTORS, *device.secrets, *(f"{name}_script" for name in device.secrets)]
-        existing = self.as_device(primitive, device.node)
-        # A bridged BMC's target belongs to its address, and stays as long as that does.
-        bridged = replace(device, options={**device.options, "target": existing.options.get("target", "")})
-        if not is_confirmed and target_of(bridged) == target_of(existing):
-            replaced.remove("target")
-        return {name: value for name, value in existing.options.items() if value and name not in replaced}
-
-    def levels_of(self, node: str) -> list[Element]:
-        return sorted((e for e in self.levels if e.get("target") == node), key=lambda e: int(e.attrib["index"]))
-
-    def free_level_id(self, device: str) -> str:
-        """setup moves devices to the next level, so the level that is named after a device may hold another one."""
-        taken = {level.get("id") for level in self.levels}
-        names = chain([f"fl-{device}"], (f"fl-{device}.{n}" for n in count(2)))
-        return next(name for name in names if name not in taken)
-
-    def is_ours_to_write(self, device: bmc.Device) -> bool:
-        """A BMC gets no device if the operator fences its node in another way."""
-        return device.level > 1 or self.own(device) is not None or not self.foreign(device.node)
-
-
-def is_hook(primitive: Element) -> bool:
-    return primitive.get("type") in (*OWN_FENCE_AGENTS, "fence_compute", "fence_evacuate")
-
-
-def new_id(device: bmc.Device) -> str:
-    if device.level > 1:
-        return f"fence-{device.node}-{device.level}-{device.position}"
-    return f"{'ipmi' if device.agent == 'fence_ipmilan' else 'bmc'}-{device.node}"
-
-
-def target_of(device: bmc.Device) -> list[str]:
-    return [device.agent, *(device.options.get(name, "") for name in (*SELECTORS, "ip"))]
-
-
-def is_same_target(a: bmc.Device, b: bmc.Device) -> bool:
-    """Unlike a comparison of target_of, this also accepts another name of the same address."""
-    (*selected_a, host_a), (*selected_b, host_b) = target_of(a), target_of(b)
-    return selected_a == selected_b and (host_a == host_b or bool(bmc.addresses(host_a) & bmc.addresses(host_b)))
+# A controller's fencing is a reboot: five calls to its BMC, and the waits between them. So one call may take 8 of
+# Pacemaker's default 60 seconds.
+SHARE_OF_A_CALL = 8 / 60
 
 
 class Site:
     def __init__(self, module: AnsibleModule) -> None:
         self.module, self.prefix = module, module.params["prefix"]
-        self.devices = devices_of(module.params["machines"])
+        self.agent_prefix = module.params["agent_prefix"] or self.prefix
+        self.problems: list[Problem] = []
+        self.devices: list[bmc.Device] = []
+        for machine in module.params["machines"]:
+            try:
+                self.devices += devices_of(machine)
+            except Failure as error:
+                self.problems.append(problem(machine["node"], str(error)))
         self.working = [device for device in self.devices if device.node not in module.params["broken"]]
         self.bare_flags: dict[str, set[str]] = {}
         given = {text(m["bmc"]["password"]) for m in module.params["machines"] if m["bmc"]["password"] != ""}
@@ -226,14 +97,14 @@ class Site:
         self.notes: list[str] = []
 
     def read_cluster(self) -> Cluster:
-        result = bmc.run([*self.prefix, "cibadmin", "--query"], "")
+        result = run([*self.prefix, "cibadmin", "--query"])
         if result.returncode != 0:
             raise Failure(f"cannot read the cluster: {result.stderr.strip()}")
         return Cluster(fromstring(result.stdout))
 
     def is_bare_flag(self, agent: str, name: str) -> bool:
         if agent not in self.bare_flags:
-            self.bare_flags[agent] = bmc.bare_flags(self.prefix, agent)
+            self.bare_flags[agent] = bmc.bare_flags(self.agent_prefix, agent)
         return name.replace("-", "_") in self.bare_flags[agent]
 
     def complete_options(self, cluster: Cluster) -> None:
@@ -249,49 +120,73 @@ class Site:
             device.options = {name: value for name, value in options.items() if name not in device.false_flags}
 
     def try_all(self) -> None:
-        problems = [f"{a} is also {b}. The failure of one machine would have the other powered off."
-                    for a, b in combinations(self.devices, 2)
-                    if a.node != b.node and "ip" in a.options and target_of(a) == target_of(b)]
-        if problems:
-            raise Failure("\n".join(problems))
-        try:
-            cluster = self.read_cluster()
-        except Failure as error:
-            self.lacks = str(error)
-            return
-        tried = self.working + self.users_of_shared_script(cluster)
-        missing = sorted(a for a in {device.agent for device in tried} if not bmc.is_installed(self.prefix, a))
-        if missing:
-            self.lacks = f"{', '.join(missing)} is not installed"
-            return
+        cluster = Cluster(read_any(self.prefix, self.module.params["stored_cib"]))
+        self.find_duplicates()
+        self.find_unfenceable(cluster)
         self.complete_options(cluster)
+        tried = self.with_agents(self.working + self.users_of_shared_script(cluster))
         with ThreadPoolExecutor(max_workers=16) as pool:
-            problems = list(filter(None, pool.map(self.try_device, tried)))
-            if problems:
-                raise Failure("\n".join(problems))
-            bmcs = [device for device in self.working if device.level == 1]
-            uuids = list(pool.map(lambda device: bmc.machine_uuid(self.prefix, device), bmcs))
-        proven = self.prove(bmcs, uuids)
-        problems = [p for device in self.working for p in self.disagreements(cluster, device, device in proven)]
-        if problems:
-            raise Failure("\n".join(problems))
+            found = list(pool.map(lambda device: self.try_device(cluster, device), tried))
+            self.problems += filter(None, found)
+            answering = [device for device, p in zip(tried, found)
+                         if device in self.working and (p is None or p["is_tolerable"])]
+            bmcs = [device for device in answering if device.level == 1]
+            systems = list(pool.map(lambda device: bmc.systems(self.agent_prefix, device), bmcs))
+        proven, wrong = self.prove(bmcs, systems)
+        self.problems += [problem(device.node, why) for device in answering if device not in wrong
+                          for why in self.disagreements(cluster, device, device in proven)]
+        if levels := ", ".join(dict.fromkeys(device.node for device in answering if device.level > 1)):
+            self.notes.append(f"The further fencing levels of {levels} answer. Only a drill shows what they switch.")
 
-    def try_device(self, device: bmc.Device) -> str:
-        """Returns why the cluster cannot rely on a device, or an empty text."""
-        status = bmc.status(self.prefix, device)
+    def find_duplicates(self) -> None:
+        found = {b.node: f"{b} is also {a}. The failure of one machine would have the other powered off."
+                 for a, b in combinations(self.devices, 2)
+                 if a.node != b.node and "ip" in a.options and target_of(a) == target_of(b)}
+        self.problems += [problem(node, f"{why} Correct its address.") for node, why in found.items()]
+
+    def find_unfenceable(self, cluster: Cluster) -> None:
+        """A device of the operator's may find out itself which nodes it fences, so setup judges such a cluster."""
+        if any(p.get("description") != OWN_DEVICE and not is_hook(p) for p in cluster.devices):
+            return
+        covered = {node for p in cluster.devices if not is_hook(p) for node in cluster.plugs(p)}
+        self.problems += [problem(m["node"], "no device could fence it. Set its nova_evac_bmc.", is_tolerable=True)
+                          for m in self.module.params["machines"]
+                          if not m["bmc"]["ip"] and not m["levels"] and m["node"] not in covered]
+
+    def with_agents(self, devices: list[bmc.Device]) -> list[bmc.Device]:
+        """Returns the devices whose agents are installed. A dry run has not installed any."""
+        missing = sorted(a for a in {device.agent for device in devices} if not bmc.is_installed(self.agent_prefix, a))
+        self.lacks = ", ".join(missing)
+        for agent in missing:
+            nodes = ", ".join(dict.fromkeys(device.node for device in devices if device.agent == agent))
+            remedy = "run the playbook reconfigure" if self.prefix else "install it on the controllers"
+            if self.module.check_mode:
+                self.notes.append(f"The fence devices of {nodes} were not tried: {agent} is not installed.")
+            else:
+                self.problems.append(problem(nodes, f"the agent {agent} is missing. Correct its name, or {remedy}."))
+        return [device for device in devices if device.agent not in missing]
+
+    def try_device(self, cluster: Cluster, device: bmc.Device) -> Problem | None:
+        status = bmc.status(self.agent_prefix, device)
+        variable = "nova_evac_bmc_options" if device.level == 1 else "nova_evac_fence_levels"
         if status.failure:
-            variable = "nova_evac_bmc_options" if device.level == 1 else "nova_evac_fence_levels"
             flags = "".join(f"{name} is false, so the agent has run without it. " for name in device.false_flags)
-            return (f"{device} does not answer with the inventory's settings: {status.failure}. {flags}"
-                    f"If it needs another parameter, set that in {variable}. "
-                    f"If it is out of order, add {device.node} to nova_evac_broken_bmcs.")
+            return problem(device.node, f"{device} does not answer with the inventory's settings: {status.failure}. "
+                           f"{flags}Check its address and password. If it needs another parameter, set that in "
+                           f"{variable}. If it is out of order, add {device.node} to nova_evac_broken_bmcs.")
         # Ansible is logged in to the machines of the play. Any other machine may well be off.
         is_running = any(machine["node"] == device.node for machine in self.module.params["machines"])
         if status.is_off and is_running:
             remedy = "its address, or reset the BMC" if device.level == 1 else "its address or plug, or switch it on"
-            return (f"{device} reports the power as off, but {device.node} is running. Its fencing would succeed "
-                    f"without cutting any power, and instances could run twice. Correct {remedy}.")
-        return ""
+            return problem(device.node, f"{device} reports the power as off, but {device.node} is running. Its fencing "
+                           f"would succeed without cutting any power, and instances could run twice. Correct {remedy}.")
+        timeout = cluster.timeout(device)
+        allowed = timeout * SHARE_OF_A_CALL
+        if status.seconds > allowed and (seconds := bmc.answer_seconds(self.agent_prefix, device)) > allowed:
+            cipher = "set cipher (often 3 or 17), or else " if device.agent in bmc.IPMI_AGENTS else ""
+            return problem(device.node, f"{device} takes {seconds:.0f} s to answer, which is too slow for a fencing "
+                           f"in {timeout} s. In {variable}, {cipher}raise pcmk_off_timeout.", is_tolerable=True)
+        return None
 
     def users_of_shared_script(self, cluster: Cluster) -> list[bmc.Device]:
         """Returns the devices that would get a new password through SHARED_SCRIPT, and are not in the inventory."""
@@ -306,19 +201,23 @@ class Site:
                     found.append(replace(device, secrets={"password": self.shared_password}))
         return found
 
-    def prove(self, bmcs: list[bmc.Device], uuids: list[bytes | None]) -> list[bmc.Device]:
-        """Returns the BMCs that are proven to be their hosts'. One that matches no machine proves nothing."""
+    def prove(self, bmcs: list[bmc.Device], systems: list[list[System]]) -> tuple[list[bmc.Device], list[bmc.Device]]:
+        """Returns the BMCs that are proven to switch their machines, and those that are proven not to."""
         owners = bmc.owners({machine["node"]: machine["uuid"] for machine in self.module.params["machines"]})
-        pairs = [(device, owners.get(value or b"")) for device, value in zip(bmcs, uuids)]
-        problems = [f"{device} belongs to {owner}, which the failure of {device.node} would have powered off."
-                    for device, owner in pairs if owner not in (None, device.node)]
-        if problems:
-            raise Failure("\n".join(problems))
-        unproven = [device.node for device, owner in pairs if owner is None]
+        proven, wrong, unproven = [], [], []
+        for device, found in zip(bmcs, systems):
+            if misdirected := found and wrong_system(device, found, owners):
+                self.problems.append(misdirected)
+                if not misdirected["is_tolerable"]:
+                    wrong.append(device)
+            elif found and found[-1].uuid in owners:
+                proven.append(device)
+            else:
+                unproven.append(device.node)
         if unproven:
             self.notes.append(f"Nothing proves that the BMCs of {', '.join(unproven)} belong to these machines. "
                               "Run a failover drill for each.")
-        return [device for device, owner in pairs if owner]
+        return proven, wrong
 
     def disagreements(self, cluster: Cluster, device: bmc.Device, is_proven: bool) -> list[str]:
         def differs(primitive: Element) -> str:
@@ -394,9 +293,26 @@ class Site:
         self.changed = True
         if not self.module.check_mode:
             command = [*self.prefix, "cibadmin", operation, "--scope", "configuration", "--xml-pipe"]
-            result = bmc.run(command, tostring(change, encoding="unicode"))
+            result = run(command, tostring(change, encoding="unicode"))
             if result.returncode != 0:
                 raise Failure(f"write the fence devices: {result.stderr.strip()}")
+
+
+def wrong_system(device: bmc.Device, systems: list[System], owners: dict[bytes, str]) -> Problem | None:
+    """Judges the system that a BMC's agent would switch. A UUID that matches no machine proves nothing."""
+    node, chosen = device.node, systems[-1]
+    owner = owners.get(chosen.uuid)
+    right = next((system.uri for system in systems[:-1] if owners.get(system.uuid) == node), "")
+    if right and owner != node:
+        return problem(node, f"{device} has several systems, and its agent would switch {chosen.uri}. "
+                       f"Set systems_uri to {right} in nova_evac_bmc_options.", is_tolerable=not chosen.can_be_switched)
+    if owner not in (None, node):
+        return problem(node, f"{device} belongs to {owner}, which the failure of {node} would have powered off. "
+                       "Correct its address.")
+    if not chosen.can_be_switched:
+        return problem(node, f"{device} offers no way to switch {chosen.uri}, which its agent would choose. "
+                       "Set systems_uri in nova_evac_bmc_options, or use another agent.", is_tolerable=True)
+    return None
 
 
 def new_primitive(device: bmc.Device) -> Element:
@@ -461,14 +377,18 @@ def main() -> None:
     module = AnsibleModule({
         "step": {"type": "str", "required": True, "choices": ["try", "store", "configure"]},
         "machines": {"type": "list", "elements": "dict", "required": True},
-        "broken": names, "confirmed": names, "prefix": names,
+        "broken": names, "confirmed": names, "prefix": names, "agent_prefix": names,
+        "stored_cib": {"type": "str", "default": ""},
     }, supports_check_mode=True)
     try:
         site = Site(module)
         {"try": site.try_all, "store": site.store, "configure": site.configure}[module.params["step"]]()
     except (Failure, OSError) as error:
         module.fail_json(msg=str(error))
-    module.exit_json(changed=site.changed, lacks=site.lacks, notes=site.notes)
+    result = {"changed": site.changed, "lacks": site.lacks, "notes": site.notes, "problems": site.problems}
+    if site.problems:
+        module.fail_json(msg="\n".join(p["text"] for p in site.problems), **result)
+    module.exit_json(**result)
 
 
 if __name__ == "__main__":

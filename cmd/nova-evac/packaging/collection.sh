@@ -11,7 +11,7 @@ version=${VERSION#v}
 [[ $version =~ ^[0-9]+\.[0-9]+\.[0-9]+([-+][0-9A-Za-z.+-]+)?$ ]] || version=0.0.0  # Ansible needs a semantic version
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 cd "$work"
-cp -RL "$source"/ansible/{README.md,meta,playbooks,plugins,roles} "$source/LICENSE" .
+cp -RL "$source"/ansible/{README.md,inventories,meta,playbooks,plugins,roles} "$source/LICENSE" .
 find . -name __pycache__ -prune -exec rm -r {} +
 
 entry() {

@@ -1,9 +1,12 @@
 """IPMI BMCs on loopback, for the user "fence". Prints their ports as JSON, by name."""
 import json
+import sys
+import uuid
 
 from pyghmi.ipmi import bmc
 
 OPERATOR, INSUFFICIENT_PRIVILEGE = 3, 0xd4
+GET_SYSTEM_GUID = (6, 0x37)
 
 
 class BMC(bmc.Bmc):
@@ -13,7 +16,9 @@ class BMC(bmc.Bmc):
         self.port = self.serversocket.getsockname()[1]  # pyghmi finds a session by this
 
     def handle_raw_request(self, request, session):
-        if self.privilege in (None, session.maxpriv):
+        if (request["netfn"], request["command"]) == GET_SYSTEM_GUID:
+            session.send_ipmi_response(data=list(uuid.UUID(sys.argv[1]).bytes_le))
+        elif self.privilege in (None, session.maxpriv):
             super().handle_raw_request(request, session)
         else:
             session.send_ipmi_response(code=INSUFFICIENT_PRIVILEGE)

@@ -2,10 +2,12 @@
 import unittest
 import uuid
 from types import SimpleNamespace
+from unittest import mock
 from xml.etree.ElementTree import fromstring
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.nova_evac.ha.plugins.filter import site
+from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
 from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing
 
 A, B = "4c4c4544-0032-3510-8051-b7c04f4e5a32", "30373237-3132-584d-5131-333032584b4a"
@@ -17,7 +19,7 @@ def machine(node, ip, machine_uuid="", levels=(), **bmc):
 
 
 def site_of(*machines, confirmed=()):
-    params = {"machines": machines, "broken": [], "confirmed": confirmed, "prefix": []}
+    params = {"machines": machines, "broken": [], "confirmed": confirmed, "prefix": [], "agent_prefix": []}
     return fencing.Site(SimpleNamespace(params=params))
 
 
@@ -39,14 +41,20 @@ class Proof(unittest.TestCase):
     def test_each_byte_order(self):
         s, value = site_of(machine("a", "192.0.2.1", A), machine("b", "192.0.2.2", B)), uuid.UUID(A)
         for guid in (value.bytes, value.bytes_le, value.bytes[::-1]):
-            self.assertEqual(s.prove(s.devices[:1], [guid]), s.devices[:1])
-            with self.assertRaisesRegex(fencing.Failure, "BMC of b .* belongs to a"):
-                s.prove(s.devices[1:], [guid])
+            self.assertEqual(s.prove(s.devices, [[System(guid)]] * 2), (s.devices[:1], s.devices[1:]))
+            self.assertRegex(s.problems.pop()["text"], "BMC of b .* belongs to a")
+
+    def test_the_agent_would_choose_another_system(self):
+        for can_be_switched in (True, False):
+            s = site_of(machine("a", "192.0.2.1", A))
+            proven, _ = s.prove(s.devices, [[System(uuid.UUID(A).bytes, "/1"), System(b"", "/2", can_be_switched)]])
+            self.assertIn("systems_uri to /1", s.problems[0]["text"])
+            self.assertEqual((proven, s.problems[0]["is_tolerable"]), ([], not can_be_switched))
 
     def test_what_proves_nothing(self):
         for uuids, guid in [((A, A), A), ((str(uuid.UUID(int=0)), B), str(uuid.UUID(int=0))), ((A, ""), B)]:
             s = site_of(machine("a", "192.0.2.1", uuids[0]), machine("b", "192.0.2.2", uuids[1]))
-            self.assertEqual(s.prove(s.devices, [uuid.UUID(guid).bytes, None]), [])
+            self.assertEqual(s.prove(s.devices, [[System(uuid.UUID(guid).bytes)], []]), ([], []))
             self.assertEqual(len(s.notes), 1)
 
 
@@ -102,8 +110,26 @@ class Devices(unittest.TestCase):
         for given, why in [({"password": ""}, "no nova_evac_bmc_password"), ({"password": "a\nb"}, "line break"),
                            ({"agent": "../x"}, "needs an agent"), ({"community": "private"}, "SNMPv3"),
                            ({"levels": [{"agent": "fence_apc"}]}, "list of lists")]:
-            with self.assertRaisesRegex(fencing.Failure, why):
-                site_of(machine("a", "192.0.2.1", **given))
+            s = site_of(machine("a", "192.0.2.1", **given), machine("b", "192.0.2.2"))
+            self.assertIn(why, s.problems[0]["text"])
+            self.assertEqual([device.node for device in s.devices], ["b"])
+
+    def test_a_slow_bmc(self):
+        longer = '<nvpair name="stonith-timeout" value="2min"/>'
+        for seconds, options, properties, is_slow in [
+            ([2], {}, "", False), ([14, 14], {}, "", True), ([14, 2], {}, "", False),
+            ([14], {"pcmk_off_timeout": "120s"}, "", False), ([14], {}, longer, False),
+        ]:
+            s, answers = site_of(machine("a", "192.0.2.1", **options)), [fencing.bmc.Status(seconds=n) for n in seconds]
+            with mock.patch.object(fencing.bmc, "status", side_effect=answers), mock.patch.object(fencing.bmc, "run"):
+                found = s.try_device(cluster(records=properties), s.devices[0])
+            self.assertTrue("cipher" in found["text"] and found["is_tolerable"] if is_slow else not found, found)
+
+    def test_a_machine_without_a_device(self):
+        for device, count in [("", 1), (ipmi("192.0.2.1"), 0), ('<primitive class="stonith" type="fence_sbd"/>', 0)]:
+            s = site_of(machine("a", ""))
+            s.find_unfenceable(cluster(device))
+            self.assertEqual(len(s.problems), count, device)
 
 
 class Sparing(unittest.TestCase):

@@ -1,21 +1,22 @@
 ---
+# With no_log, ansible-core 2.14 would refuse a value from `ansible-vault encrypt_string`. The validation prints no value.
 argument_specs:
   main:
     short_description: Install or upgrade nova-evac, and create a cluster if there is none
-    options:
+    options: &options
       nova_evac_auth_url:
         description: Keystone's URL.
         required: true
       nova_evac_password:
         description: The password of nova-evac's OpenStack user.
         required: true
-        no_log: true
+        type: raw
       nova_evac_cacert:
         description: The CA certificate of the API endpoints, on the machine that runs Ansible.
         type: path
       nova_evac_bmc_password:
         description: The password of this machine's BMC. The default is that of the first controller.
-        no_log: true
+        type: raw
       nova_evac_correct_fencing:
         description: The nodes whose fence devices are to be corrected from the inventory, although nothing proves it right.
         type: list
@@ -27,7 +28,7 @@ argument_specs:
         type: bool
       nova_evac_transport_url:
         description: Nova's transport_url, as in nova.conf. Needed only if the controllers have no nova.conf.
-        no_log: true
+        type: raw
       nova_evac_dist:
         description: The directory with the Debian packages, on the machine that runs Ansible. Required without Kolla.
         type: path
@@ -36,6 +37,11 @@ argument_specs:
         type: path
       nova_evac_kolla_image:
         description: Kolla's image hacluster-pacemaker, with the tag that kolla-ansible uses. Required under Kolla.
+      nova_evac_kolla_sources:
+        description: >-
+          A file of apt (.sources or .list) or dnf (.repo) on the machine that runs Ansible. It replaces the package
+          sources of that image.
+        type: path
       nova_evac_kolla_command:
         description: The command that runs kolla-ansible. The playbook adds the inventory, the tag and its own options.
         type: list
@@ -47,3 +53,6 @@ argument_specs:
       nova_evac_reconfigure:
         description: Run Kolla's role even if the containers are as nova-evac needs them.
         type: bool
+  preflight:
+    short_description: Find every problem that would stop an installation
+    options: *options

@@ -19,9 +19,6 @@
       loop: "{{ nova_evac_cluster.rejoin_devices }}"
       changed_when: true
       when: nova_evac_linked is changed  # noqa: no-handler
-    - name: Try the fence devices that could not be tried at first
-      ansible.builtin.include_tasks: late_trial.yml
-      when: nova_evac_trial.lacks != ''
     - name: Create or correct the fence devices
       ansible.builtin.import_tasks: fence_devices.yml
       vars: {nova_evac_step: configure}
@@ -69,14 +66,15 @@
       run_once: true
 
 - name: Report a failure of kolla-ansible
-  ansible.builtin.fail: {msg: "kolla-ansible has failed, as shown above. All nodes are online, and fencing is on."}
+  ansible.builtin.fail:
+    msg: "All nodes are online, and fencing is on. But kolla-ansible has failed: {{ nova_evac_kolla_run.msg }}"
   when: nova_evac_kolla_run is defined and nova_evac_kolla_run is failed
   run_once: true
 
 - name: Declare the shared disks
   nova_evac.ha.nova:
     login: "{{ nova_evac_login }}"
-    shared_disks: "{{ nova_evac_computes | items2dict(key_name='node', value_name='shared_disks') }}"
+    shared_disks: "{{ nova_evac_shared_disks_by_node }}"
   when: nova_evac_computes | selectattr('shared_disks') | list | length > 0
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true

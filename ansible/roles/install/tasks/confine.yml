@@ -4,7 +4,7 @@
 - name: Keep the cluster's resources on the controllers
   ansible.builtin.command:
     argv: "{{ nova_evac_prefix + item.command }}"
-  loop: "{{ nova_evac_cluster.confine }}"
+  loop: "{{ nova_evac_cluster.confine | default([]) }}"  # ansible-core 2.14 evaluates the loop of a skipped task
   loop_control: {label: "{{ item.resource }}"}
   changed_when: true
   delegate_to: "{{ nova_evac_leader }}"

@@ -1,71 +1,28 @@
 ---
-# No key of a cluster is ever replaced, and no running node is restarted. Only a new controller changes corosync.conf.
-- name: Require Debian's packages
-  ansible.builtin.assert:
-    that: ansible_facts.os_family == 'Debian'
-    fail_msg: Without Kolla, the playbooks need apt. Follow docs/installing.md instead.
-    quiet: true
-
-- name: List the packages
-  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: debs}
-
-# The two packages conflict, so apt would remove the one that runs.
-- name: Refuse a machine that has the other role in a cluster
-  ansible.builtin.assert:
-    that: "('pacemaker-remote' if nova_evac_is_controller else 'pacemaker') not in nova_evac_debs"
-    fail_msg: A controller must not have the package pacemaker-remote, and any other compute host not pacemaker.
-    quiet: true
-
-- name: Look for corosync.conf
-  ansible.builtin.stat: {path: /etc/corosync/corosync.conf}
-  register: nova_evac_found
-  when: inventory_hostname in nova_evac_bare
+# No key of a cluster is ever replaced. In a cluster with resources, no running node is restarted, and only a new
+# controller changes corosync.conf.
+- name: Take down an empty cluster that an earlier inventory has left
+  ansible.builtin.include_tasks: start_anew.yml
+  when: nova_evac_site.starts_anew
 
 # Before the package, whose own file would start a one-node cluster.
 - name: Prepare corosync on a new controller
   when: inventory_hostname in nova_evac_bare
   block:
-    - name: Refuse another corosync.conf
-      ansible.builtin.assert:
-        that: >-
-          not nova_evac_found.stat.exists or nova_evac_is_joining
-          or nova_evac_found.stat.checksum == lookup('template', 'corosync.conf.j2') | hash('sha1')
-        fail_msg: This controller has no cluster, and a corosync.conf that differs from the inventory's. Remove that file.
-        quiet: true
     - name: Create /etc/corosync
       ansible.builtin.file: {path: /etc/corosync, state: directory, mode: "0755"}
     - name: Write corosync.conf
-      ansible.builtin.template: {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: false}
+      ansible.builtin.template:
+        {src: corosync.conf.j2, dest: /etc/corosync/corosync.conf, mode: "0644", force: "{{ nova_evac_site.starts_anew }}"}
 
-- name: Compare the second link with the inventory
-  when: nova_evac_is_controller and nova_evac_second_addresses | length > 0 and not nova_evac_machine.is_bare
-  block:
-    - name: Read corosync.conf
-      ansible.builtin.slurp: {src: /etc/corosync/corosync.conf}
-      register: nova_evac_conf
-    - name: Warn at the end
-      ansible.builtin.set_fact:
-        nova_evac_unknown: >-
-          {{ nova_evac_unknown + ['WARNING: nova_evac_second_address of ' ~ inventory_hostname ~ ' has no effect. '
-                                  ~ 'The playbook changes no link of a cluster that exists.'] }}
-      when: nova_evac_second_address not in (nova_evac_conf.content | b64decode).split()
-
-- name: Read the cluster, if it runs
-  nova_evac.ha.cluster_info:
-  register: nova_evac_existing
-  failed_when: false
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
-
-- name: Refuse a controller that has a cluster of its own
-  ansible.builtin.assert:
-    that: nova_evac_machine.node in nova_evac_existing.members
-    fail_msg: >-
-      This controller is not in the cluster of {{ nova_evac_existing.members | join(', ') }}. If it has Debian's
-      one-node cluster, purge corosync and pacemaker, and empty /var/lib/pacemaker/cib. If it has another name there,
-      set nova_evac_node.
-    quiet: true
-  when: nova_evac_is_controller and not nova_evac_machine.is_bare and nova_evac_existing.online | default([]) | length > 0
+- name: Warn of a second link that the cluster lacks
+  ansible.builtin.set_fact:
+    nova_evac_unknown: >-
+      {{ nova_evac_unknown + ['WARNING: nova_evac_second_address of ' ~ inventory_hostname ~ ' has no effect. '
+                              ~ 'The playbook changes no link of a cluster that exists.'] }}
+  when:
+    - nova_evac_is_controller and not nova_evac_machine.is_bare
+    - nova_evac_second_address not in nova_evac_survey.corosync_conf.split() + ['']
 
 - name: Share corosync's key
   ansible.builtin.include_tasks: key.yml
@@ -77,11 +34,6 @@
   ansible.builtin.include_tasks: key.yml
   vars: {nova_evac_key: /etc/pacemaker/authkey, nova_evac_key_group: haclient, nova_evac_key_mode: "0640"}
 
-- name: Look for the fence agents
-  ansible.builtin.stat: {path: "/usr/sbin/{{ item }}", get_checksum: false}
-  loop: "{{ nova_evac_agents if nova_evac_is_controller else [] }}"
-  register: nova_evac_agent_files
-
 - name: Install the cluster software that is missing
   ansible.builtin.apt:
     name: "{{ nova_evac_missing }}"
@@ -89,19 +41,11 @@
     policy_rc_d: 101  # no service starts or restarts
   environment: {NEEDRESTART_SUSPEND: "1"}
   vars:
-    nova_evac_lacking_agents: "{{ nova_evac_agent_files.results | rejectattr('stat.exists') | map(attribute='item') | list }}"
-    # Debian 13 has a package for each agent. Ubuntu has two, and older releases of Debian one.
-    nova_evac_agent_packages: >-
-      {{ [] if nova_evac_lacking_agents | length == 0
-         else ['fence-agents-base'] + ['fence-agents-extra'] * (nova_evac_lacking_agents != ['fence_ipmilan'])
-           if ansible_facts.distribution == 'Ubuntu'
-         else ['fence-agents'] if ansible_facts.distribution_release in ['bullseye', 'bookworm']
-         else nova_evac_lacking_agents | map('replace', 'fence_', 'fence-agents-') | map('replace', '_', '-') | list }}
     # The manual's commands use crmsh.
     nova_evac_missing: >-
-      {{ (['pacemaker-cli-utils'] + (['pacemaker', 'corosync', 'crmsh'] + nova_evac_agent_packages
-          + ['ipmitool'] * ('fence_ipmilan' in nova_evac_agents) if nova_evac_is_controller
-         else ['pacemaker-remote'])) | difference(nova_evac_debs.keys() | list) }}
+      {{ (['pacemaker-cli-utils']
+          + (['pacemaker', 'corosync', 'crmsh'] + nova_evac_agents | nova_evac.ha.agent_packages(nova_evac_survey)
+             if nova_evac_is_controller else ['pacemaker-remote'])) | difference(nova_evac_debs.keys() | list) }}
   when: nova_evac_missing | length > 0
   register: nova_evac_software
 

@@ -15,4 +15,4 @@
 # no_log hides the module's own message.
 - name: Stop if that has failed
   ansible.builtin.fail: {msg: "{{ nova_evac_devices.msg.splitlines() }}"}
-  when: nova_evac_devices is not skipped and nova_evac_devices.notes is not defined
+  when: nova_evac_devices is not skipped and nova_evac_devices.msg is defined

@@ -37,4 +37,10 @@
       retries: 30
       delay: 2
       changed_when: false
+      ignore_errors: true
       when: not ansible_check_mode
+
+    - name: Require the instance monitor to listen
+      ansible.builtin.fail:
+        msg: "After a minute, nothing listens on TCP port 3122. To see why: journalctl --unit nova-evac-instance-monitor"
+      when: nova_evac_listener is failed

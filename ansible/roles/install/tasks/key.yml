@@ -1,7 +1,8 @@
 ---
-# Gives nova_evac_key to the machines that lack it. It is created only if no machine has one.
+# Gives nova_evac_key to the machines that lack it. It is created only if no machine has one. The preflight has
+# compared the keys that exist.
 - name: Look for the key
-  ansible.builtin.stat: {path: "{{ nova_evac_key }}"}
+  ansible.builtin.stat: {path: "{{ nova_evac_key }}", get_checksum: false}
   register: nova_evac_key_file
 
 - name: Give the key to the machines that lack it
@@ -11,14 +12,6 @@
          | selectattr('nova_evac_key_file.stat.exists') | list }}
     nova_evac_source: "{{ nova_evac_holders[0].inventory_hostname if nova_evac_holders else nova_evac_leader }}"
   block:
-    # A node with another key cannot connect, and Pacemaker would fence it.
-    - name: Require a single key
-      ansible.builtin.assert:
-        that: nova_evac_holders | map(attribute='nova_evac_key_file.stat.checksum') | unique | list | length <= 1
-        fail_msg: "The machines have different files {{ nova_evac_key }}. Remove the one of a new machine."
-        quiet: true
-      run_once: true
-
     - name: Create the key's group
       ansible.builtin.group: {name: "{{ nova_evac_key_group }}", system: true}
       when: not nova_evac_key_file.stat.exists

@@ -2,8 +2,7 @@
 # The role restarts corosync and Pacemaker on all controllers together. With fencing on, that has every compute host
 # powered off. cluster.yml enables fencing again, also if the role fails.
 - name: Disable fencing in a cluster that exists
-  when: nova_evac_controllers | map('extract', hostvars, ['nova_evac_containers', 'stdout_lines']) | flatten
-        is contains('hacluster_pacemaker')
+  when: nova_evac_has_kolla_cluster
   block:
     - name: Read the cluster
       ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
@@ -46,24 +45,27 @@
       retries: 12
       delay: 5
       changed_when: false
-      when: nova_evac_is_controller and nova_evac_cluster.fencing and nova_evac_running.rc == 0 and not ansible_check_mode
+      ignore_errors: true
+      when:
+        - nova_evac_is_controller and nova_evac_cluster.fencing and not ansible_check_mode
+        - "'hacluster_pacemaker' in nova_evac_containers.stdout_lines"
+
+    - name: Stop if a controller could restart with fencing on
+      ansible.builtin.fail:
+        msg: >-
+          After a minute, this controller has not written to its disk that fencing is off, so Kolla's role was not run.
+          FENCING IS OFF, AND NO FAILED HOST IS EVACUATED. 'nova-evac setup --apply' enables it. Then check this
+          controller's disk and Pacemaker's log.
+      when: nova_evac_stored is failed
 
 - name: Run kolla-ansible
-  ansible.builtin.command:
-    argv: >-
-      {{ nova_evac_kolla_command + ansible_inventory_sources | map('regex_replace', '^', '--inventory=') | list
-         + ['--configdir', nova_evac_kolla_config, '--tags', 'hacluster', '-e', 'enable_hacluster=true'] }}
+  nova_evac.ha.kolla:
+    step: run
+    command: "{{ nova_evac_kolla_command }}"
+    config: "{{ nova_evac_kolla_config | nova_evac.ha.local_path }}"
   register: nova_evac_kolla_run
-  changed_when: true
-  ignore_errors: true
-  delegate_to: localhost
-  become: false
-  run_once: true
-
-- name: Report the role in a dry run
-  ansible.builtin.debug: {msg: Kolla's role would run.}
-  changed_when: true
-  when: ansible_check_mode
+  # Without a cluster, there is no fencing to enable again, and nothing to wait for.
+  ignore_errors: "{{ nova_evac_has_kolla_cluster }}"
   run_once: true
 
 - name: End the dry run

@@ -1,21 +1,12 @@
 ---
-# Installs nova_evac_package. All packages of a machine need the same build of nova-evac-common, and the module apt takes
-# one file at a time.
+# Installs nova_evac_package, together with the machine's other packages. The module apt takes one file at a time.
 - name: Install the packages of nova_evac_dist
   vars:
-    nova_evac_arch: "{{ {'x86_64': 'amd64', 'aarch64': 'arm64'}.get(ansible_facts.architecture, '*') }}"
-    nova_evac_names: >-
-      {{ ([nova_evac_package, 'nova-evac-common'] + nova_evac_debs.keys() | select('match', 'nova-evac') | list) | unique | list }}
     nova_evac_files: >-
-      {{ query('fileglob', *[nova_evac_dist ~ '/'] | product(nova_evac_names, ['_*_' ~ nova_evac_arch ~ '.deb']) | map('join')) }}
+      {{ [nova_evac_package] | nova_evac.ha.with_installed(nova_evac_debs)
+         | nova_evac.ha.deb_files(nova_evac_local.nova_evac_dist, ansible_facts.architecture) }}
     nova_evac_is_outdated: "{{ nova_evac_debs.get(nova_evac_package) != (nova_evac_files[0] | basename).split('_')[1] }}"
   block:
-    - name: Require one build
-      ansible.builtin.assert:
-        that: nova_evac_files | length == nova_evac_names | length
-        fail_msg: "{{ nova_evac_dist }} must have one build of {{ nova_evac_names | join(', ') }}."
-        quiet: true
-
     - name: Copy the packages
       ansible.builtin.copy: {src: "{{ item }}", dest: /var/cache/apt/archives/, mode: "0644"}
       loop: "{{ nova_evac_files }}"

@@ -1,33 +1,18 @@
 ---
 # Pacemaker fences a new remote node that it cannot connect to. So cluster.yml gives the host its fence device only
 # once it is online.
-- name: Ask whether a cluster is connected to the new host
-  ansible.builtin.command: timeout 20 cibadmin --query --scope nodes
-  register: nova_evac_connected
-  failed_when: false
-  changed_when: false
-  check_mode: false
-  when: nova_evac_is_new_host
-
-- name: Refuse a host that is a node under another name
-  ansible.builtin.assert:
-    that:
-      - nova_evac_connected.rc != 0
-      - nova_evac_machine.node.split('.')[0] not in nova_evac_cluster.nodes | map('split', '.') | map('first') | list
-    fail_msg: This host seems to be in a cluster, but not as {{ nova_evac_machine.node }}. Set nova_evac_node.
-    quiet: true
-  when: nova_evac_is_new_host
-
-- name: Try the fence devices that could not be tried at first
-  ansible.builtin.include_tasks: late_trial.yml
-  when: nova_evac_trial.lacks != ''
-
 - name: Start pacemaker_remote on a new host
   ansible.builtin.systemd: {name: pacemaker_remote, state: restarted, enabled: true}
   when: nova_evac_is_new_host
 
 - name: Require every controller to reach it
-  ansible.builtin.wait_for: {host: "{{ item.address }}", port: 3121, timeout: 30}
+  ansible.builtin.wait_for:
+    host: "{{ item.address }}"
+    port: 3121
+    timeout: 30
+    msg: >-
+      After 30 seconds, {{ nova_evac_machine.node }} still cannot reach TCP port 3121 of {{ item.node }}. Check the firewall,
+      and on that host: systemctl status pacemaker_remote
   loop: "{{ nova_evac_computes | rejectattr('node', 'in', nova_evac_cluster.nodes) }}"
   loop_control: {label: "{{ item.node }}"}
   when: nova_evac_is_controller and not ansible_check_mode

@@ -29,7 +29,6 @@
 - name: Write the passwords of the fence devices
   ansible.builtin.include_tasks: fence_devices.yml
   vars: {nova_evac_step: store}
-  when: nova_evac_trial.lacks == ''
 
 - name: Write RabbitMQ's URL
   ansible.builtin.copy:
@@ -43,5 +42,5 @@
   diff: false
 
 - name: Copy the CA certificate
-  ansible.builtin.copy: {src: "{{ nova_evac_cacert }}", dest: /etc/nova-evac/ca.crt, mode: "0644"}
+  ansible.builtin.copy: {src: "{{ nova_evac_local.nova_evac_cacert }}", dest: /etc/nova-evac/ca.crt, mode: "0644"}
   when: nova_evac_cacert is defined

@@ -1,62 +1,73 @@
 ---
-# Nothing is changed before all passwords have worked.
-- name: Log in with the inventory's password
-  nova_evac.ha.nova:
-    login: "{{ nova_evac_login }}"
-    try_password: "{{ nova_evac_password }}"
-    try_cacert: "{{ lookup('file', nova_evac_cacert) if nova_evac_cacert is defined else omit }}"
-  when: inventory_hostname == nova_evac_leader
-
-- name: Connect to RabbitMQ with a new URL
-  nova_evac.ha.broker:
-    login: "{{ nova_evac_login }}"
-    password: "{{ nova_evac_password }}"
-    transport_url: "{{ nova_evac_transport_url }}"
-    program: "{{ '/opt/nova-evac/nova-evac' if nova_evac_under_kolla else '/usr/sbin/nova-evac' }}"
-  when: inventory_hostname == nova_evac_leader and nova_evac_transport_url is defined
-
-- name: Read the machine's UUID
-  ansible.builtin.command: cat /sys/class/dmi/id/product_uuid
-  register: nova_evac_uuid
-  failed_when: false
-  changed_when: false
+# Runs on one controller. No secret is replaced before the new one has worked.
+- name: Try the logins
+  when: nova_evac_local.nova_evac_cacert == '' or nova_evac_local.nova_evac_cacert is file
   check_mode: false
+  vars:
+    nova_evac_ca_text: "{{ lookup('file', nova_evac_local.nova_evac_cacert) if nova_evac_cacert is defined else '' }}"
+    nova_evac_new_program: >-
+      {{ nova_evac_local.nova_evac_program if nova_evac_under_kolla else
+         ['nova-evac-common'] | nova_evac.ha.deb_files(nova_evac_local.nova_evac_dist, ansible_facts.architecture) | join }}
+  block:
+    - name: Ask the new program
+      when: nova_evac_new_program is file
+      block:
+        # In the home directory, since /tmp may forbid programs.
+        - name: Create a temporary directory
+          ansible.builtin.tempfile: {state: directory, path: "~", prefix: .nova-evac-}
+          register: nova_evac_temporary
+          changed_when: false
+        - name: Copy the new program there
+          ansible.builtin.copy: {src: "{{ nova_evac_new_program }}", dest: "{{ nova_evac_temporary.path }}/", mode: "0700"}
+          changed_when: false
+          diff: false
+        - name: Have it try the login, RabbitMQ and the parameters
+          nova_evac.ha.program:
+            file: "{{ nova_evac_temporary.path }}/{{ nova_evac_new_program | basename }}"
+            node: "{{ nova_evac_machine.node }}"
+            login: "{{ nova_evac_login }}"
+            password: "{{ nova_evac_password }}"
+            cacert: "{{ nova_evac_ca_text }}"
+            transport_url: "{{ nova_evac_transport_url | default(omit) }}"
+            parameters: "{{ nova_evac_parameters }}"
+          register: nova_evac_asked
+          failed_when: false
+        - name: Remove the directory
+          ansible.builtin.file: {path: "{{ nova_evac_temporary.path }}", state: absent}
+          changed_when: false
 
-# Only the controllers use the BMCs, so an inventory may give the password to them alone.
-- name: Describe its fence devices
-  ansible.builtin.set_fact:
-    nova_evac_fencing:
-      node: "{{ nova_evac_machine.node }}"
-      uuid: "{{ nova_evac_uuid.stdout | default('') }}"
-      bmc: >-
-        {{ {'agent': nova_evac_bmc_agent, 'ip': nova_evac_bmc, 'ipport': nova_evac_bmc_port,
-            'username': nova_evac_bmc_username,
-            'password': nova_evac_bmc_password if nova_evac_bmc_password is defined
-                        else hostvars[nova_evac_leader].nova_evac_bmc_password | default('')}
-           | combine(nova_evac_bmc_options) }}
-      levels: "{{ nova_evac_fence_levels }}"
-  no_log: true
+    - name: Try the declaration of the shared disks
+      nova_evac.ha.nova:
+        login: "{{ nova_evac_login }}"
+        try_password: "{{ nova_evac_password }}"
+        try_cacert: "{{ nova_evac_ca_text }}"
+        shared_disks: "{{ nova_evac_shared_disks_by_node }}"
+      register: nova_evac_declared
+      failed_when: false
+      when: nova_evac_asked.can_log_in | default(true)
+
+# One by one, so that a misspelt agent keeps no other from being tried. The trial names an agent that is missing.
+- name: Install the fence agents on one controller
+  ansible.builtin.apt: {name: "{{ item }}", update_cache: true, policy_rc_d: 101}
+  environment: {NEEDRESTART_SUSPEND: "1"}
+  loop: "{{ nova_evac_agents | nova_evac.ha.agent_packages(nova_evac_survey) if nova_evac_debs is defined else [] }}"
+  ignore_errors: true  # noqa: ignore-errors
+  when: not ansible_check_mode
 
 - name: Try the fence devices
-  ansible.builtin.import_tasks: fence_devices.yml
-  vars: {nova_evac_step: try}
-
-- name: Note the result
-  ansible.builtin.set_fact:
-    nova_evac_trial: "{{ hostvars[nova_evac_leader].nova_evac_devices }}"
-
-# It would run on with the old secrets.
-- name: Refuse to leave out a controller that is online
-  when: nova_evac_controllers != groups.hacluster
-  block:
-    - name: Read the cluster
-      ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
-    - name: Require the others to be offline
-      ansible.builtin.assert:
-        that: nova_evac_left_out | length == 0
-        fail_msg: "{{ nova_evac_left_out | join(', ') }} is online, so --limit must not leave it out."
-        quiet: true
-      vars:
-        nova_evac_left_out: >-
-          {{ nova_evac_cluster.members | intersect(nova_evac_cluster.online) | difference(nova_evac_controller_nodes) }}
-      run_once: true
+  nova_evac.ha.fencing:
+    step: try
+    machines: "{{ nova_evac_all_fencing }}"
+    broken: "{{ nova_evac_broken_bmcs }}"
+    confirmed: "{{ nova_evac_correct_fencing }}"
+    prefix: "{{ nova_evac_prefix }}"
+    agent_prefix: "{{ nova_evac_in_new_container if nova_evac_under_kolla and not nova_evac_built.is_in_use else [] }}"
+    stored_cib: "{{ nova_evac_survey.stored_cib }}"
+  vars:
+    nova_evac_in_new_container: >-
+      {{ [nova_evac_engine, 'run', '--rm', '--interactive', '--network=host']
+         + nova_evac_kolla_volumes | map('regex_replace', '^', '--volume=') | list + [nova_evac_image] }}
+  register: nova_evac_trial
+  failed_when: false
+  when: not nova_evac_under_kolla or nova_evac_built.exists | default(false)
+  no_log: true

@@ -15,3 +15,16 @@ nova_evac_is_new_host: "{{ not nova_evac_is_controller and nova_evac_machine.nod
 # With the tag of Kolla's image: after an upgrade of Kolla, its role does not find an outdated one.
 nova_evac_image_name: localhost/nova-evac/hacluster-pacemaker
 nova_evac_image: "{{ nova_evac_image_name }}:{{ nova_evac_kolla_image.split(':') | last }}"
+nova_evac_needs_kolla_role: "{{ ansible_play_hosts | map('extract', hostvars, 'nova_evac_role_needed') | map('bool') is any }}"
+nova_evac_has_kolla_cluster: >-
+  {{ 'hacluster_pacemaker' in ansible_play_hosts | map('extract', hostvars, ['nova_evac_containers', 'stdout_lines']) | flatten }}
+nova_evac_shared_disks_by_node: "{{ nova_evac_computes | items2dict(key_name='node', value_name='shared_disks') }}"
+nova_evac_surveys: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_survey') | list }}"
+nova_evac_open_ports: "{{ ansible_play_hosts_all | map('extract', hostvars, ['nova_evac_opened', 'ports']) | flatten }}"
+nova_evac_blocked_ports: "{{ nova_evac_controllers | map('extract', hostvars, ['nova_evac_probed', 'ports']) | flatten }}"
+# The absolute paths of the operator's files. One that is not set is empty.
+nova_evac_local:
+  nova_evac_dist: "{{ nova_evac_dist | default('') | nova_evac.ha.local_path }}"
+  nova_evac_program: "{{ nova_evac_program | default('') | nova_evac.ha.local_path }}"
+  nova_evac_cacert: "{{ nova_evac_cacert | default('') | nova_evac.ha.local_path }}"
+  nova_evac_kolla_sources: "{{ nova_evac_kolla_sources | default('') | nova_evac.ha.local_path }}"

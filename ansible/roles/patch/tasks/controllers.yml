@@ -28,8 +28,14 @@
   failed_when: nova_evac_check.rc not in [0, 1, 6]
   changed_when: false
   check_mode: false
+  ignore_errors: true
   delegate_to: "{{ nova_evac_leader }}"
 
+- name: Require Nova's API and RabbitMQ
+  ansible.builtin.fail:
+    msg: "The wait for Nova's API and for each node of RabbitMQ has timed out. To see which is missing: nova-evac check"
+  when: nova_evac_check is failed
+
 - name: Run your checks
-  ansible.builtin.include_tasks: "{{ nova_evac_patch_checks }}"
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_checks | nova_evac.ha.local_path }}"
   when: nova_evac_patch_checks is defined

@@ -8,7 +8,7 @@
   when: nova_evac_is_controller
 
 - name: Run your checks for every host, before the maintenance
-  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks }}"
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks | nova_evac.ha.local_path }}"
   when: nova_evac_patch_host_checks is defined
 
 - name: Reboot a compute host
@@ -28,5 +28,5 @@
   when: nova_evac_is_controller
 
 - name: Run your checks for every host, after the maintenance
-  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks }}"
+  ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks | nova_evac.ha.local_path }}"
   when: nova_evac_patch_host_checks is defined

@@ -24,14 +24,12 @@ argument_specs:
       nova_evac_bmc_options:
         description: Further parameters of that agent, such as C(cipher) or C(ssl_insecure).
         type: dict
-        no_log: true
       nova_evac_fence_levels:
         description: >-
           Further fencing levels, for when the BMC fails. Each is a list of devices that must all succeed. A device has an
           C(agent) and that agent's parameters. Its C(password) stays out of the CIB.
         type: list
         elements: list
-        no_log: true
       nova_evac_broken_bmcs:
         description: The nodes whose fence devices are known to fail. They are not tried, changed or waited for.
         type: list

@@ -1,13 +1,10 @@
 ---
-# Waits for nova_evac_wanted. While fencing is off it waits for all nodes: setup is going to enable it, and Pacemaker
-# then powers off every node that it cannot reach.
+# Waits for the nodes nova_evac_wanted, or for all nodes while fencing is off.
 - name: Wait until the nodes are online
   nova_evac.ha.cluster_info:
     prefix: "{{ nova_evac_prefix }}"
   register: nova_evac_cluster
-  until: >-
-    nova_evac_cluster.online is defined and (nova_evac_wanted + ([] if nova_evac_cluster.fencing else
-    nova_evac_cluster.nodes)) | difference(nova_evac_cluster.online) | length == 0
+  until: nova_evac_cluster.online is defined and nova_evac_cluster | nova_evac.ha.awaited_nodes(nova_evac_wanted) | length == 0
   retries: "{{ 1 if ansible_check_mode else nova_evac_retries }}"
   delay: 5
   ignore_errors: true
@@ -16,17 +13,6 @@
 
 - name: Require the nodes to be online
   ansible.builtin.fail:
-    msg: >-
-      {% if nova_evac_cluster.online is defined -%}
-      Not online: {{ (nova_evac_wanted + nova_evac_cluster.nodes) | difference(nova_evac_cluster.online) | sort
-      | join(', ') }}.
-      {% else %}
-      {{ nova_evac_cluster.msg }}.
-      {% endif %}
-      {% if not nova_evac_cluster.fencing | default(not nova_evac_under_kolla) %}
-      FENCING {{ 'IS' if nova_evac_cluster.fencing is defined else 'MAY BE' }} OFF, AND NO FAILED HOST IS EVACUATED.
-      'nova-evac setup --apply' enables it, and has every node powered off that is not online.
-      {% endif %}
-      Bring the nodes back, and run the playbook again.
+    msg: "{{ nova_evac_cluster | nova_evac.ha.why_not_online(nova_evac_wanted, nova_evac_under_kolla) }}"
   when: nova_evac_cluster is failed
   run_once: true

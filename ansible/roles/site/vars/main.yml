@@ -17,6 +17,7 @@ nova_evac_leader: >-
   {{ (nova_evac_controllers + (groups.hacluster if nova_evac_busy_host is defined else []))
      | reject('in', nova_evac_bare + [nova_evac_busy_host | default('')]) | first | default(nova_evac_controllers[0]) }}
 nova_evac_under_kolla: "{{ nova_evac_engine != '' }}"
+nova_evac_kolla_directory: "{{ nova_evac_kolla_config | nova_evac.ha.local_path }}"
 # Put before one of Pacemaker's tools.
 nova_evac_prefix: "{{ [nova_evac_engine, 'exec', '-i', 'hacluster_pacemaker'] if nova_evac_engine else [] }}"
 nova_evac_machines: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_machine') | list }}"
@@ -26,18 +27,14 @@ nova_evac_known_variables: >-
                                                     ['meta/argument_specs.yml']) | map('join', '/'))
      | map('from_yaml') | map(attribute='argument_specs.main.options') | map('list') | flatten + ['nova_evac_volumes'] }}
 nova_evac_retries: "{{ nova_evac_timeout | int // 5 }}"
-# For the module nova.
+# For setup and the module nova.
 nova_evac_login: >-
-  {{ {'auth_url': nova_evac_auth_url, 'username': nova_evac_username, 'project_name': nova_evac_project_name,
-      'user_domain': 'Default', 'project_domain': 'Default'}
-     | combine({'cacert': '/etc/nova-evac/ca.crt'} if nova_evac_cacert is defined else {})
-     | combine(nova_evac_parameters | dict2items | selectattr('value') | selectattr('key', 'in',
-         ['user_domain', 'project_domain', 'region_name', 'endpoint_type']) | items2dict) }}
+  {{ {'auth_url': nova_evac_auth_url, 'username': nova_evac_username, 'project_name': nova_evac_project_name}
+     | nova_evac.ha.login(nova_evac_parameters, nova_evac_cacert is defined) }}
 # Under Kolla: what the packages would have installed. Each path has the name of its template.
 nova_evac_kolla_files:
   controller:
     /usr/sbin/nova-evac: controller.sh
-    /opt/nova-evac/image/Containerfile: Containerfile
     /etc/logrotate.d/nova-evac-hacluster: logrotate
     /etc/systemd/system/libpod-.scope.d/nova-evac.conf: scopes.conf
     /etc/systemd/system/kolla-hacluster_pacemaker-container.service.d/nova-evac.conf: pacemaker.conf

@@ -18,7 +18,7 @@
       changed_when: true
 
 - name: Remove Kolla's settings
-  ansible.builtin.file: {path: "{{ nova_evac_kolla_config }}/globals.d/nova-evac.yml", state: absent}
+  ansible.builtin.file: {path: "{{ nova_evac_kolla_directory }}/globals.d/nova-evac.yml", state: absent}
   delegate_to: localhost
   become: false
   run_once: true

@@ -1,0 +1,31 @@
+---
+- name: Check the result
+  run_once: true
+  vars:
+    nova_evac_found: "{{ (nova_evac_check.stdout | from_json).findings | nova_evac.ha.check_verdict }}"
+  block:
+    - name: Run nova-evac check
+      ansible.builtin.command: /usr/sbin/nova-evac check --output json
+      register: nova_evac_check
+      failed_when: nova_evac_check.rc not in [0, 1, 6] or nova_evac_check.stdout == ''
+      changed_when: false
+      check_mode: false
+      delegate_to: "{{ nova_evac_leader }}"
+
+    - name: Fail if something is broken
+      ansible.builtin.debug: {msg: "{{ nova_evac_found.errors + nova_evac_found.warnings + nova_evac_warnings }}"}
+      failed_when: not ansible_check_mode
+      when: nova_evac_found.errors | length > 0
+
+    - name: Note the summary
+      ansible.builtin.set_fact:
+        nova_evac_headline: "{{ (nova_evac_protection.stdout_lines | default([]))[:1] }}"
+        nova_evac_warnings: >-
+          {{ nova_evac_warnings + nova_evac_found.warnings
+             + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared') | list
+             + ([] if nova_evac_controllers == groups.hacluster else
+             ['WARNING: run this playbook again when these are back, which may have old secrets: '
+              ~ groups.hacluster | difference(nova_evac_controllers) | join(', ')]) }}
+        nova_evac_next_step: >-
+          {{ 'Next: run a failover drill for each machine or fence device that is new.' if nova_evac_site.is_installed
+             else 'Next: run a failover drill, as in docs/tutorial.md, and then the playbook nova_evac.ha.monitoring.' }}
