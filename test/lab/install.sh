@@ -14,7 +14,7 @@ fence='fence-agents-ipmilan fence-agents-redfish fence-agents-apc-snmp'; ! grep 
 PKGS="pacemaker corosync crmsh pcs pacemaker-cli-utils pacemaker-resource-agents resource-agents $fence
       iproute2 nftables iputils-ping procps util-linux libxml2-utils xsltproc python3 jq curl binutils gcc libc6-dev
       python3-nova python3-keystone python3-placement mariadb-server-core mariadb-client-core
-      rabbitmq-server uwsgi-core uwsgi-plugin-python3 rpm man-db ipmitool python3-pyghmi $*"
+      rabbitmq-server uwsgi-core uwsgi-plugin-python3 rpm man-db ipmitool python3-pyghmi openssl gpg gpg-agent $*"
 pol=/usr/sbin/policy-rc.d ours=
 trap '[ -z "$ours" ] || rm -f $pol' EXIT
 trap 'exit 130' INT TERM HUP

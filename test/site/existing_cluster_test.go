@@ -69,10 +69,9 @@ func addHostByManual(s *site) {
 }
 
 func addHostsByPlaybook(s *site) {
-	s.buildPackages()
-	s.installCollection("nova_evac_dist: /mnt")
+	installCollectionWithPackages(s)
 	s.expectUndisturbed(func() {
-		if out := s.playbook("install"); strings.Contains(out, `"resources"`) {
+		if out := s.playbook("install"); strings.Contains(out, "WARNING: resources") {
 			s.Errorf("check warns of a resource:\n%s", out)
 		}
 		s.awaitIdle(computes...)
@@ -86,9 +85,9 @@ func addUnconfinedAddress(s *site) {
 	s.awaitIdle(computes...)
 	const constraints = "cibadmin --query --scope constraints"
 	before := s.run("ctl1", constraints)
-	_, findings, _ := strings.Cut(s.playbook("install"), "Show its warnings")
+	findings := summaryOf(s.playbook("install"))
 	for id, want := range map[string]bool{"dashboard": true, "proxy-clone": true, "api-address": false, "gateway": false} {
-		if strings.Contains(findings, `"about": "`+id) != want {
+		if strings.Contains(findings, "WARNING: resources "+id) != want {
 			s.Errorf("check names %s: %v\n%s", id, !want, findings)
 		}
 	}

@@ -13,26 +13,28 @@ import (
 
 // TestHyperconverged runs the playbooks on three machines that are both controllers and compute hosts.
 func TestHyperconverged(t *testing.T) {
-	runHyperconverged(t, step{"three bare machines", func(s *site) {
-		startCloud(s)
-		installCollectionWithPackages(s)
-		s.makeInventoryHyperconverged("hacluster-remote")
-	}, nil})
+	runHyperconverged(bootImage(t, lab.Options{Deploy: true}), step{"three bare machines", prepareHyperconverged, nil})
+}
+
+func prepareHyperconverged(s *site) {
+	startCloud(s)
+	s.makePackages(".")
+	s.installCollection(example(s.T, "hyperconverged"))
 }
 
 // TestHyperconvergedUnderKolla does the same with Docker, which is Kolla's default, and without a cluster of Kolla's.
 func TestHyperconvergedUnderKolla(t *testing.T) {
-	runHyperconverged(t, step{"three machines with Docker", func(s *site) {
+	runHyperconverged(bootForKolla(t), step{"three machines with Docker", func(s *site) {
 		s.installCollectionForKolla("docker")
-		s.makeInventoryHyperconverged("compute")
+		s.editInventory(func(line string) bool { return strings.Contains(line, "compute-") }, "")
+		s.editInventory(func(line string) bool { return line == "hacluster-remote:" }, "compute:\n  children: {hacluster: }")
 		s.prepareKolla("docker", controllers)
 		s.share("globals.yml", "setting: first")
 		s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)
 	}, nil})
 }
 
-func runHyperconverged(t *testing.T, prepare step) {
-	booted := bootImage(t, lab.Options{Deploy: true})
+func runHyperconverged(booted *site, prepare step) {
 	booted.novaHosts = controllers
 	runStepsAt(booted, []step{
 		prepare,
@@ -50,12 +52,6 @@ func runHyperconverged(t *testing.T, prepare step) {
 			s.expectNothingInstalled()
 		}, nil},
 	})
-}
-
-// makeInventoryHyperconverged replaces the compute hosts with the controllers, in a group of this name.
-func (s *site) makeInventoryHyperconverged(group string) {
-	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-") && strings.Contains(line, "bmc") }, "")
-	s.editInventory(func(line string) bool { return line == "hacluster-remote:" }, group+":\n  children: {hacluster: }")
 }
 
 // installCollectionForMixedSite puts the controllers that compute in both groups.

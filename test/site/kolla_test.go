@@ -25,7 +25,7 @@ var engine = flag.String("engine", "podman", "the container engine of TestAnsibl
 // TestAnsibleUnderKolla runs the playbooks on containers of Kolla's shape. testdata/kolla stands in for
 // kolla-ansible.
 func TestAnsibleUnderKolla(t *testing.T) {
-	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+	runStepsAt(bootForKolla(t), []step{
 		{"the collection", func(s *site) { s.installCollectionForKolla(*engine) }, nil},
 		{"a cloud with Kolla's cluster", deployKolla, nil},
 		{"install", installByPlaybook, nil},
@@ -48,10 +48,31 @@ func TestAnsibleUnderKolla(t *testing.T) {
 	})
 }
 
+// inVenv has a command find kolla-ansible, which sudo would not.
+const inVenv = "PATH=/root/venv/bin:$PATH "
+
+func bootForKolla(t *testing.T) *site {
+	s := bootImage(t, lab.Options{Deploy: true})
+	s.manual.runPlaybook = inVenv + s.manual.runPlaybook + vaultOption
+	return s
+}
+
 func (s *site) installCollectionForKolla(engine string) {
-	s.runLocally(`cp bin/nova-evac "$DIR"; VERSION=1.0.0 cmd/nova-evac/packaging/collection.sh "$DIR"`, "DIR="+s.Shared())
-	s.installCollection("nova_evac_engine: "+engine, "nova_evac_program: /mnt/nova-evac",
-		"nova_evac_kolla_image: registry.example.org/hacluster-pacemaker:1")
+	s.runLocally(`install -D bin/nova-evac "$DIR/bin/nova-evac"; VERSION=1.0.0 cmd/nova-evac/packaging/collection.sh "$DIR"`,
+		"DIR="+s.Shared())
+	s.installCollection(example(s.T, "kolla"))
+	s.share("group_vars/all.yml", s.encrypt(s.vaultVariables()))
+	s.setVariable("ansible_become", "true")
+	s.setVariable("nova_evac_engine", engine)
+	s.setVariable("nova_evac_kolla_image", "registry.example.org/hacluster-pacemaker:1")
+	s.setVariable("nova_evac_kolla_sources", "signed.sources")
+}
+
+// serveSignedArchive has the deployer serve its packages with a signature. Like Kolla's, the image has a source without.
+func (s *site) serveSignedArchive() {
+	s.share("Release", strings.TrimSpace(s.run(deployer, "cp -rsfT /srv/apt /srv/signed; apt-ftparchive release /srv/apt")))
+	s.runLocally(`cd "$DIR"; kolla/sign.sh "$URL"`, "DIR="+s.Shared(), "URL=http://"+s.Network()+".104:8080")
+	s.run(deployer, "cp InRelease /srv/signed/; systemd-run python3 -m http.server --directory /srv/signed 8080")
 }
 
 // prepareKolla does what kolla-ansible needs before its first run. It also puts Pacemaker's tools on the controllers,
@@ -60,6 +81,7 @@ func (s *site) prepareKolla(engine string, machines []string) {
 	s.newCloud()
 	s.runLocally(`cp -r test/site/testdata/kolla "$DIR"`, "DIR="+s.Shared())
 	s.share("engine", engine)
+	s.serveSignedArchive()
 	if engine == "docker" {
 		s.runOnAll(machines, "kolla/install-docker.sh")
 	}
@@ -75,7 +97,10 @@ func (s *site) prepareKolla(engine string, machines []string) {
 			printf '#!/bin/sh\n[ -z "$SSH_CONNECTION" ] && exec `+engine+` exec hacluster_pacemaker %s "$@"\n' $tool |
 				install /dev/stdin /usr/sbin/$tool
 		done`)
-	s.run(deployer, `install kolla/kolla-ansible /usr/bin/; mkdir -p /etc/kolla`)
+	s.share("secrets.yml", s.encrypt("ldap_password: example"))
+	s.run(deployer, `install -D kolla/kolla-ansible /root/venv/bin/kolla-ansible
+		install -D -m 0600 secrets.yml /etc/kolla/globals.d/secrets.yml
+		echo 'Kolla ignores this file.' >/etc/kolla/globals.d/README`)
 }
 
 // deployKolla builds the cluster of a site that has had Masakari, and leaves that switch on at first.
@@ -84,13 +109,15 @@ func deployKolla(s *site) {
 	s.share("globals.yml", "setting: first\nwants_ha: 'yes'\nenable_masakari: '{{ wants_ha }}'")
 	s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)
 	s.awaitIdle(computes...)
-	s.expectFailure("install", "Set enable_hacluster and enable_masakari_hostmonitor to false")
+	s.expectProblems(`install --extra-vars '{nova_evac_kolla_sources: "", nova_evac_kolla_command: [kolla-ansible, deploy, -x]}'`,
+		"localhost: .*Set enable_hacluster and enable_masakari_hostmonitor to false",
+		"localhost: kolla-ansible fails before it changes anything: .*unrecognized arguments: -x",
+		"ctl1, ctl2, ctl3: .*nothing verifies, from /etc/apt/sources.list ")
 	s.run("ctl1", "test ! -e /etc/nova-evac")
-	s.run(deployer, `mkdir -p /etc/kolla/globals.d
-		printf 'enable_hacluster: false\nenable_masakari_hostmonitor: "no"\n' >/etc/kolla/globals.d/own.yml`)
+	s.run(deployer, `printf 'enable_hacluster: false\nenable_masakari_hostmonitor: "no"\n' >/etc/kolla/globals.d/own.yml`)
 }
 
-const plainKollaRun = "kolla-ansible reconfigure --inventory inventory.yml"
+const plainKollaRun = inVenv + "kolla-ansible reconfigure --inventory inventory.yml" + vaultOption
 
 // changeKollaSetting makes the next run replace every container that it covers. Like those of an older installation, the
 // site's own files then have Kolla's role on.
@@ -118,6 +145,7 @@ func runKollaPlainly(s *site) {
 
 func reconfigure(s *site) {
 	s.changeKollaSetting("third")
+	s.expectProblems("reconfigure --extra-vars '{nova_evac_kolla_command: [missing]}'", "localhost: kolla-ansible fails")
 	s.run("ctl1", "nova-evac maintenance --reason repair compute-2")
 	before := s.containerOf("ctl1", "hacluster_pacemaker")
 	s.expectFailure("reconfigure", "Not online: compute-2")
@@ -126,7 +154,7 @@ func reconfigure(s *site) {
 
 	journal := *engine + " exec hacluster_pacemaker cat /run/nova-evac/journal.jsonl"
 	events := s.run("ctl1", journal)
-	if out := s.playbook("reconfigure"); !strings.Contains(out, "WARNING: Without globals.d/nova-evac.yml") {
+	if out := s.playbook("reconfigure"); !strings.Contains(out, "WARNING: localhost: without globals.d/nova-evac.yml") {
 		s.Errorf("it does not warn of Kolla's switch:\n%s", out)
 	}
 	if s.containerOf("ctl1", "hacluster_pacemaker") == before {
@@ -146,7 +174,7 @@ func reconfigureAndFail(s *site) {
 	s.expectFailure("reconfigure --extra-vars nova_evac_timeout=60", "FENCING IS OFF")
 	s.run("compute-2", "systemctl start kolla-hacluster_pacemaker_remote-container")
 	s.changeKollaSetting("fourth", "fails: true")
-	s.expectFailure("reconfigure", "kolla-ansible has failed, as shown above. All nodes are online, and fencing is on.")
+	s.expectFailure("reconfigure", "All nodes are online, and fencing is on. But kolla-ansible has failed: fatal:")
 	s.changeKollaSetting("fourth")
 	s.expectNothingToSetUp()
 	s.awaitService(computes...)

@@ -27,9 +27,11 @@ type manual struct {
 	// The README
 	quickStart, installCollection, runPlaybook string
 	// The collection's page
-	inventory, redfish, outlets, proveBMC string
+	inventory, redfish, outlets, proveBMC, prometheus string
 	// These are a playbook's name with its options.
 	removeHost, installWithout, removeController string
+
+	tutorial struct{ build, copyExample, createVault, secrets, preflight, install, plan, drill, report string }
 }
 
 // readManual fails if a page has a code block that the test does not know, so that no command goes untested.
@@ -55,10 +57,14 @@ func readManual(t *testing.T) manual {
 	assign("A planned shutdown", codeBlocks(section), &m.stopSite, &m.startSite)
 
 	assign("docs/ansible.md", codeBlocks(readPage(t, "docs/ansible.md")), &m.inventory, &m.redfish, &m.outlets,
-		&m.removeHost, &m.installWithout, &m.removeController)
+		&m.removeHost, &m.installWithout, &m.removeController, &m.prometheus)
 	for _, command := range []*string{&m.removeHost, &m.installWithout, &m.removeController} {
 		*command = strings.TrimPrefix(*command, "ansible-playbook -i inventory.yml nova_evac.ha.")
 	}
+
+	tut := &m.tutorial
+	assign("docs/tutorial.md", codeBlocks(readPage(t, "docs/tutorial.md")), &tut.build, &tut.copyExample, &tut.createVault,
+		&tut.secrets, &tut.preflight, &tut.install, &tut.plan, &tut.drill, &tut.report)
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {
@@ -73,17 +79,23 @@ func readManual(t *testing.T) manual {
 }
 
 var (
-	sampleOutput = regexp.MustCompile(`(?s)<!-- status:.*?<!-- end of status -->`)
+	sampleOutput = regexp.MustCompile("(?s)<!-- status:.*?<!-- end of status -->|```text.*?```")
 	indented     = regexp.MustCompile(`\n\n( {4,})(\S.*(?:\n {4,}\S.*)*)`)
 )
 
+// readPage returns a page without its samples of output.
 func readPage(t *testing.T, path string) string {
+	t.Helper()
+	return sampleOutput.ReplaceAllString(readFile(t, path), "")
+}
+
+func readFile(t *testing.T, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, path))
 	if err != nil {
 		t.Fatal(err)
 	}
-	return sampleOutput.ReplaceAllString(string(text), "")
+	return string(text)
 }
 
 // codeBlocks returns the indented blocks of a Markdown text, without their indentation.

@@ -44,7 +44,7 @@ func TestNetworkOfMembers(t *testing.T) {
 // TestNetworkUnderKolla has the agents run in Pacemaker's container, for controllers that compute and a remote node.
 func TestNetworkUnderKolla(t *testing.T) {
 	const remote = "compute-1"
-	booted := bootImage(t, lab.Options{Deploy: true})
+	booted := bootForKolla(t)
 	booted.novaHosts = append(slices.Clone(controllers), remote)
 	runStepsAt(booted, []step{
 		{"four machines", prepareMixedKolla, nil},
@@ -65,12 +65,11 @@ func TestNetworkUnderKolla(t *testing.T) {
 }
 
 func prepareTwoLinks(s *site) {
-	startCloud(s)
-	installCollectionWithPackages(s)
-	s.makeInventoryHyperconverged("hacluster-remote")
+	prepareHyperconverged(s)
 	for n, node := range controllers {
 		address := fmt.Sprint(secondNetwork, n+1)
 		s.setHostVariables(node, "nova_evac_second_address: "+address)
+		s.run(node, "ip address replace "+address+"/24 dev eth0")
 		s.run(node, `printf '[Service]\nExecStartPre=+ip address replace `+address+`/24 dev eth0\n' |
 			install -D -m 0644 /dev/stdin /etc/systemd/system/corosync.service.d/second-link.conf`)
 	}
@@ -81,8 +80,7 @@ func prepareMixedKolla(s *site) {
 	s.editInventory(func(line string) bool {
 		return strings.Contains(line, "compute-2:") || strings.Contains(line, "compute-3:")
 	}, "")
-	s.editInventory(func(line string) bool { return line == "monitoring:" },
-		"compute:\n  children: {hacluster: }\n  vars: {nova_evac_shared_disks: ceph}\nmonitoring:")
+	s.share("inventory.yml", s.inventory()+"compute:\n  children: {hacluster: }\n  vars: {nova_evac_shared_disks: ceph}")
 	s.prepareKolla(*engine, s.novaHosts)
 	s.share("globals.yml", "setting: first")
 	s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)
@@ -90,8 +88,7 @@ func prepareMixedKolla(s *site) {
 
 func installWithMetrics(s *site) {
 	out := s.playbook(`install --extra-vars '{nova_evac_parameters: {metrics: "127.0.0.1:` + metricsPort + `"}}'`)
-	_, findings, _ := strings.Cut(out, "Show its warnings")
-	s.Log(findings, s.run("ctl1", printLevels))
+	s.Log(summaryOf(out), s.run("ctl1", printLevels))
 	s.expectNothingToSetUp()
 }
 

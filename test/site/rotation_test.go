@@ -39,8 +39,8 @@ func (s *site) rotate(password, playbook string, online []string) (out string) {
 	if said, err := s.try("ctl1", "nova-evac check"); err == nil {
 		s.Fatalf("the old passwords still work:\n%s", said)
 	}
-	for name, value := range map[string]string{"nova_evac_password:": password, "nova_evac_transport_url:": transportURL(password)} {
-		s.editInventory(func(line string) bool { return strings.Contains(line, name) }, "    "+name+" "+value)
+	for name, value := range map[string]string{"nova_evac_password": password, "nova_evac_transport_url": transportURL(password)} {
+		s.setVariable(name, value)
 	}
 	out = s.playbook(playbook + " -v --diff")
 	if strings.Contains(out, password) {

@@ -98,7 +98,7 @@ func makeMistakes(s *site) {
 	for options, why := range map[string]string{
 		"--inventory swapped.yml":                                                  "the BMC of ctl1 (bmc) belongs to ctl2",
 		"--extra-vars nova_evac_bmc_password=mistyped":                             "the BMC of compute-2 (bmc) does not answer",
-		"--extra-vars nova_evac_password=mistyped":                                 "cannot use Nova with nova_evac_password",
+		"--extra-vars nova_evac_password=mistyped":                                 "check the user, nova_evac_password",
 		"--extra-vars nova_evac_transport_url=rabbit://guest:mistyped@cloud:5672/": "nova_evac_transport_url does not work",
 	} {
 		if out := s.expectFailure("install -vvv "+options, why); secrets.MatchString(out) {
@@ -108,7 +108,7 @@ func makeMistakes(s *site) {
 	out := s.playbook("install --extra-vars nova_evac_shared_disk=ceph")
 	_, end, _ := strings.Cut(out, "PLAY [Report]")
 	if !strings.Contains(end, "Did you mean nova_evac_shared_disks?") || strings.Contains(out, "Nothing proves") ||
-		strings.Count(end, "WARNING") != 1 || changes.MatchString(out) {
+		strings.Count(end, "WARNING: the variable") != 1 || changes.MatchString(out) {
 		s.Errorf("it does not end with one warning, changes something, or has not proven all BMCs:\n%s", out)
 	}
 	if after := s.fencingState(); after != before {

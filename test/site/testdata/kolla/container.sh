@@ -10,7 +10,8 @@ if [ "$("$engine" container inspect --format '{{.Config.Labels.wanted}}' "$name"
     "$engine" rm --force "$name"
     "$engine" create --name "$name" --label "wanted=$wanted" --network host --uts host --ipc host --log-driver none \
         --volume kolla_logs:/var/log/kolla "$@" "$image" \
-        sh -c "install -d -o hacluster -g haclient -m 2775 /var/log/kolla/hacluster; exec $command"
+        sh -c "ln -sf pacemaker-remoted /usr/sbin/pacemaker_remoted
+            install -d -o hacluster -g haclient -m 2775 /var/log/kolla/hacluster; exec $command"
 fi
 cat >"/etc/systemd/system/$unit" <<END
 [Unit]

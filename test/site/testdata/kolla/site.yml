@@ -54,7 +54,7 @@
     - name: Run pacemaker_remote
       ansible.builtin.command: >-
         /mnt/kolla/container.sh hacluster_pacemaker_remote {{ kolla_image }} {{ setting }}
-        'pacemaker-remoted -l /var/log/kolla/hacluster/pacemaker-remoted.log'
+        'pacemaker_remoted -l /var/log/kolla/hacluster/pacemaker-remoted.log'
         --volume /etc/kolla/hacluster-pacemaker-remote:/etc/pacemaker:ro
       when: not is_controller
 
@@ -72,7 +72,7 @@
         stdin: >-
           <resources><primitive id="{{ id }}" class="ocf" provider="pacemaker" type="remote">
           <instance_attributes id="{{ id }}-instance_attributes">
-          <nvpair id="{{ id }}-instance_attributes-server" name="server" value="{{ hostvars[id].ansible_host }}"/>
+          <nvpair id="{{ id }}-instance_attributes-server" name="server" value="{{ hostvars[id].nova_evac_address }}"/>
           </instance_attributes>
           <operations><op id="{{ id }}-monitor" name="monitor" interval="60" timeout="30"/></operations>
           </primitive></resources>

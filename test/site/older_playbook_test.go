@@ -1,0 +1,70 @@
+package site
+
+import (
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/older"
+)
+
+// withoutPreflight is release 0.5.0.
+const withoutPreflight = "46066508"
+
+// TestUpgradeByPlaybook upgrades a site that an older playbook has built, with the inventory of that release's manual.
+func TestUpgradeByPlaybook(t *testing.T) {
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+		{"the older collection", installOlderCollection, nil},
+		{"its installation", func(s *site) { s.playbook("install") }, nil},
+		{"the upgrade", upgradeDespiteBlockedMonitor, nil},
+		{"power cut", powerCut, []string{"compute-2"}},
+	})
+}
+
+// TestCorrectedInventory repairs the cluster that an older playbook has left with corosync on loopback.
+func TestCorrectedInventory(t *testing.T) {
+	const byName = " --extra-vars 'nova_evac_address={{inventory_hostname}}'"
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+		{"the older collection", installOlderCollection, nil},
+		{"no cluster forms", func(s *site) {
+			s.runOnAll(controllers, `sed -i "s/.* $(hostname)$/127.0.1.1 $(hostname)/" /etc/hosts`)
+			s.expectFailure("install --extra-vars nova_evac_timeout=20"+byName, "Bring the nodes back")
+		}, nil},
+		{"the preflight says why", func(s *site) {
+			s.upgradeCollection()
+			s.expectProblems("preflight"+byName, "ctl1: .*loopback", "ctl2: .*loopback", "ctl3: .*loopback")
+		}, nil},
+		{"install", installByPlaybook, nil},
+	})
+}
+
+func installOlderCollection(s *site) {
+	startCloud(s)
+	source := older.Source(s.T, withoutPreflight)
+	page, err := os.ReadFile(source + "/docs/ansible.md")
+	s.must(err)
+	s.makePackages(source)
+	s.installCollection(codeBlocks(string(page))[0])
+	s.setVariable("nova_evac_dist", "/mnt")
+}
+
+func (s *site) upgradeCollection() {
+	s.makePackages(".")
+	s.run(deployer, s.manual.installCollection)
+}
+
+// upgradeDespiteBlockedMonitor: a check that the older playbook lacked only warns.
+func upgradeDespiteBlockedMonitor(s *site) {
+	s.upgradeCollection()
+	s.run("compute-3", "nft 'add table site; add chain site input { type filter hook input priority 0; }; "+
+		"add rule site input tcp dport 3122 drop'")
+	summary := summaryOf(s.playbook("install"))
+	s.Log(summary)
+	if !strings.Contains(summary, "WARNING: compute-3: TCP port 3122") {
+		s.Error("it does not warn of the blocked port")
+	}
+	s.run("compute-3", "nft delete table site")
+	s.expectRecommended()
+	s.expectMonitorsOn()
+}

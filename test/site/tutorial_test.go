@@ -1,0 +1,86 @@
+package site
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+// TestTutorial types the commands of docs/tutorial.md, with Ansible's default settings. Its log has the output and the
+// times for that page.
+func TestTutorial(t *testing.T) {
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
+		{"a cloud without a cluster", startCloud, nil},
+		{"the inventory", describeSite, nil},
+		{"the playbooks", runFirstPlaybooks, nil},
+		{"the drill", runFirstDrill, []string{"compute-1"}},
+	})
+}
+
+// typeOnDeployer runs commands in a terminal. Their editor writes the site's secrets.
+func (s *site) typeOnDeployer(commands string) string {
+	s.Helper()
+	s.share("typed.sh", commands)
+	s.run(deployer, `cd /root; rm -f typed.*; systemd-run --same-dir --setenv HOME --setenv LC_ALL --setenv NO_COLOR=1 \
+		--setenv 'EDITOR=cp /mnt/secrets.yml' sh -c '/mnt/terminal.py /mnt/typed.sh >typed.log; echo $? >typed.exit'`)
+	began := time.Now()
+	s.awaitWithin(20*time.Minute, "the commands to end", func() error {
+		_, err := s.try(deployer, "test -s /root/typed.exit")
+		return err
+	})
+	out := s.run(deployer, `cat /root/typed.log; exit "$(cat /root/typed.exit)"`)
+	s.Logf("# %s\ntook %v%s", commands, time.Since(began).Round(time.Second), summaryOf(out))
+	return out
+}
+
+func describeSite(s *site) {
+	machines := slices.Concat(controllers, computes)
+	for _, node := range machines {
+		s.must(s.SetBMC(node, lab.BMCUUID, uuidOf(node)))
+	}
+	s.showUUIDs(machines...)
+	s.startBroker()
+	s.makePackages(".")
+	s.runLocally(`cp test/site/testdata/terminal.py "$DIR"`, "DIR="+s.Shared())
+	s.run(deployer, "ln -s /mnt /root/dist")
+	s.typeOnDeployer(s.manual.tutorial.copyExample)
+	s.writeInventory(s.run(deployer, "cat /root/inventory.yml"))
+	s.run(deployer, "cp inventory.yml /root/")
+	s.share("secrets.yml", s.vaultVariables())
+	s.typeOnDeployer(s.manual.tutorial.createVault)
+}
+
+func runFirstPlaybooks(s *site) {
+	listeners, err := s.ConsumeQueues(s.Context(), computes...)
+	s.must(err)
+	defer listeners.Close()
+	page := readFile(s.T, "docs/tutorial.md")
+	for _, command := range []string{s.manual.tutorial.preflight, s.manual.tutorial.install} {
+		out := s.typeOnDeployer(command)
+		_, lines, _ := strings.Cut(summaryOf(out), "[\n")
+		lines, _, found := strings.Cut(lines, "\n    ]")
+		for line := range strings.SplitSeq(lines, "\n") {
+			if !found || !strings.Contains(page, strings.Trim(line, ` ",`)) {
+				s.Errorf("the tutorial does not show the line %q of:\n%s", line, out)
+			}
+		}
+	}
+}
+
+func runFirstDrill(s *site) {
+	const host = "compute-1"
+	s.follow(s.manual.tutorial.plan)
+	s.share("drill.sh", s.manual.tutorial.drill)
+	s.run("ctl1", "systemd-run --unit drill --property StandardOutput=file:/root/drill.log sh -e /mnt/drill.sh")
+	s.must(s.WaitFenced(s.Context(), host))
+	s.awaitInstances()
+	s.awaitService(host)
+	s.Log(s.run("ctl1", "systemctl is-active drill; systemctl kill --signal INT drill; cat /root/drill.log"))
+	s.follow(s.manual.tutorial.report)
+	if h := s.host(host); len(h.Guests) > 0 {
+		s.Errorf("the drill has left instances on the host: %+v", h)
+	}
+}
