@@ -135,7 +135,7 @@ var (
 
 func TestTheDocumentationsSentencesAreShort(t *testing.T) {
 	for page, text := range pages(t) {
-		if page != "README.md" && filepath.Dir(page) != "docs" {
+		if page != "README.md" && !slices.Contains([]string{"docs", "docs/runbooks"}, filepath.Dir(page)) {
 			continue
 		}
 		for _, part := range paragraph.Split(noProse.ReplaceAllString(text, "\n"), -1) {
@@ -189,7 +189,7 @@ func TestTheManualShowsAFailedFencing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := golden.Block(filepath.Join(repository, "docs/operating.md"), "dead-bmc",
+	if err := golden.Block(filepath.Join(repository, "docs/runbooks/NovaEvacHostNotFenced.md"), "dead-bmc",
 		detail.ReplaceAllString(string(text), ""), strings.Clone); err != nil {
 		t.Error(err)
 	}

@@ -1,7 +1,7 @@
 # Alert rules for Prometheus. Every controller exports the same recorded hosts, so the rules take
 # the maximum across controllers. They need the job nova-evac. With several clusters, give the targets
 # of each a label cluster, also those of node_exporter.
-# critical: page an operator, who has to act now. warning: this can wait until the morning.
+# critical: an operator has to act now. warning: this can wait until the morning.
 groups:
   - name: nova-evac
     rules:
@@ -15,7 +15,7 @@ groups:
             unless on (cluster) up{job="nova-evac"}
             unless on (cluster) group(up{job="nova-evac"})
           )
-      # The next three keep their last value meanwhile. A page must not resolve because its reporters have died.
+      # The next three keep their last value meanwhile. An alert must not resolve because its reporters have died.
       - record: host:nova_evac_unfenced_host_instances:last
         expr: |
           max by (cluster, host, node, cause) (nova_evac_unfenced_host_instances)
@@ -36,13 +36,14 @@ groups:
         annotations:
           summary: "no supervisor answers: a host that fails is not evacuated, and not reported"
           description: "Run `crm_mon -1rf` on a controller. Without quorum, start the controllers that are down. If nova-evacuate runs, check its parameter metrics, and the path from Prometheus."
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacNoSupervisor.md
       - alert: NovaEvacNotScraped
         expr: absent(up{job="nova-evac"}) unless on () cluster:nova_evac_unsupervised
         for: 1h
         labels:
           severity: warning
         annotations:
-          summary: "Prometheus has no target in the job nova-evac: nobody is paged if the supervisors die"
+          summary: "Prometheus has no target in the job nova-evac: no alert fires if the supervisors die"
           description: "Add the controllers to a scrape job with that name."
       - alert: NovaEvacHostNotFenced
         expr: max by (cluster, host, node) (host:nova_evac_unfenced_host_instances:last{cause=~"fencing_failed|"}) >= 0
@@ -51,6 +52,7 @@ groups:
         annotations:
           summary: "fencing of {{ $labels.host }} failed: {{ $value }} instances are on it"
           description: "Power it off manually, and verify that it is off. To start the evacuation, then run on a controller: `stonith_admin --confirm={{ $labels.node }}`"
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacHostNotFenced.md
       - alert: NovaEvacHostLost
         expr: max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause!~"fencing_failed|silent|unhealthy|"}) >= 0
         labels:
@@ -58,6 +60,7 @@ groups:
         annotations:
           summary: "{{ $value }} instances of {{ $labels.host }} may be down ({{ $labels.cause }}), and are not being recovered"
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacHostLost.md
       # The next two fire once, however many hosts they concern: a fault of the network or the storage may concern all.
       - alert: NovaEvacHostsSilent
         expr: count by (cluster, cause) (max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause="silent"})) > 0
@@ -66,6 +69,7 @@ groups:
         annotations:
           summary: "hosts that are silent, and keep their power because the network may have failed: {{ $value }}"
           description: "Check the network. Run `nova-evac status` on a controller for the hosts and the next step."
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacHostsSilent.md
       - alert: NovaEvacHealthCheckFails
         expr: count by (cluster, cause) (max by (cluster, host, cause) (host:nova_evac_unfenced_host_instances:last{cause="unhealthy"})) > 0
         labels:
@@ -73,7 +77,8 @@ groups:
         annotations:
           summary: "hosts whose guests may hang, because a health attribute is bad: {{ $value }}"
           description: "Run `nova-evac status` on a controller for the hosts and the next step."
-      # Deployment tools disable fencing for some minutes. For longer work, disarming the whole cloud prevents this page.
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacHealthCheckFails.md
+      # Deployment tools disable fencing for some minutes. For longer work, disarming the whole cloud prevents this alert.
       - alert: NovaEvacFencingOff
         expr: max by (cluster) (host:nova_evac_unprotected:last{cause="fencing_off"}) > 0
         for: 15m
@@ -82,6 +87,7 @@ groups:
         annotations:
           summary: "fencing has been disabled for 15 minutes: a host that fails is not evacuated"
           description: "Wait until `crm_mon -1` shows every node online. Then run on a controller: `nova-evac setup --apply`"
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacFencingOff.md
       # The supervisors have already waited for five minutes.
       - alert: NovaEvacCannotFence
         expr: max by (cluster) (host:nova_evac_unprotected:last{host="*",cause="unfenceable"}) > 0
@@ -90,6 +96,7 @@ groups:
         annotations:
           summary: "the fence devices of all compute hosts fail: a host that fails is not evacuated"
           description: "Run `nova-evac status` on a controller for the agent's error. Check the BMCs' password, and their network."
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacCannotFence.md
       - alert: NovaEvacUnprotected
         expr: |
           max by (cluster, host, cause) (nova_evac_unprotected{cause="no_hook"} or (
@@ -121,8 +128,9 @@ groups:
         annotations:
           summary: "{{ $labels.host }} or its instances need an operator"
           description: "For the next step, run on a controller: `nova-evac status {{ $labels.host }}`"
-      # The next four name single causes. Where one needs an operator, NovaEvacNeedsOperator pages
-      # for it. So they are warnings, and nobody is paged twice.
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacNeedsOperator.md
+      # The next four name single causes. Where one needs an operator, NovaEvacNeedsOperator fires
+      # for it. So they are warnings, and nobody is called twice.
       - alert: NovaEvacHostHeld
         expr: max by (cluster) (nova_evac_hosts{phase="held"}) > 0
         for: 1m
@@ -154,7 +162,7 @@ groups:
         annotations:
           summary: "a record cannot be read, and its host is not evacuated"
           description: "`nova-evac status` shows the record and the parse error."
-      # NovaEvacNeedsOperator pages if an instance is certainly broken, or if none of five or more guests has written.
+      # NovaEvacNeedsOperator fires if an instance is certainly broken, or if none of five or more guests has written.
       - alert: NovaEvacInstancesSuspect
         expr: max by (cluster, host) (nova_evac_host_arrivals{state="suspect"}) > 0
         labels:
@@ -178,6 +186,7 @@ groups:
         annotations:
           summary: "stuck supervisors:{{ range printf `nova_evac_healthy{cluster=%q} == 0` $labels.cluster | query | sortByLabel `instance` }} {{ .Labels.instance }}{{ end }}"
           description: "Pacemaker normally restarts them sooner. For the cause, read the log on such a controller: `/var/log/nova-evac.log` by default."
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacUnhealthy.md
       - alert: NovaEvacLoginRefused
         expr: count by (cluster, job) (nova_evac_degraded == 1)
         for: 5m
@@ -186,7 +195,8 @@ groups:
         annotations:
           summary: "supervisors that cannot evacuate, because Keystone rejects their credentials:{{ range printf `nova_evac_degraded{cluster=%q} == 1` $labels.cluster | query | sortByLabel `instance` }} {{ .Labels.instance }}{{ end }}"
           description: "Run `nova-evac status` on such a controller for the cause. A changed password file is reloaded automatically."
-      # A controller that has lost quorum alone is no reason to page: the others evacuate.
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacLoginRefused.md
+      # A controller that has lost quorum alone needs no critical alert: the others evacuate.
       - alert: NovaEvacNoQuorum
         expr: max by (cluster) (nova_evac_quorum) == 0
         for: 2m
@@ -195,6 +205,7 @@ groups:
         annotations:
           summary: "no supervisor has quorum: a host that fails is not evacuated"
           description: "Start the controllers that are down. To list them, run on a controller: `crm_mon -1`"
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacNoQuorum.md
       - alert: NovaEvacSupervisorGone
         expr: up{job="nova-evac"} == 0 unless on (cluster) cluster:nova_evac_unsupervised
         for: 5m
@@ -234,6 +245,7 @@ groups:
         annotations:
           summary: "a failed host would not be evacuated, or not safely: {{ $labels.check }}"
           description: "Run `nova-evac check` on a controller for the cause and the fix."
+          runbook_url: https://github.com/nova-evac/nova-evac/blob/HEAD/docs/runbooks/NovaEvacWouldFail.md
       # Unlike NovaEvacHostsAtRisk, this also covers Nova's hosts outside the cluster.
       - alert: NovaEvacComputeSilent
         expr: max by (cluster) (nova_evac_check_findings{check="silent",severity="warning"}) > 0

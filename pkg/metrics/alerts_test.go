@@ -3,6 +3,7 @@ package metrics
 import (
 	"fmt"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -141,7 +142,7 @@ func inputOf(all ...samples) (input []object) {
 // rule is an alert rule, or a recording rule.
 type rule struct {
 	Alert, Record, Expr string
-	Annotations         map[string]string
+	Labels, Annotations map[string]string
 }
 
 func allRules(t *testing.T) (rules []rule) {
@@ -164,7 +165,8 @@ func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
 		"NovaEvacLoginRefused": "supervisors that cannot evacuate, because Keystone rejects their credentials: ctl1 ctl2 ctl3",
 	} {
 		r := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })]
-		annotations := object{"summary": summary, "description": r.Annotations["description"]}
+		annotations := maps.Clone(r.Annotations)
+		annotations["summary"] = summary
 		expectations = append(expectations, object{"alertname": alert, "eval_time": "6m", "exp_alerts": []object{
 			{"exp_labels": object{"severity": "critical", "job": "nova-evac"}, "exp_annotations": annotations},
 			{"exp_labels": object{"severity": "critical", "job": "nova-evac", "cluster": "b"}, "exp_annotations": annotations},
@@ -185,6 +187,28 @@ func TestAlertsKeepTheirNames(t *testing.T) {
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
 			t.Errorf("NovaEvac%s is gone", name)
 		}
+	}
+}
+
+func TestEachCriticalAlertHasARunbook(t *testing.T) {
+	const home, repository = "https://github.com/nova-evac/nova-evac/blob/HEAD/", "../../"
+	var want []string
+	for _, r := range allRules(t) {
+		if r.Labels["severity"] != "critical" {
+			continue
+		}
+		path := "docs/runbooks/" + r.Alert + ".md"
+		if got := r.Annotations["runbook_url"]; got != home+path {
+			t.Errorf("%s has the runbook_url %q, want %q", r.Alert, got, home+path)
+		}
+		if !strings.HasPrefix(string(read(t, repository+path)), "# "+r.Alert+"\n") {
+			t.Errorf("%s does not have its alert's name as its title", path)
+		}
+		want = append(want, repository+path)
+	}
+	slices.Sort(want)
+	if got, err := filepath.Glob(repository + "docs/runbooks/*"); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the runbooks are %q (%v), want those of the critical alerts: %q", got, err, want)
 	}
 }
 

@@ -37,7 +37,7 @@ func names(v Vetoes) string {
 func TestTheReferenceHasTheTable(t *testing.T) {
 	const page = "../../docs/automatic-actions.md"
 	answer := map[bool]string{true: "yes", false: "no"}
-	vetoes := [][]string{{"veto", "what it is", "hands-off", "pages"}}
+	vetoes := [][]string{{"veto", "what it is", "hands-off", "critical alert"}}
 	for _, veto := range columns {
 		about, known := inManual[veto]
 		if !known {
