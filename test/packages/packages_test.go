@@ -275,7 +275,11 @@ func links(t *testing.T, dir string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, page := range pages {
+		runbooks, err := filepath.Glob(filepath.Join(root, "usr/share/doc/*/runbooks/*.md"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, page := range append(pages, runbooks...) {
 			text, err := os.ReadFile(page)
 			if err != nil {
 				t.Fatal(err)
@@ -413,6 +417,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/outages.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patching.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patience.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/ports.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/recovery.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/api-access.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/benchmarks.md",
@@ -434,7 +439,20 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/predictions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/reasons.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/storage.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacCannotFence.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacFencingOff.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacHealthCheckFails.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacHostLost.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacHostNotFenced.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacHostsSilent.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacLoginRefused.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacNeedsOperator.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacNoQuorum.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacNoSupervisor.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacUnhealthy.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacWouldFail.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/security.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/tutorial.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/upgrading.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/verification.md",
 		"-rw-r--r-- root root /usr/share/man/man7/ocf_openstack_nova-evacuate.7.gz",

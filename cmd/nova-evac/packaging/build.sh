@@ -19,9 +19,9 @@ PACKAGE_VERSION=$(./version.sh "$VERSION" "$SOURCE_DATE_EPOCH")
 cp $source/CHANGELOG.md "$PAGES/changelog"
 # The pages' links lead to what is installed beside them, and else to the project's home.
 home=https://github.com/nova-evac/nova-evac/blob/HEAD
-mkdir -p "$PAGES/docs/reference"
-for page in $source/docs/*.md $source/docs/reference/*.md; do
-    up=; case $page in */reference/*) up=../;; esac
+mkdir -p "$PAGES/docs/reference" "$PAGES/docs/runbooks"
+for page in "$source"/docs/{,reference/,runbooks/}*.md; do
+    up=; case $page in */reference/*|*/runbooks/*) up=../;; esac
     sed -E "s#\]\($up\.\./crm-examples#](${up}examples#g; s#\]\($up\.\./#]($home/#g; s#\]\(${up}dev/#]($home/docs/dev/#g; s#\]\(([a-z/-]+\.png)#]($home/docs/\1#g" \
         "$page" >"$PAGES/docs/${page#"$source"/docs/}"
 done

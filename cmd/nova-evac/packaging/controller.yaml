@@ -35,6 +35,7 @@ contents:
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac/LICENSE, packager: rpm, file_info: {mode: 0o644}}
   - {src: "${PAGES}/docs/*.md", dst: /usr/share/doc/nova-evac/, expand: true, file_info: {mode: 0o644}}
   - {src: "${PAGES}/docs/reference/*.md", dst: /usr/share/doc/nova-evac/reference/, expand: true, file_info: {mode: 0o644}}
+  - {src: "${PAGES}/docs/runbooks/*.md", dst: /usr/share/doc/nova-evac/runbooks/, expand: true, file_info: {mode: 0o644}}
   - {src: "../../../docs/monitoring/*", dst: /usr/share/doc/nova-evac/monitoring/, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/nova-evac.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/nova-compute-gate.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
