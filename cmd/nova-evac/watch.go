@@ -34,6 +34,7 @@ func watch(ctx context.Context, poll func(context.Context) ([]status.Host, error
 		case ctx.Err() != nil:
 			return errInterrupted
 		case err == nil:
+			hosts = status.WithNewestCounts(last, hosts)
 			last, failures = hosts, 0
 			ended, err := isDone(hosts)
 			render(hosts, nil, ended)
@@ -81,7 +82,7 @@ func newRenderer(out io.Writer, d *display, instances bool, hint string, census 
 	}
 }
 
-// lineRenderer returns a renderer that prints a line whenever a host changes.
+// lineRenderer returns a renderer that prints a line whenever there is news of a host.
 func lineRenderer(out io.Writer) renderer {
 	var last []status.Host
 	return func(hosts []status.Host, pollErr error, _ bool) {

@@ -35,7 +35,7 @@ func (p Pace) Saw(hosts []Host, now time.Time) Pace {
 		key := fencing{h.Host, h.Gen}
 		seen := p.seen[key]
 		if n := len(seen); n > 0 && h.Done < seen[n-1].done {
-			seen = nil // a new owner counts from its own first poll of Nova
+			seen = nil // the samples include instances that are no longer counted
 		}
 		for len(seen) > 1 && now.Sub(seen[1].at) >= paceWindow {
 			seen = seen[1:]
