@@ -137,43 +137,6 @@ func circumstances(h Host, now time.Time) []string {
 	return parts
 }
 
-// Changes returns one line for each host whose status differs between two polls, for append-only output.
-func Changes(before, now []Host) []string {
-	var lines []string
-	for _, h := range now {
-		if was, known := find(before, h.Host); !known || line(was) != line(h) {
-			lines = append(lines, line(h))
-		}
-	}
-	for _, h := range before {
-		if _, there := find(now, h.Host); !there {
-			lines = append(lines, gone(h))
-		}
-	}
-	return lines
-}
-
-// line formats the status of a host on one line.
-func line(h Host) string {
-	text := h.Host + ": " + string(h.Phase)
-	if h.Total > 0 && h.Phase != Unfenced {
-		text += fmt.Sprintf(", %d of %d instances on other hosts", h.Done, h.Total)
-	}
-	if h.Failed > 0 {
-		text += fmt.Sprintf(", %d failed", h.Failed)
-	}
-	if h.Skipped > 0 {
-		text += fmt.Sprintf(", %d remain", h.Skipped)
-	}
-	if h.WaitingFor != "" {
-		text += ". " + record.DisplayText(h.WaitingFor)
-	}
-	if !h.Arrivals.IsZero() {
-		text += " | " + h.Arrivals.String()
-	}
-	return screen.OneLine(text)
-}
-
 // gone explains why a host is no longer listed, and what can be done now.
 func gone(h Host) string {
 	host := screen.OneLine(h.Host)
