@@ -50,6 +50,9 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 			continue
 		}
 		option, _, hasValue := strings.Cut(strings.TrimLeft(rest[0], "-"), "=")
+		if slices.Contains(cli.HelpFlag.Names(), option) && !hasValue {
+			return []string{args[0], args[1], rest[0]} // urfave/cli would take a host's name for a topic of the help
+		}
 		isObsolete := slices.Contains(obsoleteOptions[args[1]], option)
 		length := 1
 		if takesValue[option] && !hasValue {

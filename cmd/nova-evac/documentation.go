@@ -97,6 +97,22 @@ func (p *manPage) item(term, text string) {
 	fmt.Fprintf(p, ".TP\n\\fB%s\\fR\n%s\n", escapeRoff(term), escapeRoff(text))
 }
 
+// example writes a command line that can be pasted: roff neither fills it nor curls its quotes.
+func (p *manPage) example(e example) {
+	p.paragraph(e.purpose + ":")
+	fmt.Fprintf(p, ".RS\n.nf\n%s\n.fi\n.RE\n", strings.ReplaceAll(escapeRoff(e.line), "'", `\(aq`))
+}
+
+func (p *manPage) options(group optionGroup) {
+	if len(group.flags) > 0 {
+		p.paragraph(group.title + ":")
+	}
+	for _, flag := range group.flags {
+		term, text, _ := strings.Cut(flag.String(), "\t")
+		p.item(term, sentence(text))
+	}
+}
+
 // escapeRoff escapes text for roff, which would interpret a line that starts with a dot or an apostrophe as a request.
 func escapeRoff(text string) string {
 	text = strings.NewReplacer(`\`, `\e`, `-`, `\-`).Replace(text)
@@ -142,12 +158,11 @@ func commandPage(app *cli.App) string {
 		if c.Description != "" {
 			p.paragraph(c.Description)
 		}
-		for _, flag := range c.VisibleFlags() {
-			if flag == cli.HelpFlag {
-				continue
-			}
-			term, text, _ := strings.Cut(flag.String(), "\t")
-			p.item(term, sentence(text))
+		for _, e := range examples[c.Name] {
+			p.example(e)
+		}
+		for _, group := range optionGroups(c) {
+			p.options(group)
 		}
 	}
 	p.section("ENVIRONMENT")

@@ -13,6 +13,8 @@ import (
 type parameterFlag struct {
 	*cli.GenericFlag
 	parameter config.Parameter
+	// onlyWithoutSupervisor is true if the command ignores the flag while a supervisor runs.
+	onlyWithoutSupervisor bool
 }
 
 // parameterFlags returns the flags for the parameters that a command accepts: see config.Offered.
@@ -27,8 +29,8 @@ func parameterFlags(groupsOrNames ...string) (flags []cli.Flag) {
 var flagAliases = map[string][]string{"cloud": {"os-cloud"}}
 
 func newFlag(p config.Parameter) *parameterFlag {
-	return &parameterFlag{&cli.GenericFlag{Name: flagName(p), Aliases: flagAliases[p.Name], Usage: p.Short,
-		Value: &flagValue{p.Default, p.Kind == config.YesNo}}, p}
+	return &parameterFlag{parameter: p, GenericFlag: &cli.GenericFlag{Name: flagName(p), Aliases: flagAliases[p.Name],
+		Usage: p.Short, Value: &flagValue{p.Default, p.Kind == config.YesNo}}}
 }
 
 func flagName(p config.Parameter) string { return strings.ReplaceAll(p.Name, "_", "-") }

@@ -148,12 +148,15 @@ func runCLI(ctx context.Context, args []string) int {
 	return exitCode(err)
 }
 
+// servicesGroup is the group of the commands that operators do not run.
+const servicesGroup = "Services and agents (started automatically)"
+
 // commands returns all commands, in the groups of the help text. urfave/cli sorts the groups by name.
 func commands() []*cli.Command {
 	all := []*cli.Command{versionCommand(), documentationCommand()}
 	add := func(group string, commands ...*cli.Command) {
 		for _, command := range commands {
-			command.Category = group
+			command.Category, command.CustomHelpTemplate = group, helpTemplate(command)
 			all = append(all, command)
 		}
 	}
@@ -165,7 +168,7 @@ func commands() []*cli.Command {
 	agent := func(name, usage, arguments string) *cli.Command { // run dispatches these through agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}
-	add("Services and agents (started automatically)", superviseCommand(), gateCommand(), departCommand(),
+	add(servicesGroup, superviseCommand(), gateCommand(), departCommand(),
 		keepParkedCommand(), instanceMonitorCommand(),
 		agent("ocf", "the OCF agent ocf:openstack:nova-evacuate", "ACTION"),
 		agent("gate-agent", "the OCF agent ocf:openstack:nova-evac-gate", "ACTION"),

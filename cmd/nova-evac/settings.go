@@ -100,9 +100,8 @@ func trialNotes(cfg config.Config) []string {
 func evacuationFlags() []cli.Flag {
 	flags := parameterFlags(config.Login, "domain", "records", config.Planning, config.Evacuation, "state_dir")
 	for _, flag := range flags {
-		if f := flag.(*parameterFlag); f.parameter.Group == config.Planning || f.parameter.Group == config.Evacuation {
-			f.Category = "Options that apply only if no supervisor runs in the cluster"
-		}
+		f := flag.(*parameterFlag)
+		f.onlyWithoutSupervisor = f.parameter.Group == config.Planning || f.parameter.Group == config.Evacuation
 	}
 	return flags
 }
