@@ -2,7 +2,7 @@
 # demo.sh [INSTANCES]: a compute host dies, and then the controller that evacuates it. The other controller finishes,
 # and finds the two instances that do not work. The cloud is simulated, and the records are in a file.
 set -u
-cd "$(dirname "$0")/.."
+cd "$(dirname "$0")/.." || exit
 n=${1:-24}
 [ "$n" -ge 3 ] 2>/dev/null || { echo "demo: give at least 3 instances" >&2; exit 2; }
 dir=$(mktemp -d) pids=()
@@ -13,15 +13,18 @@ cleanup() {
 }
 trap cleanup EXIT
 trap 'exit 130' INT TERM
-say() { printf '\n\033[1m%s\033[0m\n' "$*"; }
+bold='' plain=''
+if [ -t 1 ] && [ -z "${NO_COLOR:-}" ] && [ "${TERM:-}" != dumb ]; then bold=$'\033[1m' plain=$'\033[0m'; fi
+say() { echo; printf "$bold%s$plain\n" "$@"; }
+quote() { fold -s -w 98 | sed 's/^ */  /; s/ *$//'; }  # indents nova-evac's output, within 100 columns
 fail() { tail -n 20 "$dir"/*.log >&2; echo "demo: FAILED: $*" >&2; exit 1; }
-gone() { ! kill -0 "$1" 2>/dev/null; }
-wait_for() {  # wait_for WHAT COMMAND...: the timeout is generous, for busy machines
-    local end=$((SECONDS+120)) what=$1; shift
-    until "$@"; do [ $SECONDS -lt $end ] || fail "timed out waiting for $what"; sleep 0.1; done
+patience=300  # seconds for one step: generous, for busy machines
+wait_for() {  # wait_for WHAT COMMAND...
+    local end=$((SECONDS+patience)) what=$1; shift
+    until "$@"; do [ $SECONDS -lt $end ] || fail "timed out waiting for $what"; sleep 0.2; done
 }
 
-say "A simulated cloud: 4 compute hosts, with $n instances on compute-1."
+echo "A simulated cloud has 4 compute hosts. Two controllers, ctl1 and ctl2, run the real nova-evac."
 bin/novasim --listen 127.0.0.1:0 --hosts compute-1,compute-2,compute-3,compute-4 \
     --instances compute-1=1:disk_locked --instances compute-1=1:port_unbound --instances "compute-1=$((n-2))" \
     --rebuild-time 3s --ready-file "$dir/url" >"$dir/novasim.log" 2>&1 & pids+=($!)
@@ -30,7 +33,7 @@ url=$(cat "$dir/url")
 export OS_AUTH_URL=$url/v3 OS_USERNAME=admin OS_PASSWORD=secret OS_PROJECT_NAME=admin \
        OS_USER_DOMAIN_NAME=Default OS_PROJECT_DOMAIN_NAME=Default
 unset OS_CLOUD
-# http METHOD PATH [BODY]: prints the response's body, and fails unless the status is 200. Needs only bash.
+# http METHOD PATH BODY: prints the response's body, and fails unless the status is 200. Needs only bash.
 http() {
     local addr=${url#http://} head status
     exec 3<>"/dev/tcp/${addr%:*}/${addr#*:}" || return 1
@@ -41,7 +44,6 @@ http() {
     case $status in *' 200 '*) ;; *) return 1;; esac
 }
 
-say "Two controllers, ctl1 and ctl2, run nova-evac."
 declare -A supervisor
 for node in ctl1 ctl2; do
     bin/nova-evac supervise --records "$dir/records" --node $node --state-dir "$dir/$node" \
@@ -49,51 +51,64 @@ for node in ctl1 ctl2; do
     wait_for "the supervisor of $node" test -S "$dir/$node/supervisor.sock"
 done
 
-say "compute-1 fails, and its $n instances go down. Pacemaker fences it and notifies nova-evac."
-http POST hosts/compute-1 '{"power":"off"}' >/dev/null
-printf 'action=off\nplug=compute-1\nrecords=%s\nauth_url=%s\nusername=admin\npassword=secret\ntenant_name=admin\n' "$dir/records" "$OS_AUTH_URL" |
-    bin/nova-evac fence || fail "the fence agent failed"
+# Rebuilds on compute-4 do not end before the crash. So the crash interrupts the evacuation, however late it comes.
+http POST hosts/compute-4 '{"hang":true}' >/dev/null || fail "the simulated cloud does not answer"
 
-owner() { sed -n 's/.* owner=\([^ ]*\).*/\1/p' "$dir/records"; }
-claimed() { [ -n "$(owner)" ]; }
+say "1. compute-1 fails with $n instances, and is reported as fenced: nova-evac status --watch"
+http POST hosts/compute-1 '{"power":"off"}' >/dev/null || fail "the simulated cloud does not answer"
+printf '%s\n' action=off plug=compute-1 "records=$dir/records" "auth_url=$OS_AUTH_URL" username=admin password=secret \
+    tenant_name=admin | bin/nova-evac fence >"$dir/fence.log" 2>&1 || fail "the fence agent failed"
+
+claimed() { first=$(sed -n 's/.* owner=\([^ ]*\).*/\1/p' "$dir/records"); [ -n "$first" ]; }
 wait_for "a claim" claimed
-first=$(owner) other=ctl1; [ "$first" = ctl1 ] && other=ctl2
-say "$first evacuates the instances to the other hosts. Live view: nova-evac status --watch"
-bin/nova-evac status --watch --records "$dir/records" --state-dir "$dir/$first" & watch=$!; pids+=($watch); disown
-wait_for "a third of the instances" http GET "wait?evacuated_at_least=$((n/3))&timeout=60s" "" >/dev/null
-kill "$watch"; wait_for "the live view to exit" gone "$watch"
+other=ctl1; [ "$first" = ctl1 ] && other=ctl2
 
-say "A third of them are running again. Now $first crashes in the middle of the evacuation."
-kill -9 "${supervisor[$first]}"
-died=$SECONDS
-taken() { [ "$(owner)" = "$other" ]; }
-wait_for "$other to take over" taken
-say "$other took over from $first after $((SECONDS-died)) s, and resumes the evacuation."
-timeout 300 bin/nova-evac host --records "$dir/records" --state-dir "$dir/$other" compute-1 || fail "the evacuation failed"
-
-check=$(http GET check "") || exit 1
-case $check in *'"breaches":[]'*) ;; *) fail "an invariant was violated: $check";; esac
-case $check in *"\"evacuated\":$n"*) ;; *) fail "not all $n instances were evacuated: $check";; esac
-say "All $n instances are ACTIVE in Nova. Each was evacuated exactly once, with no split brain."
-
-say "ACTIVE does not mean working, so nova-evac checks each instance's ports, volumes and I/O: nova-evac status"
-verified() {
-    bin/nova-evac status --records "$dir/records" --state-dir "$dir/$other" >"$dir/status.log" 2>&1
-    grep -q " $((n-2)) working, 2 need a look" "$dir/status.log"
+# One live view runs through the crash. It asks the first supervisor, and after the crash reads only the records.
+mkfifo "$dir/view"
+bin/nova-evac status --watch --records "$dir/records" --state-dir "$dir/$first" >"$dir/view" & pids+=($!); disown
+exec 4<"$dir/view"
+line='' moved=0
+follow() {  # shows the next line of the live view, without the verification, which step 4 shows
+    local before=${line%% | *}
+    IFS= read -r -t $patience line <&4 || fail "the live view has no news"
+    [ "${line%% | *}" = "$before" ] || quote <<<"${line%% | *}"
+    [[ $line =~ ([0-9]+)\ of\ $n\ instances ]] || return 0
+    [ "${BASH_REMATCH[1]}" -ge "$moved" ] || fail "the live view's count has fallen"
+    moved=${BASH_REMATCH[1]}
 }
-wait_for "the verification" verified
-grep -q 'Suspected: .*vm-1\b' "$dir/status.log" && grep -q 'Broken: .*vm-2\b' "$dir/status.log" ||
-    fail "status does not name the two faulty instances"
-bin/nova-evac status --records "$dir/records" --state-dir "$dir/$other"
-say "Both injected faults were found: vm-1 has a locked disk, and vm-2 an unbound port."
+# Wait for no more than the first batch brings to compute-2 and compute-3.
+until [ "$moved" -ge $((n < 12 ? 1 : 4)) ]; do follow; done
 
-page=$PWD/demo-report.html
-bin/nova-evac report --records "$dir/records" --state-dir "$dir/$other" --output html compute-1 >"$page" ||
-    fail "the report failed"
-bin/nova-evac report --records "$dir/records" --state-dir "$dir/$other" compute-1 | sed '/^$/,$d'
+kill -9 "${supervisor[$first]}"
+say "2. $first crashes in the middle of the evacuation (kill -9). $other takes over by itself." \
+    "   It first lets $first's last requests expire, so that no instance is started twice."
+http POST hosts/compute-4 '{"hang":false}' >/dev/null || fail "the simulated cloud does not answer"
+until [[ $line == 'compute-1: evacuated'* ]]; do follow; done
+
+check=$(http GET check "") || fail "the simulated cloud does not answer"
+[[ $check == *'"breaches":[]'* ]] || fail "an invariant was violated: $check"
+[[ $check == *"\"evacuated\":$n,"* ]] || fail "not all $n instances were evacuated: $check"
+accepted_from() { http GET requests "" | tr '{' '\n' | grep -c "(supervisor $1).*\"code\":200"; }
+by_first=$(accepted_from "$first") by_other=$(accepted_from "$other")
+[ $((by_first + by_other)) = "$n" ] || fail "Nova accepted $by_first and $by_other evacuations of $n instances"
+say "3. Nova's own count: it accepted $by_first evacuations from $first, and $by_other from $other." \
+    "   Each of the $n instances was evacuated exactly once, and none ever ran on two hosts."
+
+say "4. ACTIVE does not mean working: the demo has locked vm-1's disk, and unbound vm-2's port." \
+    "   nova-evac checks each instance's ports, volumes and I/O. From nova-evac status:"
+on_other() { bin/nova-evac "$@" --records "$dir/records" --state-dir "$dir/$other"; }
+verified() {
+    on_other status >"$dir/status.log" 2>&1
+    grep -q " $((n-2)) working, 2 need a look" "$dir/status.log" &&
+        grep -q 'Suspected: vm-1 ' "$dir/status.log" && grep -q 'Broken: vm-2 ' "$dir/status.log"
+}
+wait_for "status to name the two faulty instances" verified
+grep -E '^ +(Evacuated instances|Broken|Suspected):' "$dir/status.log" | quote
+
+on_other report --output html compute-1 >demo-report.html || fail "the report failed"
 say "Try next:"
 cat <<END
-  Open the timeline and its chart in a browser:   $page
-  Break a real Pacemaker cluster, as root:        make lab-up
-  Preview the evacuation of your own hosts:       nova-evac plan, on a controller (docs/installing.md)
+  Open the timeline and its chart in a browser:  demo-report.html
+  Break a real Pacemaker cluster, as root:       make lab-up
+  Preview the evacuation of your own hosts:      nova-evac plan HOST (docs/installing.md)
 END
