@@ -17,9 +17,7 @@ func WithNewestCounts(shown, polled []Host) []Host {
 			continue
 		}
 		hosts[n].Done, hosts[n].Total = was.Done, was.Total
-		// These texts would contradict the newer counts.
-		tellsProgress := h.Reason == record.ReasonInProgress || h.Reason == record.ReasonDelay
-		if tellsProgress && was.Reason == record.ReasonInProgress {
+		if h.hasRoutineStatus() && was.Reason == record.ReasonInProgress { // its text would contradict the counts
 			hosts[n].WaitingFor, hosts[n].Reason = was.WaitingFor, was.Reason
 			hosts[n].Urgency, hosts[n].TimeoutSeconds = was.Urgency, was.TimeoutSeconds
 		}
@@ -35,6 +33,12 @@ func (h Host) continues(was Host) bool {
 }
 
 func (h Host) isUnfinished() bool { return h.inProgress() || h.Phase == Held }
+
+// hasRoutineStatus reports whether the status only says how far the evacuation is, or when it starts.
+func (h Host) hasRoutineStatus() bool {
+	awaitsOtherFailures := h.Reason == record.ReasonStorm && h.proceeds()
+	return h.Reason == record.ReasonInProgress || h.Reason == record.ReasonDelay || awaitsOtherFailures
+}
 
 // isOlder reports whether the polled counts were taken before those that are shown. A record's time does not tell,
 // because a takeover writes the record without counting. Done also falls when a user deletes an evacuated instance, but

@@ -30,7 +30,7 @@ func TestAnOlderCountNeverReplacesANewerOne(t *testing.T) {
 		{"the record lags", unchanged, func(h *Host) { h.Done = 0 }, 6, 24},
 		{"a takeover", unchanged, func(h *Host) { h.Done, h.Owner, h.Updated = 0, "ctl2", now }, 6, 24},
 		{"a record without counts", unchanged, func(h *Host) { h.Counts = record.Counts{} }, 6, 24},
-		{"a hold", unchanged, func(h *Host) { h.Done, h.Phase = 0, Held }, 6, 24},
+		{"a hold", unchanged, func(h *Host) { h.Done, h.Phase, h.Reason = 0, Held, record.ReasonStorm }, 6, 24},
 		{"a problem is not hidden", unchanged, func(h *Host) {
 			h.Done, h.Failed, h.Reason, h.WaitingFor = 5, 1, record.ReasonInstancesFailed, "No capacity."
 		}, 6, 24},
@@ -53,6 +53,7 @@ func TestAnOlderCountNeverReplacesANewerOne(t *testing.T) {
 func TestTheTextOfTheProgressStaysWithItsCount(t *testing.T) {
 	for _, m := range []record.Message{
 		record.NoActionNeeded(record.ReasonInProgress, "18 queued.", ""),
+		record.NoActionNeeded(record.ReasonStorm, "Evacuation starts unless more hosts fail.", ""),
 		record.AsConfigured(record.ReasonDelay, "Evacuation starts in 3s.", ""),
 	} {
 		shown, older := midway(unchanged), midway(func(h *Host) { h.Done = 0 })
