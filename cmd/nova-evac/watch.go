@@ -56,18 +56,19 @@ func watch(ctx context.Context, poll func(context.Context) ([]status.Host, error
 }
 
 // newRenderer returns a renderer that shows a live view on a terminal, and one line per change elsewhere. hint explains
-// what happens when the operator closes the view. census may be nil.
-func newRenderer(out io.Writer, d *display, instances bool, hint string, census func() *status.Census) renderer {
+// what happens when the operator closes the view. viewer may be nil.
+func newRenderer(out io.Writer, d *display, instances bool, hint string, viewer func() status.Viewer) renderer {
 	if d == nil {
 		return lineRenderer(out)
 	}
 	var live status.Live
 	return func(hosts []status.Host, pollErr error, ended bool) {
 		t, _ := terminalOf(out)
-		view := status.Viewer{Terminal: t, Now: time.Now(), Instances: instances}
-		if census != nil {
-			view.Census = census()
+		var view status.Viewer
+		if viewer != nil {
+			view = viewer()
 		}
+		view.Terminal, view.Now, view.Instances = t, time.Now(), instances
 		if pollErr == nil {
 			live.Saw(hosts, view.Now)
 		}

@@ -36,7 +36,7 @@ func (l *Live) Picture(view Viewer) string {
 		parts = append(parts, screen.Heading(Summary(l.hosts, l.pace, view), view.Terminal))
 	case len(l.gone) == 0:
 		const later = " A failed host appears here once the cluster has fenced it."
-		parts = append(parts, screen.Note(view.Census.quietHeadline()+later, view.Terminal))
+		parts = append(parts, screen.Note(Summary(nil, l.pace, view)+later, view.Terminal))
 	}
 	for _, h := range withoutRepetitions(urgentFirst(l.hosts, view.Now)) {
 		parts = append(parts, l.picture(h, view))

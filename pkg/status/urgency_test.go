@@ -126,6 +126,11 @@ func TestTheHeadlineWarnsIfNoSupervisorCanEvacuate(t *testing.T) {
 			for _, view := range []Viewer{{Degraded: true}, {Unsupervised: true}, {Unsupervised: true, NoSupervisor: true}} {
 				view.Now, view.Census = now, census
 				got := Summary(c.hosts, Pace{}, view)
+				var live Live
+				live.Saw(c.hosts, now)
+				if picture := live.Picture(view); !strings.HasPrefix(picture, got) {
+					t.Errorf("%+v: the live view has %s", view, picture)
+				}
 				reassures := strings.Contains(got, "are protected") || strings.Contains(got, "being started")
 				if !strings.HasPrefix(got, c.want) || !strings.Contains(got, "supervisor") || reassures {
 					t.Errorf("%+v: %s", view, got)
