@@ -113,3 +113,18 @@ func TestWithoutAClusterTheHostIsProbedAtItsAddressInNova(t *testing.T) {
 		})
 	})
 }
+
+// The purge of the host's queues and its power-on at a cold start depend on whether an instance has left.
+func TestANewOwnerKeepsTheCountsUntilItHasItsOwn(t *testing.T) {
+	withRecordsFile(t, 40, func(w *world, fails *atomic.Pointer[nova.Error]) {
+		w.fence()
+		w.awaitOnlyRecord("the first instances to move", func(r record.Record) bool { return r.Done > 0 })
+		w.running["ctl1"].stop()
+		before := w.record().Counts
+		fails.Store(&nova.Error{Op: "find the hypervisor", Kind: nova.ErrUnknownOutcome, Code: 503})
+		w.start("ctl2")
+		if r := w.awaitText("find the hypervisor"); r.Counts != before {
+			w.Errorf("the counts were %+v: %s", before, r.Encode())
+		}
+	})
+}
