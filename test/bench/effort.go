@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -13,19 +17,22 @@ import (
 // run is what one evacuation of the host took: the time until all guests were back, and Nova's effort.
 type run struct {
 	took time.Duration
+	// untilBack is how many of the requests Nova had answered by then.
+	untilBack int
 	effort
 }
 
-// compareRuns returns the rows for two runs of the loop and two of nova-evac. The base of each ratio is the cheaper run
-// of the loop, so that the measure's error cannot favour nova-evac.
-func compareRuns(loop, ours [2]run) []result {
+// compareRuns returns the rows for two runs each of the loop, of the engine alone, and of nova-evac with its
+// verification. The base of each ratio is the cheaper run of the loop, so that the measure's error cannot favour
+// nova-evac.
+func compareRuns(loop, engine, ours [2]run) []result {
 	both := func(runs [2]run, format string, of func(run) float64) string {
 		return fmt.Sprintf(format+" and "+format, of(runs[0]), of(runs[1]))
 	}
 	describe := func(runs [2]run) string {
 		return fmt.Sprintf("work %s million; %s requests; %s s of CPU; all back after %s s",
 			both(runs, "%.2f", func(r run) float64 { return float64(r.work) / 1e6 }),
-			both(runs, "%.0f", func(r run) float64 { return float64(r.requests) }),
+			both(runs, "%.0f", func(r run) float64 { return float64(len(r.requests)) }),
 			both(runs, "%.1f", func(r run) float64 { return r.cpu.Seconds() }),
 			both(runs, "%.1f", func(r run) float64 { return r.took.Seconds() }))
 	}
@@ -35,26 +42,47 @@ func compareRuns(loop, ours [2]run) []result {
 	}
 	leastInAPI := min(cheaper.apiWork, dearer.apiWork)
 	percent := func(work int64) float64 { return 100 * float64(work) / float64(cheaper.work) }
-	added := fmt.Sprintf("%s; in nova-api alone %s of the loop's whole work",
-		both(ours, "%.1f%%", func(r run) float64 { return percent(r.work - cheaper.work) }),
-		both(ours, "%.1f%%", func(r run) float64 { return percent(r.apiWork - leastInAPI) }))
+	added := func(runs [2]run) string {
+		return fmt.Sprintf("%s; in nova-api alone %s of the loop's whole work",
+			both(runs, "%.1f%%", func(r run) float64 { return percent(r.work - cheaper.work) }),
+			both(runs, "%.1f%%", func(r run) float64 { return percent(r.apiWork - leastInAPI) }))
+	}
 	return []result{
 		{"nova", "a plain loop of requests, two runs", describe(loop), ""},
 		{"nova", "the difference in work between those runs", fmt.Sprintf("%.1f%%", percent(dearer.work-cheaper.work)), "3%"},
 		{"nova", "nova-evac, two runs", describe(ours), ""},
-		{"nova", "the work that nova-evac adds to the loop's", added, "5%"},
+		{"nova", "the work that nova-evac adds to the loop's", added(ours), "5%"},
+		{"nova", "nova-evac without its verification, two runs", describe(engine), ""},
+		{"nova", "the work that it adds without its verification", added(engine), "5%"},
 	}
+}
+
+var uuid = regexp.MustCompile(`[0-9a-f-]{32,36}`)
+
+// countByKind says how many of the requests have each method and path. It ignores IDs and queries.
+func countByKind(requests []string) string {
+	counts := map[string]int{}
+	for _, request := range requests {
+		kind, _, _ := strings.Cut(request, "?")
+		counts[uuid.ReplaceAllString(kind, "ID")]++
+	}
+	var parts []string
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		parts = append(parts, fmt.Sprintf("%d %s", counts[kind], kind))
+	}
+	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
 // effort is what the real Nova has spent. work is as in lab.Lab.Work, and does not depend on the machine's speed.
 type effort struct {
 	work, apiWork int64 // of all services, and of nova-api alone
 	cpu           time.Duration
-	requests      int
+	requests      []string // as in lab.Lab.Requests
 }
 
 func (e effort) since(before effort) effort {
-	return effort{e.work - before.work, e.apiWork - before.apiWork, e.cpu - before.cpu, e.requests - before.requests}
+	return effort{e.work - before.work, e.apiWork - before.apiWork, e.cpu - before.cpu,
+		e.requests[len(before.requests):]}
 }
 
 // effort returns what Nova has spent so far.

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -42,11 +43,11 @@ type novaBench struct {
 	client *nova.Client
 }
 
-// sender empties the dead host. back is closed when all guests are back.
-type sender func(ctx context.Context, claim record.NovaMarker, back <-chan struct{}) error
+// sender empties the dead host. It returns when it has nothing more to ask of Nova.
+type sender func(ctx context.Context, claim record.NovaMarker) error
 
-// realNova measures how much work nova-evac's polls add to the evacuation of one host on the lab's real Nova. It
-// compares nova-evac with a plain loop of requests, as `nova host-evacuate` sends them.
+// realNova measures how much work nova-evac's polls and its verification add to the evacuation of one host on the lab's
+// real Nova. It compares nova-evac with a plain loop of requests, as `nova host-evacuate` sends them.
 func realNova(ctx context.Context) error {
 	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova, CloudOnly: true, Meter: true, Report: novaReport})
 	if err != nil {
@@ -63,16 +64,18 @@ func realNova(ctx context.Context) error {
 	}
 	// The loop runs first and last, so that its agreement also covers the growth of Nova's database.
 	var runs []run
-	for n, send := range []sender{b.plainLoop, b.novaEvac, b.novaEvac, b.plainLoop} {
+	for n, send := range []sender{b.plainLoop, b.engineAlone, b.novaEvac, b.novaEvac, b.engineAlone, b.plainLoop} {
 		r, err := b.evacuate(ctx, novaServers, send)
 		if err != nil {
 			return fmt.Errorf("run %d: %w", n+1, err)
 		}
 		fmt.Printf("    run %d: all back after %.1f s; %d requests; work %d, in nova-api %d; %.1f s of CPU\n", n+1,
-			r.took.Seconds(), r.requests, r.work, r.apiWork, r.cpu.Seconds())
+			r.took.Seconds(), len(r.requests), r.work, r.apiWork, r.cpu.Seconds())
+		fmt.Printf("      until all were back: %s\n      afterwards: %s\n",
+			countByKind(r.requests[:r.untilBack]), countByKind(r.requests[r.untilBack:]))
 		runs = append(runs, r)
 	}
-	for _, r := range compareRuns([2]run{runs[0], runs[3]}, [2]run{runs[1], runs[2]}) {
+	for _, r := range compareRuns([2]run{runs[0], runs[5]}, [2]run{runs[1], runs[4]}, [2]run{runs[2], runs[3]}) {
 		tell(r.part, r.what, r.measured, r.goal)
 	}
 	return nil
@@ -115,10 +118,10 @@ func (b novaBench) evacuate(ctx context.Context, instances int, send sender) (r 
 		return r, err
 	}
 	began := time.Now()
-	back, sent := make(chan struct{}), make(chan error, 1)
-	go func() { sent <- send(ctx, claim, back) }()
+	sent := make(chan error, 1)
+	go func() { sent <- send(ctx, claim) }()
 	last, err := b.lastStart(ids)
-	close(back)
+	untilBack := len(b.lab.Requests()) - len(before.requests)
 	if err := errors.Join(err, <-sent); err != nil {
 		return r, err
 	}
@@ -130,7 +133,7 @@ func (b novaBench) evacuate(ctx context.Context, instances int, send sender) (r 
 	if err := b.lab.Clear(ctx); err != nil {
 		return r, err
 	}
-	return run{last.Sub(began), after.since(before)}, readmit(ctx, b.lab, b.client)
+	return run{last.Sub(began), untilBack, after.since(before)}, readmit(ctx, b.lab, b.client)
 }
 
 // lastStart waits until the hypervisors have the guests, and returns when the last was started. It asks no API.
@@ -157,15 +160,21 @@ func (b novaBench) lastStart(ids []string) (last time.Time, err error) {
 	return last, err
 }
 
-// novaEvac makes the engine evacuate the host. The verification polls beside it, until all guests are back.
-func (b novaBench) novaEvac(ctx context.Context, claim record.NovaMarker, back <-chan struct{}) error {
+// novaEvac evacuates the host, and verifies all its instances. The verification has to run to its end. It polls only
+// every ten seconds, so at any earlier moment chance decides whether it has probed nearly all instances or none.
+func (b novaBench) novaEvac(ctx context.Context, claim record.NovaMarker) error {
+	var evacuated atomic.Bool
+	verified := make(chan error, 1)
+	go func() { verified <- b.verifyAll(ctx, claim.Since, &evacuated) }()
+	err := b.engineAlone(ctx, claim)
+	evacuated.Store(true)
+	return errors.Join(err, <-verified)
+}
+
+// engineAlone evacuates the host, and verifies nothing.
+func (b novaBench) engineAlone(ctx context.Context, claim record.NovaMarker) error {
 	ctx, cancel := context.WithTimeout(ctx, novaWait)
 	defer cancel()
-	verified := make(chan struct{})
-	go func() {
-		defer close(verified)
-		verifyUntil(ctx, b.client, claim.Since, back)
-	}()
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	failed := 0
@@ -176,26 +185,24 @@ func (b novaBench) novaEvac(ctx context.Context, claim record.NovaMarker, back <
 	if err := e.Run(ctx); err != nil {
 		return fmt.Errorf("%w, %d failed", err, failed)
 	}
-	<-verified
 	return nil
 }
 
-// verifyUntil polls as the first supervisor's verification does.
-func verifyUntil(ctx context.Context, cloud verify.Nova, since time.Time, end <-chan struct{}) {
-	tracker := verify.Tracker{Nova: cloud, Timeout: novaWait, Now: time.Now}
+// verifyAll polls as the first supervisor's verification does, until a poll after the evacuation leaves no result open.
+func (b novaBench) verifyAll(ctx context.Context, since time.Time, evacuated *atomic.Bool) error {
+	tracker := verify.Tracker{Nova: b.client, Timeout: novaWait, Now: time.Now}
 	tracker.Track(verify.Verification{Host: novaHost, Source: novaHost, Since: since})
-	for tick := time.Tick(verify.PollInterval); ; {
-		select {
-		case <-end:
-			return
-		case <-tick:
-			tracker.Poll(ctx, []string{novaHost}, 0)
-		}
-	}
+	tick := time.Tick(verify.PollInterval)
+	return await(0, func() (bool, error) {
+		<-tick
+		allHaveArrived := evacuated.Load()
+		failed := tracker.Poll(ctx, []string{novaHost}, 0)
+		return allHaveArrived && !tracker.Get(novaHost).Open(), failed[novaHost]
+	})
 }
 
 // plainLoop lists the instances, sends one request after the other, and waits for nothing.
-func (b novaBench) plainLoop(ctx context.Context, _ record.NovaMarker, _ <-chan struct{}) error {
+func (b novaBench) plainLoop(ctx context.Context, _ record.NovaMarker) error {
 	servers, err := b.client.Servers(ctx, novaHost)
 	if err != nil {
 		return err

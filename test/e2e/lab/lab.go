@@ -20,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -403,11 +404,21 @@ func (l *Lab) fakeGuests(host string) (map[string]fakeGuest, error) {
 	return all, err
 }
 
-// Requests is how many requests the real nova-api has answered since the lab came up.
-func (l *Lab) Requests() int { return l.countRequests("") }
+// loggedRequest finds the method and the URL of a request in nova-api's log.
+var loggedRequest = regexp.MustCompile(`"([A-Z]+ \S+) HTTP/1.1" status: `)
+
+// Requests returns the requests that the real nova-api has answered since the lab came up, each as "METHOD URL".
+func (l *Lab) Requests() (requests []string) {
+	for _, found := range loggedRequest.FindAllSubmatch(l.apiLog(), -1) {
+		requests = append(requests, string(found[1]))
+	}
+	return requests
+}
 
 // Actions is how many of those requests were actions on a server, such as evacuations. Refused ones count, too.
-func (l *Lab) Actions(server string) int { return l.countRequests("/servers/" + server + "/action") }
+func (l *Lab) Actions(server string) int {
+	return bytes.Count(l.apiLog(), []byte("/servers/"+server+`/action HTTP/1.1" status: `))
+}
 
 // NovaSessions returns the session IDs of the real Nova's services. Each service leads a session, with its workers.
 func (l *Lab) NovaSessions() (ids []int) {
@@ -422,10 +433,10 @@ func (l *Lab) NovaSessions() (ids []int) {
 	return ids
 }
 
-// countRequests counts the requests in nova-api's log whose URL ends in suffix.
-func (l *Lab) countRequests(suffix string) int {
+// apiLog returns the log of the real nova-api.
+func (l *Lab) apiLog() []byte {
 	out, _ := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/log/nova-api.log"))
-	return bytes.Count(out, []byte(suffix+" HTTP/1.1\" status: "))
+	return out
 }
 
 // GuestStartTimes returns when the guests that run on a host of the real Nova were started, by Nova's clock,
