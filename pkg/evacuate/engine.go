@@ -103,7 +103,7 @@ type Engine struct {
 	// CheckQuorum is called before every request that changes something. An error blocks the request.
 	CheckQuorum func() error
 	// Listed is the latest list of services that the owner has requested since it wrote its claim, or zero. If it is
-	// recent, it serves to write that claim to Nova.
+	// recent, it serves to write that claim to Nova. Run then clears it, to free its memory.
 	Listed ServiceList
 	// BeforeFirstPoll, if not nil, is called once after that. It may wait for what Source and OnPoll are to return.
 	BeforeFirstPoll func()
@@ -288,6 +288,7 @@ func (e *Engine) Run(ctx context.Context) error {
 		e.inFlight.Since = e.Now()
 	}
 	e.claimEarly(ctx)
+	e.Listed = ServiceList{}
 	if e.BeforeFirstPoll != nil {
 		e.BeforeFirstPoll()
 	}

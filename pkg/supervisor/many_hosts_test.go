@@ -1,12 +1,19 @@
 package supervisor_test
 
 import (
+	"context"
 	"fmt"
+	"runtime"
+	"slices"
+	"sync"
 	"testing"
 	"time"
+	"weak"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -129,6 +136,45 @@ func TestAllHostsTogetherTakeNoMoreSlotsThanThereAre(t *testing.T) {
 		}
 		if report := w.cloud.Report(); most > 6 || most < 5 || report.Evacuated != 64 || report.MostAccepted != 1 {
 			w.Errorf("%d were under way at once; %+v", most, report)
+		}
+	})
+}
+
+// tracingNova notes when it has returned each list of services, by a weak pointer to the list.
+type tracingNova struct {
+	supervisor.Nova
+	lists *sync.Map
+}
+
+func (n tracingNova) Services(ctx context.Context) ([]nova.Service, error) {
+	services, err := n.Nova.Services(ctx)
+	if len(services) > 0 {
+		services = slices.Clone(services)
+		n.lists.Store(weak.Make(&services[0]), time.Now())
+	}
+	return services, err
+}
+
+func TestAnEvacuationFreesItsFirstListsOfServices(t *testing.T) {
+	simulate(t, 0, func(w *world) {
+		var lists sync.Map
+		w.options = func(o *fakes) { o.Nova = tracingNova{o.Nova, &lists} }
+		w.cloud = novasim.New(novasim.Config{Hosts: []string{"alive-1", "dead-1", "dead-2"}, RebuildTime: time.Hour,
+			Now: time.Now, Instances: []novasim.Batch{{Host: "dead-1", Count: 1}, {Host: "dead-2", Count: 1}}})
+		w.start("ctl1")
+		w.killHosts([]string{"dead-1"})
+		time.Sleep(time.Minute)
+		second := time.Now()
+		w.killHosts([]string{"dead-2"}) // the supervisor itself keeps the guard's latest result
+		time.Sleep(time.Minute)
+		if owners := w.owners(); owners["ctl1"] != 2 {
+			w.Fatalf("the owners are %v", owners)
+		}
+		runtime.GC()
+		for list, at := range lists.Range {
+			if at.(time.Time).Before(second) && list.(weak.Pointer[nova.Service]).Value() != nil {
+				w.Errorf("the list of %v is still in memory", at)
+			}
 		}
 	})
 }
