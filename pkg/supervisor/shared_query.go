@@ -92,7 +92,8 @@ func (n sharedNova) Services(ctx context.Context) ([]nova.Service, error) {
 // series of moments, so that many polls share one request. Every caller still gets a list that was begun after its call.
 type groupedNova struct {
 	Nova
-	// first, if not nil, serves the first list, which reads the claim back.
+	// first, if not nil, serves the first list, which reads the claim back. With many claims, that list is shared too,
+	// because each host would hold a list of all hosts. It still waits for none of those moments.
 	first Nova
 	// spacing returns the time between those moments. With zero, nothing waits.
 	spacing func() time.Duration
@@ -100,11 +101,12 @@ type groupedNova struct {
 }
 
 func (n *groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
-	if first := n.first; first != nil {
-		n.first = nil
+	first, spacing := n.first, n.spacing()
+	n.first = nil
+	switch {
+	case first != nil && spacing == 0:
 		return first.Services(ctx)
-	}
-	if spacing := n.spacing(); spacing > 0 {
+	case first == nil && spacing > 0:
 		loop.Sleep(ctx, spacing-time.Duration(n.now().UnixNano())%spacing)
 	}
 	return n.Nova.Services(ctx)

@@ -45,6 +45,25 @@ func TestGroupedPollsShareListsThatFollowTheirCalls(t *testing.T) {
 	}
 }
 
+// emptyNova lists no service.
+type emptyNova struct{ Nova }
+
+func (emptyNova) Services(context.Context) ([]nova.Service, error) { return nil, nil }
+
+func TestOnlyManyClaimsShareTheirFirstLists(t *testing.T) {
+	for spacing, wantShared := range map[time.Duration]bool{0: false, 2 * time.Second: true} {
+		synctest.Test(t, func(t *testing.T) {
+			cloud := &groupedNova{Nova: stampingNova{}, first: emptyNova{}, now: time.Now,
+				spacing: func() time.Duration { return spacing }}
+			called := time.Now()
+			services, _ := cloud.Services(t.Context())
+			if isShared := services != nil; isShared != wantShared || time.Since(called) > 0 {
+				t.Errorf("spacing %v: shared is %v, after %v", spacing, isShared, time.Since(called))
+			}
+		})
+	}
+}
+
 func TestOnlyManyClaimsSlowPollsAndWritesDown(t *testing.T) {
 	for _, c := range []struct {
 		claims  int
