@@ -30,7 +30,7 @@ import (
 // memoryLimit is the soft limit of the Go runtime. A supervisor shares its controller with other services:
 // together with the program's file, it should stay within 100 MB. The limit has to leave room above what 200 concurrent
 // evacuations need, or the garbage collector runs almost continuously. `make bench PARTS=engine` shows both effects.
-const memoryLimit = 76 << 20
+const memoryLimit = 64 << 20
 
 // Daemon describes the supervisor process of one node.
 type Daemon struct {
