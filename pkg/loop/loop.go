@@ -1,5 +1,5 @@
-// Package loop has the building blocks of the supervisor's loops: waiting, waking up, taking turns, querying in the
-// background, and logging repeated failures once.
+// Package loop has the building blocks of the supervisor's loops: waiting, waking up, taking turns, and logging
+// repeated failures once.
 package loop
 
 import (

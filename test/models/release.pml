@@ -10,7 +10,7 @@
  *   double_rebuild  a host has the instance's rebuild while another one is requested
  *
  * Not harm: a host reads an old rebuild while the instance has no task. Nova puts the instance in error, and
- * pkg/supervisor/replayed.go resets it. results.txt explains the options.
+ * a supervisor resets it. results.txt explains the options.
  */
 
 #define HOSTS 3
