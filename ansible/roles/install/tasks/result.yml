@@ -17,9 +17,17 @@
       failed_when: not ansible_check_mode
       when: nova_evac_found.errors | length > 0
 
+    - name: Ask how many hosts are protected
+      ansible.builtin.command: /usr/sbin/nova-evac status
+      register: nova_evac_status
+      failed_when: false
+      changed_when: false
+      check_mode: false
+      delegate_to: "{{ nova_evac_leader }}"
+
     - name: Note the summary
       ansible.builtin.set_fact:
-        nova_evac_headline: "{{ (nova_evac_protection.stdout_lines | default([]))[:1] }}"
+        nova_evac_headline: "{{ nova_evac_status.stdout_lines[:1] }}"
         nova_evac_warnings: >-
           {{ nova_evac_warnings + nova_evac_found.warnings
              + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared') | list

@@ -6,7 +6,6 @@
       {{ ['/usr/sbin/nova-evac', 'status', '--wait-protected=' ~ nova_evac_timeout ~ 's']
          + nova_evac_broken_bmcs | map('regex_replace', '^', '--allow-unfenceable=') | list
          + (nova_evac_computes | map(attribute='node') | list if ansible_limit is defined else []) }}
-  register: nova_evac_protection
   changed_when: false
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
