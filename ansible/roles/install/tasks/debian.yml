@@ -34,7 +34,8 @@
   ansible.builtin.include_tasks: key.yml
   vars: {nova_evac_key: /etc/pacemaker/authkey, nova_evac_key_group: haclient, nova_evac_key_mode: "0640"}
 
-- name: Install the cluster software that is missing
+# ansible-lint cannot load the collection's filters in vars.
+- name: Install the cluster software that is missing  # noqa: jinja[invalid]
   ansible.builtin.apt:
     name: "{{ nova_evac_missing }}"
     update_cache: "{{ not ansible_check_mode }}"

@@ -1,6 +1,6 @@
 ---
 # Installs nova_evac_package, together with the machine's other packages. The module apt takes one file at a time.
-- name: Install the packages of nova_evac_dist
+- name: Install the packages of nova_evac_dist  # noqa: jinja[invalid]
   vars:
     nova_evac_files: >-
       {{ [nova_evac_package] | nova_evac.ha.with_installed(nova_evac_debs)
