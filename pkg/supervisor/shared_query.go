@@ -101,12 +101,13 @@ type groupedNova struct {
 }
 
 func (n *groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
-	first, spacing := n.first, n.spacing()
-	n.first = nil
-	switch {
-	case first != nil && spacing == 0:
-		return first.Services(ctx)
-	case first == nil && spacing > 0:
+	spacing := n.spacing()
+	if first := n.first; first != nil {
+		n.first = nil
+		if spacing == 0 {
+			return first.Services(ctx)
+		}
+	} else if spacing > 0 {
 		loop.Sleep(ctx, spacing-time.Duration(n.now().UnixNano())%spacing)
 	}
 	return n.Nova.Services(ctx)
