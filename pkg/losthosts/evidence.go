@@ -108,8 +108,6 @@ func (h host) judgeSilent() condition {
 		return notBack
 	case on && (!h.mayHaveRebooted() || h.count.provesNoneDown()):
 		return computeDown
-	case on && h.gateWaits:
-		return awaitsBootRecord
 	case on:
 		return computeDownAfterBoot
 	case h.count.provesNoneDown() && len(h.guests.off) == 0:

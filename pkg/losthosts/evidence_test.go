@@ -123,45 +123,6 @@ func TestASilentComputePagesUnlessARebootIsRuledOut(t *testing.T) {
 	}
 }
 
-// After a blackout, a member is online, and its last heartbeat is an hour old.
-func TestNovasFirstAnswerRenewsTheGracePeriodOnce(t *testing.T) {
-	const outage = 3 * time.Minute
-	late := func(passed time.Duration) bool { return passed >= outage }
-	flapping := func(passed time.Duration) bool { return late(passed) && passed%time.Minute != 30*time.Second }
-	for name, c := range map[string]struct {
-		answers    func(passed time.Duration) bool
-		memory     Memory
-		offline    bool
-		pagesAfter time.Duration
-		want       condition
-	}{
-		"Nova is late":           {answers: late, pagesAfter: outage + gracePeriod, want: computeDownAfterBoot},
-		"and keeps failing":      {answers: flapping, pagesAfter: outage + gracePeriod, want: computeDownAfterBoot},
-		"a gate waits":           {answers: late, memory: Memory{gateWaits: true}, pagesAfter: outage + gracePeriod, want: awaitsBootRecord},
-		"it has paged already":   {answers: late, memory: Memory{gateWaits: true, absence: absence{left: true}}, pagesAfter: gracePeriod, want: awaitsBootRecord},
-		"the machine is off":     {answers: late, offline: true, pagesAfter: gracePeriod, want: shutDown},
-		"Nova has never stopped": {answers: func(time.Duration) bool { return true }, want: computeDownAfterBoot},
-	} {
-		t.Run(name, func(t *testing.T) {
-			r := newRack()
-			began := r.Now
-			r.Memory["c1"], r.View.Nodes["c1"] = &c.memory, cluster.Node{Online: !c.offline}
-			r.services[0].Up, r.services[0].Updated = false, began.Add(-time.Hour)
-			for passed := time.Duration(0); passed <= outage+gracePeriod; passed += urgentInterval {
-				r.Now, r.Cloud, r.NovaErr = began.Add(passed), hostname.NewDirectory(r.services, "", history.Clock{}), nil
-				if !c.answers(passed) {
-					r.Cloud, r.NovaErr = hostname.NewDirectory(nil, "", history.Clock{}), errors.New("refused")
-				}
-				r.hosts()[0].noteAbsence()
-				got := Classify(r.Facts).conditions["c1"]
-				if got.pages() != (passed >= c.pagesAfter) || got.pages() && got != c.want {
-					t.Fatalf("after %v: condition %d, pages: %t", passed, got, got.pages())
-				}
-			}
-		})
-	}
-}
-
 func TestAStartingClusterHasLostNoHost(t *testing.T) {
 	for want, self := range map[string]cluster.Node{"The cluster is starting": {Unclean: true}, "The cluster has lost": {Online: true}} {
 		r := newRack()

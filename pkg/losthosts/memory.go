@@ -58,10 +58,7 @@ type Memory struct {
 	// wasDisarmed is true if the last poll found the host disarmed.
 	wasDisarmed bool
 	// graceRenewedAt is the first poll after its last window, if the machine was on by then, or after its last silence.
-	// See also noteFirstAnswer.
 	graceRenewedAt time.Time
-	// novaHasFailed and novaHasAnswered are true if Nova has done so at any poll.
-	novaHasFailed, novaHasAnswered bool
 	// boot is the value of cluster.BootAttribute. gateWaits is true if no supervisor has answered it.
 	boot      string
 	gateWaits bool
@@ -204,7 +201,6 @@ func (h host) noteAbsence() {
 		h.graceRenewedAt = h.now
 	}
 	h.wasDisarmed = h.disarmed
-	h.noteFirstAnswer()
 	switch {
 	case h.isRecovering(): // the record stands for the absence
 		h.absence = absence{left: h.hasLeftDespiteRecord()}
@@ -232,18 +228,6 @@ func (h host) noteAbsence() {
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
 	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
 	h.wasOverdue = !h.disarmed && !h.isStarting() && (h.wasOverdue || h.seemsAway() && h.isGraceOver())
-}
-
-// noteFirstAnswer renews the grace period if Nova has started after the monitor, as after a blackout: no nova-compute
-// could send a heartbeat until now. That happens once, so that a Nova that keeps failing cannot postpone an alert, and
-// it interrupts no page.
-func (h host) noteFirstAnswer() {
-	wasAwaited := h.novaHasFailed && !h.novaHasAnswered
-	if wasAwaited && h.isDownInNova() && !h.wasOverdue {
-		h.graceRenewedAt = h.now
-	}
-	h.novaHasFailed = h.novaHasFailed || !h.novaAnswered
-	h.novaHasAnswered = h.novaHasAnswered || h.novaAnswered
 }
 
 func (h host) isDownInNova() bool { return h.novaKnows() && !h.isUp() }
