@@ -166,7 +166,7 @@ func (h Host) WithStatus(s record.Status) Host {
 }
 
 // WithMembership shows a host as on that is recorded as off, and is a full member that has joined the cluster. The record
-// may learn that only from its nova-compute. The urgency stays, since the host has yet to return to service. Pacemaker
+// lags while a power-on is being tried. The urgency stays, since the host has yet to return to service. Pacemaker
 // shows even a dead remote node as online while it tries to connect.
 func (h Host) WithMembership(view cluster.View) Host {
 	node := view.Nodes[cmp.Or(h.Node, h.Host)]

@@ -40,10 +40,23 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 	}
 	for _, r := range off {
 		outcome := results[r.NodeName()]
+		if w.s.hasRejoined(ctx, r.NodeName()) {
+			outcome = cluster.Reachable
+		}
 		w.s.observeFenced(r.Record, outcome)
 		errs = append(errs, w.connection(ctx, r, outcome, slices.Contains(banned, r.NodeName())))
 	}
 	return errors.Join(errs...)
+}
+
+// hasRejoined reports whether a fenced node is a full member that is in the cluster again. Nothing else may show that
+// an operator has powered it on: it has no address to probe, and its gate holds nova-compute back.
+func (s *Supervisor) hasRejoined(ctx context.Context, node string) bool {
+	if !s.isMember(node) || !s.cluster.last().Nodes[node].Live() {
+		return false
+	}
+	view, err := s.viewNow(ctx) // the last one may be from before the fencing
+	return err == nil && view.Nodes[node].Live()
 }
 
 // unban lets the cluster connect to nodes. It skips any node that may be fenced again, which would break the

@@ -1,6 +1,7 @@
 package supervisor_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -50,5 +51,26 @@ func TestMemberIsReleasedAlthoughItsGateDoesNotReport(t *testing.T) {
 		if r := w.record(); r.HoldsGate() {
 			w.Errorf("%s", r.Encode())
 		}
+	})
+}
+
+// No hook reports a power-on by the button, and a closed gate keeps nova-compute from showing it.
+func TestMemberWithADeadBMCReturnsAfterAManualPowerOn(t *testing.T) {
+	simulateMember(t, func(w *world, h *fakePower) {
+		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
+		w.start("ctl1")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitReason(record.ReasonPowerOn)
+
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Online: true, Unclean: true} })
+		time.Sleep(5 * time.Minute)
+		if r := w.record(); r.Power != record.PowerOff {
+			w.Fatalf("an unclean member counts as on: %s", r.Encode())
+		}
+
+		w.bootBehindGate("compute-1")
+		w.joinAsMember()
+		w.awaitReturn()
+		w.requireNoViolations()
 	})
 }

@@ -1,6 +1,7 @@
 package site
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -47,6 +48,7 @@ func runHyperconverged(booted *site, prepare step) {
 		{"patch", patchMember, nil},
 		{"power cut", func(s *site) { s.recoverFromPowerCut("ctl2") }, []string{"ctl2"}},
 		{"a late member is powered on without Nova", lateMemberIsPoweredOn, []string{lateMember}},
+		{"a member returns without its BMC", memberReturnsWithoutBMC, []string{"ctl2"}},
 		{"uninstall", func(s *site) {
 			s.playbook("uninstall")
 			s.expectNothingInstalled()
@@ -82,6 +84,31 @@ func patchMember(s *site) {
 	s.must(s.allRun())
 	s.expectRebooted(boots, host)
 	s.run(host, "test $(wc -l </root/checks) = 2")
+}
+
+// memberReturnsWithoutBMC follows status: it confirms that the machine is off, and later presses its power button.
+func memberReturnsWithoutBMC(s *site) {
+	const host = "ctl2"
+	s.recoverFrom(host, func() {
+		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
+		s.switchPower("off", host)
+		s.awaitAdvice("stonith_admin --confirm=" + host)
+		s.run("ctl1", "stonith_admin --confirm="+host)
+		s.awaitAdvice("power it on manually")
+		s.switchPower("on", host)
+	})
+	s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0))
+}
+
+func (s *site) awaitAdvice(advice string) {
+	s.Helper()
+	s.awaitWithin(6*time.Minute, "status to advise "+advice, func() error {
+		said, _ := s.try("ctl1", "sleep 2; nova-evac status") // its exit code is no failure here
+		if !strings.Contains(strings.Join(strings.Fields(said), " "), advice) {
+			return errors.New(said)
+		}
+		return nil
+	})
 }
 
 func (s *site) recoverFromPowerCut(host string) {
