@@ -89,6 +89,8 @@ func patchMember(s *site) {
 // memberReturnsWithoutBMC follows status: it confirms that the machine is off, and later presses its power button.
 func memberReturnsWithoutBMC(s *site) {
 	const host = "ctl2"
+	// A confirmation counts only with a failed probe, and only Nova has a member's address.
+	s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Address: s.Network() + ".12"}))
 	s.recoverFrom(host, func() {
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
 		s.switchPower("off", host)
