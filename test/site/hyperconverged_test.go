@@ -98,8 +98,10 @@ func memberReturnsWithoutBMC(s *site) {
 		s.run("ctl1", "stonith_admin --confirm="+host)
 		s.awaitAdvice("power it on manually")
 		s.switchPower("on", host)
+		s.awaitBoot(host)
+		s.awaitHost(host, "to be in service", inService)
+		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0)) // until then, status lists it as unprotected
 	})
-	s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0))
 }
 
 func (s *site) awaitAdvice(advice string) {
