@@ -40,6 +40,7 @@ func runHyperconverged(booted *site, prepare step) {
 	runStepsAt(booted, []step{
 		prepare,
 		{"install", func(s *site) {
+			s.registerAddresses()
 			s.playbook("install")
 			s.expectRecommended()
 			s.expectMonitorsOn()
@@ -54,6 +55,13 @@ func runHyperconverged(booted *site, prepare step) {
 			s.expectNothingInstalled()
 		}, nil},
 	})
+}
+
+// registerAddresses gives Nova the controllers' addresses, as a real nova-compute does. A supervisor reads them once.
+func (s *site) registerAddresses() {
+	for n, host := range controllers {
+		s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Address: fmt.Sprint(s.Network(), ".", 11+n)}))
+	}
 }
 
 // installCollectionForMixedSite puts the controllers that compute in both groups.
@@ -89,8 +97,6 @@ func patchMember(s *site) {
 // memberReturnsWithoutBMC follows status: it confirms that the machine is off, and later presses its power button.
 func memberReturnsWithoutBMC(s *site) {
 	const host = "ctl2"
-	// A confirmation counts only with a failed probe, and only Nova has a member's address.
-	s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Address: s.Network() + ".12"}))
 	s.recoverFrom(host, func() {
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
 		s.switchPower("off", host)
