@@ -85,7 +85,8 @@ func addUnconfinedAddress(s *site) {
 	s.awaitIdle(computes...)
 	const constraints = "cibadmin --query --scope constraints"
 	before := s.run("ctl1", constraints)
-	findings := summaryOf(s.playbook("install"))
+	s.expectFailure("install", "dashboard may run on compute hosts") // on a spared host, it would run twice
+	findings := summaryOf(s.playbook("install --extra-vars nova_evac_spare_silent_hosts=false"))
 	for id, want := range map[string]bool{"dashboard": true, "proxy-clone": true, "api-address": false, "gateway": false} {
 		if strings.Contains(findings, "WARNING: resources "+id) != want {
 			s.Errorf("check names %s: %v\n%s", id, !want, findings)
