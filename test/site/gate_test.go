@@ -19,6 +19,8 @@ func installGate(s *site) {
 		systemctl show --property ExecStartPre nova-compute | grep 'nova-evac gate'
 		systemd-analyze verify --man=no nova-compute.service
 		systemctl is-active nova-compute`)
+	// A power cut in the middle of this message is a known problem, until the supervisors have read the announcement.
+	s.runOnAll(computes, "systemctl start nova-evac-announce-gate.service")
 }
 
 // earlyBoot powers a fenced host on while its instances are still being rebuilt. In the boot before, its gate was open.
