@@ -235,6 +235,16 @@ func TestMemberIsMarkedAsAway(t *testing.T) {
 	})
 }
 
+func TestMemberThatAwaitsItsFencingIsNotAway(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.keep()
+		f.set(func() { f.view.Nodes[member] = cluster.Node{Unclean: true} })
+		f.expectWrites(time.Hour)
+		f.set(func() { f.view.Nodes[member] = cluster.Node{} }) // an operator confirms that it is off
+		f.expectWrites(timing.GoneTime - time.Second)
+	})
+}
+
 func TestIdleKeeperIsCheap(t *testing.T) {
 	simulate(t, func(f *fake) {
 		f.keep()

@@ -103,7 +103,9 @@ func (n node) noteState() {
 	case n.hasFailed():
 		n.intactAt = time.Time{}
 	}
-	switch out := n.connection.IsParked() || !n.state.Remote && !n.state.Online && !n.intactAt.IsZero(); {
+	// An unclean member has failed, however long its fencing takes. With the mark it would count as shut down.
+	isOfflineMember := !n.state.Remote && !n.state.Online && !n.state.Unclean
+	switch out := n.connection.IsParked() || isOfflineMember && !n.intactAt.IsZero(); {
 	case !out:
 		n.outSince = time.Time{}
 	case n.outSince.IsZero():

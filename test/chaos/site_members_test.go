@@ -3,11 +3,14 @@ package chaos
 import (
 	"testing"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
+
+func gatedMember(s *site) { s.gated, s.packaged, s.computes[0].member = true, true, true }
 
 // A full member cannot be probed, no hook reports a power-on by the button, and its gate holds nova-compute back.
 func TestMemberReturnsWithoutItsBMC(t *testing.T) {
-	gatedMember := func(s *site) { s.gated, s.packaged, s.computes[0].member = true, true, true }
 	failure := func(s *site) {
 		h := s.computes[0]
 		s.locked(func() { s.setPower(h, false, 0); h.cut.bmc = true })
@@ -21,6 +24,22 @@ func TestMemberReturnsWithoutItsBMC(t *testing.T) {
 		time.Sleep(quietTime)
 		if r := s.recordOfHost(h.name); r.Gen > 0 || len(s.downInstances()) > 0 {
 			s.violate("%d guests are down, and the record is %s", len(s.downInstances()), r.Encode())
+		}
+	}
+	if violations := runDay(t, failure, gatedMember); violations != "" {
+		t.Error(violations)
+	}
+}
+
+// A host that counts as shut down stays off, and so do its instances with local disks.
+func TestMemberThatIsFencedLateHasStillCrashed(t *testing.T) {
+	failure := func(s *site) {
+		h := s.computes[0]
+		s.locked(func() { s.setPower(h, false, 0); h.cut.bmc = true })
+		time.Sleep(timing.GoneTime + namingTime)
+		s.fenceFor(h.name, false)
+		if r := s.recordOfHost(h.name); r.Gen != 1 || !r.HasCause() || r.ShutDown {
+			s.violate("the record is %s", r.Encode())
 		}
 	}
 	if violations := runDay(t, failure, gatedMember); violations != "" {

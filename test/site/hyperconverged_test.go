@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -100,7 +101,9 @@ func memberReturnsWithoutBMC(s *site) {
 	s.recoverFrom(host, func() {
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
 		s.switchPower("off", host)
+		operatorArrives := time.After(timing.GoneTime + 30*time.Second) // a host that had left would be marked as away
 		s.awaitAdvice("stonith_admin --confirm=" + host)
+		<-operatorArrives
 		s.run("ctl1", "stonith_admin --confirm="+host)
 		s.awaitAdvice("power it on manually")
 		s.switchPower("on", host)
