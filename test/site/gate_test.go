@@ -19,8 +19,10 @@ func installGate(s *site) {
 		systemctl show --property ExecStartPre nova-compute | grep 'nova-evac gate'
 		systemd-analyze verify --man=no nova-compute.service
 		systemctl is-active nova-compute`)
-	// A power cut in the middle of this message is a known problem, until the supervisors have read the announcement.
+	// A power cut right after this message hangs Pacemaker 3.0.0's controller. That is a known problem until the
+	// supervisors have read the announcement, which they do at their start, and then every five minutes.
 	s.runOnAll(computes, "systemctl start nova-evac-announce-gate.service")
+	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone; nova-evac status --wait-protected 5m")
 }
 
 // earlyBoot powers a fenced host on while its instances are still being rebuilt. In the boot before, its gate was open.
