@@ -165,16 +165,19 @@ func (h Host) WithStatus(s record.Status) Host {
 	return h
 }
 
-// WithMembership shows a host as on that is recorded as off, and is a full member that has joined the cluster. The record
-// lags while a power-on is being tried. The urgency stays, since the host has yet to return to service. Pacemaker
-// shows even a dead remote node as online while it tries to connect.
+// WithMembership shows a full member that has joined the cluster as on, and does not ask for its power-on. The record's
+// power state and its advice each lag while a power-on is being tried. The urgency stays, since the host has yet to
+// return to service. Pacemaker shows even a dead remote node as online while it tries to connect.
 func (h Host) WithMembership(view cluster.View) Host {
 	node := view.Nodes[cmp.Or(h.Node, h.Host)]
-	if h.Power != "off" || node.Remote || !node.Live() {
+	if node.Remote || !node.Live() {
 		return h
 	}
-	h.Power = "on"
-	if h.Reason == record.ReasonPowerOn { // its text asks for a power-on
+	if h.Power == "off" {
+		h.Power = "on"
+	}
+	// The text of this reason asks for a power-on, except after a reboot, where it says that guests are down.
+	if h.Reason == record.ReasonPowerOn && h.Cause != Rebooted {
 		h.WaitingFor = h.Host + " is online in the cluster again. If it does not return to service within five minutes, " +
 			"check its nova-compute and its fence device, then run: nova-evac admit " + h.Host
 	}
