@@ -443,28 +443,35 @@ func TestASubscriberIsToldOfEveryChange(t *testing.T) {
 			defer close(ended)
 			store.Subscribe(ctx, onlyChanges(changes))
 		}()
+		// A change before the subscription has begun goes unseen, so write until one is seen.
+		for n, subscribed := 0, false; !subscribed; n++ {
+			if _, err := store.Create(ctx, record.NewlyFenced(fmt.Sprint("early-", n), "", record.Stamp{At: t0})); err != nil {
+				t.Fatal(err)
+			}
+			select {
+			case <-changes:
+				subscribed = true
+			case <-time.After(time.Second):
+				if n == 60 {
+					t.Fatal("nothing came in a minute")
+				}
+			}
+		}
 		var s Stored
-		for name, change := range map[string]func() error{
-			"created": func() (err error) {
+		for n, change := range []func() error{
+			func() (err error) {
 				s, err = store.Create(ctx, record.NewlyFenced("h", "", record.Stamp{At: t0}))
 				return err
 			},
-			"replaced": func() (err error) { s, err = store.Replace(ctx, s, s.Claimed("ctl1", false, t0)); return err },
+			func() (err error) { s, err = store.Replace(ctx, s, s.Claimed("ctl1", false, t0)); return err },
+			func() error { return store.Delete(ctx, s) },
 		} {
-			if name == "replaced" && s.Host == "" {
-				continue
-			}
 			told(t, changes, func() {
 				if err := change(); err != nil {
-					t.Errorf("%s: %v", name, err)
+					t.Errorf("change %d: %v", n, err)
 				}
 			})
 		}
-		told(t, changes, func() {
-			if err := store.Delete(ctx, s); err != nil {
-				t.Error(err)
-			}
-		})
 		cancel()
 		<-ended
 	})
