@@ -116,7 +116,7 @@ func memberReturnsWithoutBMC(s *site) {
 func (s *site) awaitAdvice(advice string) {
 	s.Helper()
 	s.awaitWithin(6*time.Minute, "status to advise "+advice, func() error {
-		said, _ := s.try("ctl1", "sleep 2; nova-evac status") // its exit code is no failure here
+		said, _ := s.try("ctl1", "nova-evac status") // its exit code is no failure here
 		if !strings.Contains(strings.Join(strings.Fields(said), " "), advice) {
 			return errors.New(said)
 		}
