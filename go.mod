@@ -2,6 +2,8 @@ module github.com/nova-evac/nova-evac
 
 go 1.26.8
 
+toolchain go1.26.12
+
 require (
 	github.com/coreos/go-systemd/v22 v22.8.0
 	github.com/digitalocean/go-libvirt v0.0.0-20261013170128-efbbdf578ac8
