@@ -127,7 +127,7 @@ func TestLostWithoutRecord(t *testing.T) {
 		c.mustRun("crm", "resource", "stop", "nova-evacuate-clone")
 		c.must(lab.Wait(c.Context(), time.Minute, "all supervisors to stop", func(context.Context) error {
 			out, err := c.execOnAnyController("nova-evac", "status")
-			if err == nil && !strings.Contains(out, "No supervisor runs in the cluster") {
+			if err == nil && !strings.Contains(out, "No supervisor runs, so") {
 				err = errors.New(out)
 			}
 			return err
