@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -39,7 +40,9 @@ type site struct {
 	// novaErr fails the queries about instances, and startErr the starts.
 	novaErr, startErr error
 	requests, starts  atomic.Int32
-	crashes           []Crash
+	// crashesMu guards crashes during a round, which handles its hosts concurrently.
+	crashesMu sync.Mutex
+	crashes   []Crash
 }
 
 // onSite runs a test with a watcher that has had its first round.
@@ -93,7 +96,13 @@ func (s *site) Hosts() (states []losthosts.HostState) {
 func (s *site) MayRestart(context.Context, losthosts.HostState) (bool, error) {
 	return !s.isSecond, nil
 }
-func (s *site) OnCrash(c Crash) { s.crashes = append(s.crashes, c) }
+
+func (s *site) OnCrash(c Crash) {
+	s.crashesMu.Lock()
+	defer s.crashesMu.Unlock()
+	s.crashes = append(s.crashes, c)
+}
+
 func (s *site) OnRestart(Crash) {}
 
 func (s *site) ask(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
