@@ -90,15 +90,27 @@ func shield(connection cibconfig.Primitive) *cibconfig.Element {
 // Parking parks and unparks remote nodes. Its methods are idempotent.
 type Parking struct{}
 
-// CanUnpark reports whether supervisors run according to view, and each of them unparks hosts.
+// CanUnpark is View.CanUnpark with the attribute's current values.
 func (Parking) CanUnpark(ctx context.Context, view View) (bool, error) {
 	able, err := UnparksAttribute.Values(ctx)
-	for controller, runs := range view.Supervisors {
-		if runs && able[controller] == "" {
-			return false, err
+	return view.CanUnpark(able), err
+}
+
+// CanUnpark reports whether supervisors run, and each of them unparks hosts. able has the values of UnparksAttribute.
+// An unclean controller does not count: Pacemaker shows its supervisor until the fencing has succeeded, but drops its
+// attributes at once.
+func (v View) CanUnpark(able map[string]string) bool {
+	found := false
+	for controller, runs := range v.Supervisors {
+		if !runs || v.Nodes[controller].Unclean {
+			continue
 		}
+		if able[controller] == "" {
+			return false
+		}
+		found = true
 	}
-	return len(view.Supervisors) > 0, err
+	return found
 }
 
 // Announce parks a node to which the cluster is connected. It writes only one constraint, so a compute host needs no

@@ -124,8 +124,9 @@ func TestKeepParked(t *testing.T) {
 func TestCanUnpark(t *testing.T) {
 	f := fakeTools(t)
 	f.says("attrd_updater", `name="nova-evac-unparks" host="ctl1" value="yes"`+"\n"+`name="nova-evac-unparks" host="ctl2" value=""`, 0, "")
-	for running, want := range map[string]bool{"ctl1": true, "ctl1 ctl2": false, "ctl1 ctl3": false, "": false} {
-		view := View{Supervisors: map[string]bool{}}
+	for running, want := range map[string]bool{"ctl1": true, "ctl1 ctl2": false, "ctl1 ctl3": false, "": false,
+		"ctl1 lost": true, "ctl2 lost": false, "lost": false} {
+		view := View{Supervisors: map[string]bool{}, Nodes: map[string]Node{"lost": {Unclean: true}}}
 		for controller := range strings.FieldsSeq(running) {
 			view.Supervisors[controller] = true
 		}

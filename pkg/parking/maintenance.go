@@ -53,6 +53,9 @@ func (m Maintenance) Begin(
 		err = checkCluster(ctx, m.Cluster.CanUnpark, view)
 	}
 	if err == nil {
+		err = checkMembers(view, nodes)
+	}
+	if err == nil {
 		err = m.checkWatchdogs(ctx, hosts, nodes)
 	}
 	if err != nil {
@@ -83,6 +86,19 @@ func (m Maintenance) Begin(
 		m.disable(ctx, host) // a return to service may have enabled it meanwhile
 		m.findGuests(ctx, host)
 	}), nil
+}
+
+// checkMembers returns an error if one of the nodes may have its connection on a member that is lost. Pacemaker fences a
+// remote node with resources if such a connection may start nowhere else (get_remote_node_state). Depart needs no such
+// check, because it writes through a connection that works.
+func checkMembers(view cluster.View, nodes map[string]string) error {
+	for _, node := range nodes {
+		if view.Nodes[node].Remote && view.HasLostMember() {
+			return errors.New("the cluster has yet to fence a full member, and might also fence a host that is parked " +
+				"now. Repeat this command when 'crm_mon -1' shows no member as UNCLEAN")
+		}
+	}
+	return nil
 }
 
 // checkWatchdogs returns an error if parking one of the hosts would have its watchdog reset it.

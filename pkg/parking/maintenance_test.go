@@ -69,14 +69,23 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 	}
 }
 
-func TestMaintenanceIsRefusedWhileASupervisorWouldIgnoreIt(t *testing.T) {
-	simulate(t, func(f *fake) {
-		f.older = true
-		if _, err := f.maintenance().Begin(f.Context(), record.Disarmed{}, map[string]string{host: host}); err == nil || len(f.windows()) > 0 {
-			t.Errorf("got %v, and the windows %v", err, f.windows())
-		}
-		f.expectWrites(0)
-	})
+func TestMaintenanceIsRefused(t *testing.T) {
+	for name, change := range map[string]func(*fake){
+		"a supervisor would ignore it": func(f *fake) { f.older = true },
+		"a member is lost":             func(f *fake) { f.view.Nodes[member] = cluster.Node{Unclean: true} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				change(f)
+				ctx, cancel := context.WithTimeout(f.Context(), time.Minute)
+				defer cancel()
+				if _, err := f.maintenance().Begin(ctx, record.Disarmed{}, map[string]string{host: host}); err == nil || len(f.windows()) > 0 {
+					f.Errorf("got %v, and the windows %v", err, f.windows())
+				}
+				f.expectWrites(0)
+			})
+		})
+	}
 }
 
 func TestMaintenanceEnds(t *testing.T) {

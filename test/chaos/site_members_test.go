@@ -46,3 +46,22 @@ func TestMemberThatIsFencedLateHasStillCrashed(t *testing.T) {
 		t.Error(violations)
 	}
 }
+
+// Unless the host is parked, Pacemaker fences it, and its instances lose their local disks.
+func TestHostShutsDownWhileAMemberIsLost(t *testing.T) {
+	failure := func(s *site) {
+		member, remote := s.computes[0], s.computes[1]
+		s.locked(func() { s.setPower(member, false, 0); member.cut.bmc = true })
+		time.Sleep(time.Minute)
+		s.shutDown("", remote)
+		s.locked(s.transition)
+		time.Sleep(namingTime)
+		s.fenceFor(member.name, false)
+		if r := s.recordOfHost(remote.name); r.Gen != 0 {
+			s.violate("the record is %s", r.Encode())
+		}
+	}
+	if violations := runDay(t, failure, gatedMember); violations != "" {
+		t.Error(violations)
+	}
+}

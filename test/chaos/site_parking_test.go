@@ -74,12 +74,27 @@ func (s *site) depart(h *siteHost, why cluster.Departure) {
 	h.setLink(offline)
 	h.closed, h.leftAt, h.stoppedAt = true, time.Now(), time.Now()
 	h.noticed = s.alertOf(h)
-	if s.packaged && !h.member && len(s.running) > 0 {
+	if s.packaged && !h.member && s.canUnpark() {
 		h.parked, h.noticed = why, true
 		s.configurationChanged()
 	} else if s.chance(s.nth("transition after "+h.name)) < 0.3 { // Pacemaker often tries it again within a second
 		s.transition()
 	}
+}
+
+// canUnpark is the check of parking.Depart. A member that is lost still shows its supervisor, and has no attributes. The
+// caller has locked the site.
+func (s *site) canUnpark() bool {
+	view, able := s.view(), map[string]string{}
+	for controller := range view.Supervisors {
+		able[controller] = "yes"
+	}
+	for _, h := range s.computes {
+		if h.member && h.seemsUnclean() {
+			view.Supervisors[h.name] = true
+		}
+	}
+	return view.CanUnpark(able)
 }
 
 // configurationChanged starts a transition, and has the CIB's file change. The caller has locked the site.
@@ -186,8 +201,9 @@ func (s *site) keepDisksLocal() {
 	}
 }
 
-func (p *siteProcess) CanUnpark(context.Context, cluster.View) (bool, error) {
-	return true, p.call("can unpark")
+func (p *siteProcess) CanUnpark(context.Context, cluster.View) (able bool, err error) {
+	err = p.inCluster("can unpark", func(s *site) { able = s.canUnpark() })
+	return able, err
 }
 
 func (p *siteProcess) Park(_ context.Context, node string) error {

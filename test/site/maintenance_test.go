@@ -131,6 +131,14 @@ func (s *site) shutDownAll(hosts []string, command string) {
 	})
 }
 
+func (s *site) moveConnection(host, controller string) {
+	s.Helper()
+	resource := "crm_resource --resource " + host
+	s.run("ctl1", resource+" --locate | grep -w "+controller+" || "+resource+" --move --node "+controller)
+	s.run("ctl1", "crm_resource --wait --timeout 5min")
+	s.run("ctl1", resource+" --clear")
+}
+
 func (s *site) awaitBoot(hosts ...string) {
 	s.Helper()
 	for _, host := range hosts {
@@ -376,9 +384,7 @@ func shutDownByUPS(s *site) {
 // It was parked and shielded before.
 func dieWithController(s *site) {
 	const host = withoutPackage
-	s.run("ctl1", "crm_resource --resource "+host+" --locate | grep -w ctl2 || crm_resource --resource "+host+" --move --node ctl2")
-	s.run("ctl1", "crm_resource --wait --timeout 5min")
-	s.run("ctl1", "crm_resource --resource "+host+" --clear")
+	s.moveConnection(host, "ctl2")
 	defer s.watch().stop()
 	s.migrateAll(host, "compute-3")
 	s.addInstances(novasim.Batch{Host: host, Count: 2})
