@@ -18,9 +18,20 @@ func TestLostController(t *testing.T) { runSteps(t, lostControllerSteps) }
 func TestLostControllerOnDebian12(t *testing.T) { runStepsOn(t, "bookworm", lostControllerSteps) }
 
 var lostControllerSteps = []step{
-	{"a site", func(s *site) { buildSite(s); s.addLocalDisks(withPackage) }, nil},
+	{"a site", buildUnthrottledSite, nil},
 	{"a poweroff during its link failure", powerOffDuringLinkFailure, nil},
 	{"a restart of pacemaker_remote while its fencing fails", restartRemoteDuringFailedFencing, nil},
+}
+
+// buildUnthrottledSite waits for the load-threshold of setup to take effect. A throttled cluster starts no connection
+// during a fencing, and the DC would miss the end of the throttling of a controller that is cut off.
+func buildUnthrottledSite(s *site) {
+	buildSite(s)
+	s.addLocalDisks(withPackage)
+	for _, node := range controllers {
+		s.awaitScript("the throttling to end", node,
+			"grep 'New throttle mode' /var/log/pacemaker/pacemaker.log | tail -n 1 | grep 'mode: negligible'")
+	}
 }
 
 // loseController calls fail, and returns when another controller has connected to withPackage.
