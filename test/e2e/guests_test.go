@@ -3,12 +3,14 @@ package e2e
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -114,7 +116,10 @@ func (c *cluster) cutPower(host string) {
 	c.Helper()
 	c.must(c.Kill(c.Context(), host, "power"))
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "a record of "+host, func(context.Context) error {
-		_, err := c.record(host)
+		h, err := c.record(host)
+		if err == nil && h.Phase == status.Asked {
+			err = errors.New(h.WaitingFor)
+		}
 		return err
 	}))
 }
