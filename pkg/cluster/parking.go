@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
@@ -245,9 +246,29 @@ func (Parking) OwnNode(ctx context.Context, token string) (string, error) {
 	return "", err
 }
 
-// IsDisconnected reports whether the cluster is certainly not connected to this remote node. Of Pacemaker's tools, only
-// cibadmin has an exit code for that on both 2.1.5 and 3.0.0.
-func (Parking) IsDisconnected(ctx context.Context) bool {
-	_, _, err := run(ctx, 0, "cibadmin", "--query", "--scope", "nodes")
-	return pacemaker.Away(err)
+// Link is the state of the cluster's connection, as its remote node sees it.
+type Link int
+
+const (
+	// LinkOpen: the cluster answers, or nothing is known.
+	LinkOpen Link = iota
+	// LinkClosed: the cluster is certainly not connected.
+	LinkClosed
+	// LinkSilent: a query gets no answer, because the connection's controller has failed or is cut off.
+	LinkSilent
+)
+
+// Link probes the connection of this remote node. Of Pacemaker's tools, only cibadmin has an exit code for a closed one
+// on both 2.1.5 and 3.0.0.
+func (Parking) Link(ctx context.Context) Link {
+	const timeout = 4 * time.Second // Pacemaker's tools give up after five seconds or more, with various exit codes
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	switch _, _, err := run(ctx, 0, "cibadmin", "--query", "--scope", "nodes"); {
+	case ctx.Err() != nil:
+		return LinkSilent
+	case pacemaker.Away(err):
+		return LinkClosed
+	}
+	return LinkOpen
 }

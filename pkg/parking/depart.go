@@ -21,6 +21,8 @@ const (
 	DepartTimeout = 90 * time.Second
 	// disconnectPoll is the interval at which Depart checks the connection.
 	disconnectPoll = 200 * time.Millisecond
+	// reconnectPoll is the pause between its attempts to reach a cluster that was silent.
+	reconnectPoll = time.Second
 )
 
 // Host is what a remote node can do to park itself. cluster.Parking has the contracts.
@@ -29,7 +31,7 @@ type Host interface {
 	CanUnpark(ctx context.Context, view cluster.View) (bool, error)
 	OwnNode(ctx context.Context, token string) (string, error)
 	Announce(ctx context.Context, node string, why cluster.Departure) (refused bool, err error)
-	IsDisconnected(ctx context.Context) bool
+	Link(ctx context.Context) cluster.Link
 	Peers() ([]string, error)
 }
 
@@ -41,21 +43,17 @@ var ErrNotConnected = errors.New("the cluster is not connected to this host")
 func Depart(ctx context.Context, h Host, why cluster.Departure, token string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, DepartTimeout)
 	defer cancel()
-	if h.IsDisconnected(ctx) {
+	link := h.Link(ctx)
+	if link == cluster.LinkClosed {
 		return "", ErrNotConnected
 	}
-	node, err := h.OwnNode(ctx, token)
+	node, view, err := prepareDeparture(ctx, h, token)
+	// Another controller connects once the silent one is fenced or back, if not before. Until the cluster has settled,
+	// any of the checks may fail.
+	for err != nil && link == cluster.LinkSilent && loop.Sleep(ctx, reconnectPoll) {
+		node, view, err = prepareDeparture(ctx, h, token)
+	}
 	if err != nil {
-		return "", fmt.Errorf("find this host's name in the cluster: %w", err)
-	}
-	view, err := h.View(ctx)
-	if err != nil {
-		return node, err
-	}
-	if !view.Nodes[node].Remote {
-		return node, fmt.Errorf("%s is a full member of the cluster, and needs no parking", node)
-	}
-	if err := checkCluster(ctx, h.CanUnpark, view); err != nil {
 		return node, err
 	}
 	// In maintenance mode the cluster keeps the connection, and takes its end for a clean stop.
@@ -87,6 +85,20 @@ func Depart(ctx context.Context, h Host, why cluster.Departure, token string) (s
 		}
 	}
 	return node, fmt.Errorf("the cluster has not disconnected from %s within %v", node, DepartTimeout)
+}
+
+// prepareDeparture returns this host's node and a view, or an error if the host may not be parked now.
+func prepareDeparture(ctx context.Context, h Host, token string) (node string, view cluster.View, err error) {
+	if node, err = h.OwnNode(ctx, token); err != nil {
+		return "", view, fmt.Errorf("find this host's name in the cluster: %w", err)
+	}
+	if view, err = h.View(ctx); err != nil {
+		return node, view, err
+	}
+	if !view.Nodes[node].Remote {
+		return node, view, fmt.Errorf("%s is a full member of the cluster, and needs no parking", node)
+	}
+	return node, view, checkCluster(ctx, h.CanUnpark, view)
 }
 
 // checkCluster returns an error unless a host may be parked in a cluster.

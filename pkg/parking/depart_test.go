@@ -18,9 +18,16 @@ type departing struct {
 	hangs, refuses   bool
 	hasOtherPort     bool
 	bannedAt         time.Time
+	// silentUntil is when another controller takes the connection over.
+	silentUntil time.Time
 }
 
-func (d *departing) OwnNode(context.Context, string) (string, error) { return host, nil }
+func (d *departing) OwnNode(context.Context, string) (string, error) {
+	if time.Now().Before(d.silentUntil) {
+		return "", errors.New("no answer")
+	}
+	return host, nil
+}
 
 func (d *departing) Announce(ctx context.Context, _ string, why cluster.Departure) (refused bool, err error) {
 	if d.refuses {
@@ -33,13 +40,18 @@ func (d *departing) Announce(ctx context.Context, _ string, why cluster.Departur
 	return false, ctx.Err()
 }
 
-func (d *departing) IsDisconnected(context.Context) (is bool) {
+func (d *departing) Link(context.Context) (link cluster.Link) {
 	d.locked(func() {
-		if is = d.connection.State != cluster.Connected; !d.bannedAt.IsZero() {
+		switch {
+		case !d.bannedAt.IsZero():
 			d.Error("a client after the ban may crash the controller")
+		case time.Now().Before(d.silentUntil):
+			link = cluster.LinkSilent
+		case d.connection.State != cluster.Connected:
+			link = cluster.LinkClosed
 		}
 	})
-	return is
+	return link
 }
 
 // Peers always has a supervisor's probe, each time from another port.
@@ -67,6 +79,8 @@ func TestDepart(t *testing.T) {
 		"the write gets no reply":    {func(d *departing) { d.hangs = true }, true, 2 * time.Second, ""},
 		"it never disconnects":       {func(d *departing) { d.disconnectsAfter = time.Hour }, true, DepartTimeout, "has not disconnected"},
 		"maintenance mode":           {func(d *departing) { d.view.Maintenance, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
+		"its controller has failed":  {func(d *departing) { d.silentUntil = time.Now().Add(time.Minute) }, true, 62 * time.Second, ""},
+		"it is cut off":              {func(d *departing) { d.silentUntil = time.Now().Add(time.Hour) }, false, DepartTimeout, "no answer"},
 		"the write is refused":       {func(d *departing) { d.refuses = true }, false, 0, "permission denied"},
 		"it is not connected":        {func(d *departing) { d.setState(cluster.Closed) }, false, 0, "not connected"},
 		"it listens on another port": {func(d *departing) { d.hasOtherPort = true }, false, 0, "PCMK_remote_port"},

@@ -34,24 +34,13 @@ func buildUnthrottledSite(s *site) {
 	}
 }
 
-// loseController calls fail, and returns when another controller has connected to withPackage.
-func (s *site) loseController(fail func()) {
-	s.Helper()
-	s.moveConnection(withPackage, lostController)
-	fail()
-	s.awaitScript("the controller to be lost", "ctl1", "crm_mon -1 | grep '"+lostController+".*UNCLEAN'")
-	s.awaitScript("another controller to connect", withPackage, "timeout 2 cibadmin --query --scope nodes")
-}
-
+// powerOffDuringLinkFailure begins before the cluster has noticed the failure, so the host has to wait for a connection.
 func powerOffDuringLinkFailure(s *site) {
+	s.moveConnection(withPackage, lostController)
 	s.expectNoEvacuation(func() {
-		var linkReturns <-chan time.Time
-		s.loseController(func() {
-			s.cutOff(lostController)
-			linkReturns = time.After(linkOutage)
-		})
+		s.cutOff(lostController)
 		s.run(withPackage, runDetached+"systemctl poweroff")
-		<-linkReturns
+		time.Sleep(linkOutage)
 		s.reconnect(lostController)
 		s.awaitWithin(4*time.Minute, "the host to shut down", func() error { return s.isDown(s.Context(), withPackage) })
 		s.disturb(untilFenced)
@@ -66,19 +55,26 @@ func powerOffDuringLinkFailure(s *site) {
 // restartRemoteDuringFailedFencing bans a connection that Pacemaker still has as running on the lost controller. The
 // host's guests run, so the ban must not get it fenced.
 func restartRemoteDuringFailedFencing(s *site) {
-	s.loseController(func() {
-		s.must(s.BreakIPMI(s.Context(), lostController, lab.Silent, time.Hour))
-		s.switchPower("off", lostController)
-	})
+	s.moveConnection(withPackage, lostController)
+	s.must(s.BreakIPMI(s.Context(), lostController, lab.Silent, time.Hour))
+	s.switchPower("off", lostController)
+	s.awaitScript("another controller to connect", withPackage, "timeout 2 cibadmin --query --scope nodes")
 	said, err := s.try("ctl1", "timeout 60 nova-evac maintenance --reason repair "+withPackage)
 	if err == nil || !strings.Contains(said+err.Error(), "has yet to fence") {
 		s.Fatalf("maintenance says %q, %v", said, err)
 	}
-	s.awaitAdvice("stonith_admin --confirm=" + lostController)
-	s.run(withPackage, "systemctl restart pacemaker_remote")
-	s.disturb(untilFenced)
+	s.run(withPackage, "systemctl --no-block restart pacemaker_remote") // 3.0.0 waits for its dead client
+	s.awaitScript("the host to be parked", "ctl1", "cibadmin --query --scope constraints | grep nova-evac-parked-"+withPackage)
+	s.awaitWithin(5*time.Minute, "the new connection to stop", func() error {
+		_, err := s.try("ctl1", "! crm_resource --locate --resource "+withPackage+" | grep -v "+lostController)
+		return err
+	})
+	// The next transition waits for the fencing that fails, so ask the scheduler for it.
+	plan := s.run("ctl1", "crm_simulate --live-check --run")
+	if !strings.Contains(plan, "Fence (off) "+lostController) || strings.Contains(plan, "Fence (off) "+withPackage) {
+		s.Errorf("Pacemaker should fence only %s:\n%s", lostController, plan)
+	}
 	s.run("ctl1", "stonith_admin --confirm="+lostController)
-	s.awaitConnection(withPackage)
 	s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
 	s.expectNoBlankDisk()
 }
