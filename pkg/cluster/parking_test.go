@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -133,5 +134,20 @@ func TestCanUnpark(t *testing.T) {
 		if got, err := (Parking{}).CanUnpark(t.Context(), view); got != want || err != nil {
 			t.Errorf("supervisors on %q: got %v, %v", running, got, err)
 		}
+	}
+}
+
+func TestLink(t *testing.T) {
+	f := fakeTools(t)
+	for code, want := range map[int]Link{0: LinkOpen, 1: LinkOpen, 102: LinkClosed} {
+		f.says("cibadmin", "", code, "")
+		if got := (Parking{}).Link(t.Context()); got != want {
+			t.Errorf("exit code %d: got %v, want %v", code, got, want)
+		}
+	}
+	late, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	if got := (Parking{}).Link(late); got != LinkSilent {
+		t.Errorf("without an answer in time: got %v", got)
 	}
 }
