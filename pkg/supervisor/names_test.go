@@ -266,10 +266,11 @@ func TestTheDoubtThatAnOlderVersionMergesIntoARecordCounts(t *testing.T) {
 				mine, _ = cib.Find(w.allRecords(), "compute-1")
 			}
 			time.Sleep(after)
-			mine, _ = cib.Find(w.allRecords(), "compute-1")
-			next := mine.NextGeneration("", record.Stamp{At: time.Now()})
-			next.Unconfirmed = true
-			_, err = w.records.Replace(w.Context(), mine, next)
+			_, _, err = cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+				next := r.NextGeneration("", record.Stamp{At: time.Now()})
+				next.Unconfirmed = true
+				return next, true
+			})
 			w.must(err)
 			w.must(w.records.Delete(w.Context(), merged))
 			time.Sleep(20 * time.Second)
