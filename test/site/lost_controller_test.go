@@ -64,7 +64,7 @@ func restartRemoteDuringFailedFencing(s *site) {
 		s.Fatalf("maintenance says %q, %v", said, err)
 	}
 	s.run(withPackage, "systemctl --no-block restart pacemaker_remote") // 3.0.0 waits for its dead client
-	s.awaitScript("the host to be parked", "ctl1", "cibadmin --query --scope constraints | grep nova-evac-parked-"+withPackage)
+	s.awaitParked(withPackage)
 	s.awaitWithin(5*time.Minute, "the new connection to stop", func() error {
 		_, err := s.try("ctl1", "! crm_resource --locate --resource "+withPackage+" | grep -v "+lostController)
 		return err

@@ -139,6 +139,11 @@ func (s *site) moveConnection(host, controller string) {
 	s.run("ctl1", resource+" --clear")
 }
 
+func (s *site) awaitParked(host string) {
+	s.Helper()
+	s.awaitScript(host+" to be parked", "ctl1", "cibadmin --query --scope constraints | grep nova-evac-parked-"+host)
+}
+
 func (s *site) awaitBoot(hosts ...string) {
 	s.Helper()
 	for _, host := range hosts {
@@ -171,7 +176,7 @@ func restartRemotes(s *site, hosts []string) {
 func (s *site) restartCluster(parked []string) {
 	s.Helper()
 	for _, host := range parked {
-		s.awaitScript(host+" to be parked", "ctl1", "cibadmin --query --scope constraints | grep nova-evac-parked-"+host)
+		s.awaitParked(host)
 	}
 	s.runOnAll(controllers, "systemctl stop pacemaker")
 	s.runOnAll(controllers, "systemctl start pacemaker")
