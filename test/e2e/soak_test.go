@@ -47,6 +47,11 @@ func exampleWithAliases(t *testing.T) string {
 		}
 		text = pattern.ReplaceAllString(text, r[1])
 	}
+	const spared = `pcmk_host_list="compute-1 compute-2 compute-3"`
+	if !strings.Contains(text, spared) {
+		t.Fatalf("the example has no device with %s", spared)
+	}
+	text = strings.Replace(text, spared, strings.ReplaceAll(spared, "compute", "node"), 1)
 	for host, plug := range plugs {
 		text = strings.ReplaceAll(text, "@"+host+"@", plug)
 	}
