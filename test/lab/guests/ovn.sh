@@ -83,6 +83,14 @@ up() {
     printf '[os_vif_ovs]\novsdb_connection = unix:/run/openvswitch/db.sock\n' >"$REAL/nova.d/ovn.conf"
 }
 
+# The userspace datapath makes a new tap promiscuous just when libvirt brings it up. Both rewrite all
+# of its flags, so the tap can end up down, and its guest without a network.
+keep_taps_up() {
+    ip -oneline monitor link | while read -r _ name flags _; do
+        [[ $name != tap* || $flags != *PROMISC* || $flags == *,UP* ]] || ip link set "${name%:}" up || :
+    done
+}
+
 # Open vSwitch runs in user space, and needs nothing of the kernel but tun. It shares the node's
 # eth0 through a packet socket, so the node keeps its address there.
 join() {
@@ -97,6 +105,7 @@ join() {
         -- --may-exist add-br br-int -- set bridge br-int datapath_type=netdev fail_mode=secure \
         -- --may-exist add-br br-lab -- set bridge br-lab datapath_type=netdev \
         -- --may-exist add-port br-lab eth0
+    keep_taps_up &
     ovs-vswitchd --detach --pidfile --log-file
     ovn-controller --detach --pidfile --log-file
     # Neutron 21 reads the mappings from external_ids, and OVN 23.03 writes them to other_config.
