@@ -32,6 +32,8 @@ type departure struct {
 	// itself, or the alert has reached a supervisor.
 	leftAt  time.Time
 	noticed bool
+	// isDeparting is true while parking.Depart holds the host's shutdown up.
+	isDeparting bool
 	// diedInMidMessage is true from such a crash until the host's fencing.
 	diedInMidMessage bool
 	// wasOffBeforeSite is true if the host had been shut down for long when the site lost its power.
@@ -71,15 +73,21 @@ func (h *siteHost) seemsUnclean() bool {
 // depart has a connected host leave cleanly. With the compute package it parks itself first. The caller has locked the
 // site.
 func (s *site) depart(h *siteHost, why cluster.Departure) {
-	h.setLink(offline)
-	h.closed, h.leftAt, h.stoppedAt = true, time.Now(), time.Now()
-	h.noticed = s.alertOf(h)
+	h.leftAt, h.noticed = time.Now(), s.disconnect(h)
 	if s.packaged && !h.member && s.canUnpark() {
 		h.parked, h.noticed = why, true
 		s.configurationChanged()
 	} else if s.chance(s.nth("transition after "+h.name)) < 0.3 { // Pacemaker often tries it again within a second
 		s.transition()
 	}
+}
+
+// disconnect stops a host's connection cleanly, and reports whether a supervisor gets the alert. The caller has locked the
+// site.
+func (s *site) disconnect(h *siteHost) bool {
+	h.setLink(offline)
+	h.closed, h.stoppedAt = true, time.Now()
+	return s.alertOf(h)
 }
 
 // canUnpark is the check of parking.Depart. A member that is lost still shows its supervisor, and has no attributes. The
@@ -109,9 +117,7 @@ func (s *site) monitorParked(h *siteHost) {
 	switch {
 	case h.link == offline:
 	case h.link == connected, h.daemonRuns() && !h.cut.cluster:
-		h.setLink(offline)
-		h.closed, h.stoppedAt = true, time.Now()
-		s.alertOf(h)
+		s.disconnect(h)
 	case time.Since(h.linkSince) < startTimeout:
 	case h.shielded:
 		h.setLink(offline)

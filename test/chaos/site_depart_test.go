@@ -1,0 +1,160 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/parking"
+)
+
+// ---- remote nodes that begin to shut down while the cluster does not answer them: see site_test.go
+
+// toolTimeout is how long a tool of Pacemaker's waits on a remote node whose controller is silent.
+const toolTimeout = 12 * time.Second
+
+// departingHost is the parking.Host of one boot of a remote node.
+type departingHost struct {
+	s    *site
+	h    *siteHost
+	boot time.Time
+}
+
+// runs reports whether the boot lasts. The caller has locked the site.
+func (d departingHost) runs() bool { return d.h.power && d.h.poweredAt.Equal(d.boot) }
+
+// isAnswered reports whether the host's tools reach the cluster. The caller has locked the site.
+func (d departingHost) isAnswered() bool {
+	return d.runs() && d.h.link == connected && d.h.failoverAt.IsZero() && !d.h.cut.cluster
+}
+
+// inCluster calls do with the site locked, or fails after toolTimeout.
+func (d departingHost) inCluster(ctx context.Context, do func()) error {
+	d.s.pause(d.s.nth("tool on "+d.h.name), 10*time.Millisecond, 100*time.Millisecond)
+	answered := false
+	d.s.locked(func() {
+		if answered = d.isAnswered(); answered {
+			do()
+		}
+	})
+	if !answered {
+		loop.Sleep(ctx, toolTimeout)
+		return cluster.ErrUnavailable
+	}
+	return nil
+}
+
+func (d departingHost) Link(ctx context.Context) cluster.Link {
+	if d.inCluster(ctx, func() {}) == nil || d.s.noDepartRetry {
+		return cluster.LinkOpen
+	}
+	return cluster.LinkSilent
+}
+
+func (d departingHost) OwnNode(ctx context.Context, _ string) (string, error) {
+	return d.h.name, d.inCluster(ctx, func() {})
+}
+
+func (d departingHost) View(ctx context.Context) (view cluster.View, err error) {
+	err = d.inCluster(ctx, func() { view = d.s.view() })
+	return view, err
+}
+
+func (d departingHost) CanUnpark(ctx context.Context, _ cluster.View) (able bool, err error) {
+	err = d.inCluster(ctx, func() { able = d.s.canUnpark() })
+	return able, err
+}
+
+func (d departingHost) Announce(ctx context.Context, _ string, why cluster.Departure) (refused bool, err error) {
+	return false, d.inCluster(ctx, func() {
+		d.h.parked = why
+		d.s.configurationChanged()
+	})
+}
+
+func (d departingHost) Peers() (peers []string, _ error) {
+	d.s.locked(func() {
+		if d.runs() && d.h.link == connected {
+			peers = []string{fmt.Sprint("connection ", d.h.revision)}
+		}
+	})
+	return peers, nil
+}
+
+// mayLoseController has the controller of some hosts' connections fail as they begin to leave, and reports whether it
+// has. Some of the failovers take longer than a host waits. The caller has locked the site.
+func (s *site) mayLoseController(h *siteHost) bool {
+	about := s.nth("failover of " + h.name)
+	if !s.packaged || h.member || s.chance(about) >= 0.15 {
+		return false
+	}
+	takes := detectTime + fenceTime + time.Duration(s.chance("time of "+about)*float64(80*time.Second))
+	s.log("FAULT: the controller of %s fails, and the failover takes %v", h.name, takes)
+	s.faults["a host leaves during the failover of its connection"]++
+	h.failoverAt = time.Now().Add(takes)
+	return true
+}
+
+// leaveUnanswered runs parking.Depart on a host. Unless the host loses its power meanwhile, it then leaves, parked or not,
+// and then is called with the site locked.
+func (s *site) leaveUnanswered(h *siteHost, why cluster.Departure, then func()) (left bool) {
+	d, began := departingHost{s: s, h: h}, time.Now()
+	s.locked(func() { d.boot, h.isDeparting = h.poweredAt, true })
+	_, err := parking.Depart(context.Background(), d, why, "token")
+	s.log("depart ends on %s: %v", h.name, err)
+	s.locked(func() {
+		h.isDeparting = false
+		if left = d.runs(); !left {
+			return
+		}
+		// The manual excuses only a host that no controller has reached within the timeout.
+		h.leftAt, h.noticed = time.Now(), h.parked != cluster.NotParked || time.Since(began) < parking.DepartTimeout
+		if d.isAnswered() {
+			h.noticed = s.disconnect(h) || h.noticed
+		}
+		then()
+	})
+	return left
+}
+
+func TestHostsShutDownWhileTheClusterIsSilent(t *testing.T) {
+	const outage = 45 * time.Second
+	losesController := func(s *site, h *siteHost) { s.locked(func() { h.failoverAt = time.Now().Add(outage) }) }
+	isCutOff := func(s *site, h *siteHost) {
+		s.cutOff(h, lines{cluster: true, heartbeats: true})
+		time.AfterFunc(outage, func() { s.reconnect(h) })
+	}
+	for _, c := range []struct {
+		name  string
+		hosts int
+		fault func(*site, *siteHost)
+	}{
+		{"the controller of one host fails", 1, losesController},
+		{"the controller of three hosts fails", 3, losesController},
+		{"one host is cut off", 1, isCutOff},
+	} {
+		day := func(s *site) {
+			var hosts sync.WaitGroup
+			for _, h := range s.computes[:c.hosts] {
+				c.fault(s, h)
+				hosts.Go(func() { s.leaveUnanswered(h, cluster.Left, func() { s.setPower(h, false, 0) }) })
+			}
+			hosts.Wait()
+			time.Sleep(connectTime)
+		}
+		t.Run(c.name, func(t *testing.T) {
+			if got := runDay(t, day, func(s *site) { s.packaged = true }); got != "" {
+				t.Errorf("with the retry: %s", got)
+			}
+			got := runDay(t, day, func(s *site) { s.packaged, s.noDepartRetry = true, true })
+			if !strings.Contains(got, "which has left cleanly") {
+				t.Errorf("without the retry, the violations are: %s", got)
+			}
+		})
+	}
+}
