@@ -177,8 +177,14 @@ func rebootSwitch(s *site) {
 		s.reconnect(late)
 	})
 	w.stop() // the lost quorum may page
-	if strings.Contains(w.timeline, "YOU HAVE TO ACT for ctl") {
-		s.Error("status has called for an operator for a member that was spared")
+	for report := range strings.SplitSeq(w.timeline, "\n--- ") {
+		// The supervisors have just started, and cannot rule a reboot out before a member's first heartbeat: see
+		// first-heartbeats in docs/reference/known-problems.md.
+		awaitsHeartbeats := strings.Count(report, " unfenced ") == strings.Count(report, "after a possible reboot") &&
+			strings.Contains(report, "after a possible reboot")
+		if strings.Contains(report, "YOU HAVE TO ACT for ctl") && !awaitsHeartbeats {
+			s.Errorf("status has called for an operator for a member that was spared, at %s", report)
+		}
 	}
 }
 
