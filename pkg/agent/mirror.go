@@ -27,6 +27,10 @@ const (
 	idleInterval = 10 * time.Second
 )
 
+// adoptedReason is the disabled_reason of a host that an older agent has fenced, until its record's owner writes the
+// marker. nova.Service.DisabledByUs is true for it, in older versions too.
+const adoptedReason = record.ReasonPrefix + ": fenced by an older agent; 'nova-evac status' says more"
+
 // Attributes reads and writes a node attribute. It is implemented by cluster.Attribute.
 type Attributes interface {
 	Values(ctx context.Context) (map[string]string, error)
@@ -131,7 +135,9 @@ func (m *Mirror) syncHost(ctx context.Context, host string, h mirroredHost, view
 		return m.Attributes.Set(ctx, host, valueFinished)
 	case recordHost:
 		if unidentified == "" {
-			return m.record(ctx, host, h.value)
+			// The host is recorded even if Nova refuses the adoption, because its instances are down.
+			err := m.adoptService(ctx, host)
+			return errors.Join(err, m.record(ctx, host, h.value))
 		}
 		// The unidentified record may be this host's, and a second record would get the host evacuated twice.
 		m.warn(host, "%s=%s, but the host is not evacuated until an operator identifies the host of the record %s",
@@ -141,6 +147,17 @@ func (m *Mirror) syncHost(ctx context.Context, host string, h mirroredHost, view
 			"nova-evac waits for it to finish", EvacuateAttribute, h.value)
 	}
 	return nil
+}
+
+// adoptService gives our reason to a service that fence_compute has disabled without one, so that it is enabled when
+// the host returns to service. That has to precede the record, whose owner would take the empty reason for an
+// operator's.
+func (m *Mirror) adoptService(ctx context.Context, host string) error {
+	service, err := m.service(ctx, record.Record{Host: host, Since: m.Manual.Now()})
+	if err != nil || !service.ForcedDown || service.Enabled || service.DisabledReason != "" {
+		return err
+	}
+	return m.Manual.Nova.ForceDown(ctx, service, adoptedReason)
 }
 
 // record creates a record for a host whose attribute has the given value, so that the supervisors evacuate it.
@@ -162,13 +179,6 @@ func (m *Mirror) record(ctx context.Context, host, value string) error {
 	service, err := m.service(ctx, recorded.Record)
 	if err != nil || service.Host == "" {
 		return err
-	}
-	// fence_compute disables a service without a reason. Adding ours gets the service enabled when the host returns to
-	// service. An operator's reason is preserved.
-	if service.ForcedDown && !service.Enabled && service.DisabledReason == "" {
-		if err := m.Manual.Nova.ForceDown(ctx, service, recorded.NovaMarker().DisabledReason()); err != nil {
-			return err
-		}
 	}
 	if service.Host != host { // the attribute was set under an alias; from now on, Nova's name holds the value
 		return m.Attributes.Set(ctx, host, "")

@@ -106,6 +106,14 @@ func (a *attributes) heard() []string {
 	return slices.Clone(a.said)
 }
 
+// slowRecords confirms a new record late, so that a supervisor acts on it before its writer can go on.
+type slowRecords struct{ cib.Records }
+
+func (s slowRecords) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
+	defer time.Sleep(5 * time.Second)
+	return s.Records.Create(ctx, r)
+}
+
 // TestWhatAnAgentOfBeforeHasHalfDoneIsFinished has nova-evac replace the older agents in the middle of
 // an evacuation: fence_compute has fenced the host, and NovaEvacuate has sent half of its instances.
 func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
@@ -159,7 +167,7 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
 				m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: log,
-					Manual: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
+					Manual: operator.ManualEvacuation{Nova: direct, Records: slowRecords{records}, Now: time.Now}}
 				ctx, cancel := context.WithCancel(t.Context())
 				var running sync.WaitGroup
 				running.Go(func() { _ = s.Run(ctx) })
@@ -180,6 +188,53 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 				if len(report.Breaches) > 0 || report.MostAccepted != 1 || report.Running != 20 ||
 					report.OnHost["compute-1"] != 0 {
 					t.Errorf("%+v", report)
+				}
+			})
+		})
+	}
+}
+
+// readOnlyNova refuses to force a service down.
+type readOnlyNova struct{ novasim.Direct }
+
+func (readOnlyNova) ForceDown(context.Context, nova.Service, string) error { return nova.ErrRefused }
+
+func TestOnlyAServiceThatAnOlderAgentHasDisabledIsAdopted(t *testing.T) {
+	fenced := nova.ServiceChange{ForcedDown: new(true), Status: new("disabled")}
+	for name, c := range map[string]struct {
+		attributeOf string
+		service     nova.ServiceChange
+		readOnly    bool
+		reason      string
+		records     int
+	}{
+		"fenced":                  {"compute-1.example", fenced, false, adoptedReason, 1},
+		"under its short name":    {"compute-1", fenced, false, adoptedReason, 1},
+		"with an operator's note": {"compute-1", nova.Down("bad fan"), false, "bad fan", 1},
+		"disabled, and running":   {"compute-1", nova.ServiceChange{Status: new("disabled")}, false, "", 0},
+		"Nova refuses the change": {"compute-1", fenced, true, "", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cloud := novasim.New(novasim.Config{Hosts: []string{"compute-1.example"}, Now: time.Now})
+				if err := cloud.SetService("compute-1.example", c.service); err != nil {
+					t.Fatal(err)
+				}
+				logger, _ := logtest.NewNullLogger()
+				direct, records := novasim.Direct{Cloud: cloud}, &cib.Memory{}
+				m := Mirror{Node: "ctl1", Attributes: &attributes{values: map[string]string{c.attributeOf: "yes"}},
+					Members: members{cluster.View{Quorum: true}}, Log: logrus.NewEntry(logger),
+					Manual: operator.ManualEvacuation{Nova: direct, Records: records, Now: time.Now}}
+				if c.readOnly {
+					m.Manual.Nova = readOnlyNova{direct}
+				}
+				ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+				defer cancel()
+				m.Run(ctx)
+
+				all, err := records.Query(t.Context())
+				if reason := cloud.State().Hosts[0].DisabledReason; err != nil || reason != c.reason || len(all) != c.records {
+					t.Errorf("reason %q and %d records (%v), expected %q and %d", reason, len(all), err, c.reason, c.records)
 				}
 			})
 		})
