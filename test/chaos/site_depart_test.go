@@ -15,7 +15,7 @@ import (
 
 // ---- remote nodes that begin to shut down while the cluster does not answer them: see site_test.go
 
-// toolTimeout is how long a tool of Pacemaker's waits on a remote node whose controller is silent.
+// toolTimeout estimates how long a tool of Pacemaker's waits on a remote node whose controller is silent.
 const toolTimeout = 12 * time.Second
 
 // departingHost is the parking.Host of one boot of a remote node.
@@ -28,10 +28,13 @@ type departingHost struct {
 // runs reports whether the boot lasts. The caller has locked the site.
 func (d departingHost) runs() bool { return d.h.power && d.h.poweredAt.Equal(d.boot) }
 
-// isAnswered reports whether the host's tools reach the cluster. The caller has locked the site.
-func (d departingHost) isAnswered() bool {
-	return d.runs() && d.h.link == connected && d.h.failoverAt.IsZero() && !d.h.cut.cluster
+// reachesController reports whether the host's connection works. The caller has locked the site.
+func (h *siteHost) reachesController() bool {
+	return h.link == connected && h.failoverAt.IsZero() && !h.cut.cluster
 }
+
+// isAnswered reports whether the host's tools reach the cluster. The caller has locked the site.
+func (d departingHost) isAnswered() bool { return d.runs() && d.h.reachesController() }
 
 // inCluster calls do with the site locked, or fails after toolTimeout.
 func (d departingHost) inCluster(ctx context.Context, do func()) error {
@@ -116,6 +119,9 @@ func (s *site) leaveUnanswered(h *siteHost, why cluster.Departure, then func()) 
 		h.leftAt, h.noticed = time.Now(), h.parked != cluster.NotParked || time.Since(began) < parking.DepartTimeout
 		if d.isAnswered() {
 			h.noticed = s.disconnect(h) || h.noticed
+		}
+		if !h.noticed {
+			s.faults["a host leaves unnoticed after depart's timeout"]++
 		}
 		then()
 	})
