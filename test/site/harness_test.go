@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -117,6 +118,19 @@ func (s *site) run(node, script string) string {
 	out, err := s.try(node, script)
 	s.must(err)
 	return out
+}
+
+// applySetup runs `setup --apply`. Like the playbooks, it retries after exit code 5, because a supervisor may write to
+// the CIB at the same moment.
+func (s *site) applySetup(options string) {
+	s.Helper()
+	s.awaitWithin(time.Minute, "setup to find the CIB unchanged", func() error {
+		_, err := s.try("ctl1", "nova-evac setup --apply --yes "+options)
+		if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 5 {
+			s.must(err)
+		}
+		return err
+	})
 }
 
 // runOnAll runs a script on several machines concurrently.

@@ -96,7 +96,7 @@ func switchMonitors(s *site) {
 	s.expectNoMonitor(computes...)
 	s.awaitMonitorFindings()
 	s.expectNoChange("install")
-	s.awaitScript("setup to find the CIB unchanged", "ctl1", "nova-evac setup --apply --yes --set instance_monitor=on")
+	s.applySetup("--set instance_monitor=on")
 	s.playbook("install")
 	s.expectMonitorsOn()
 }

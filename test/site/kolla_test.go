@@ -211,7 +211,8 @@ func holdContainer(s *site) {
 			s.must(s.cloud.ChangeHost(s.Context(), destination, novasim.HostChange{Hang: &hang}))
 		}
 	}
-	s.run("ctl1", "nova-evac setup --apply --yes --set refence=no; nova-evac status --wait-protected 5m")
+	s.applySetup("--set refence=no")
+	s.run("ctl1", "nova-evac status --wait-protected 5m")
 	hangRebuilds(true)
 	// After an operator's fencing, Pacemaker would fence it once more, and perhaps only when it is on again.
 	s.must(s.Power(s.Context(), "off", host))
@@ -229,7 +230,7 @@ func holdContainer(s *site) {
 	hangRebuilds(false)
 	s.awaitInstances()
 	s.awaitService(host)
-	s.awaitScript("setup to find the CIB unchanged", "ctl1", "nova-evac setup --apply --yes --set refence=")
+	s.applySetup("--set refence=")
 	s.run("ctl1", "nova-evac status --wait-protected 5m")
 }
 
@@ -245,7 +246,7 @@ func restartContainer(s *site) {
 func upgradeProgram(s *site) {
 	s.runLocally(`cd "$SOURCE"; make bin/nova-evac; cp bin/nova-evac "$DIR/old-nova-evac"`,
 		"DIR="+s.Shared(), "SOURCE="+older.Source(s.T, oldRelease))
-	s.run("ctl1", "nova-evac setup --apply --yes --spare-silent-hosts=false --set metrics= --set metrics_expose=")
+	s.applySetup("--spare-silent-hosts=false --set metrics= --set metrics_expose=")
 	s.runOnAll(slices.Concat(controllers, computes), "install old-nova-evac /opt/nova-evac/nova-evac")
 	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone")
 	s.awaitOldSupervisors()

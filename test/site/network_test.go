@@ -287,7 +287,7 @@ func switchSparing(s *site) {
 
 // turnOnWithOlderImage begins with the containers and the levels of a site that 0.5.0 has installed.
 func turnOnWithOlderImage(s *site) {
-	s.run("ctl1", "nova-evac setup --apply --yes --spare-silent-hosts=false")
+	s.applySetup("--spare-silent-hosts=false")
 	s.runOnAll(controllers, *engine+" exec hacluster_pacemaker rm /usr/sbin/fence_nova_rejoin")
 	before := s.containerOf("ctl1", "hacluster_pacemaker")
 	s.playbook("install --extra-vars nova_evac_spare_silent_hosts=true")
