@@ -237,7 +237,7 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 		},
 		{
 			"Nova's additional work for 50 instances, over a loop that only sends the requests",
-			"a real Nova that saturates its CPUs; two runs",
+			"a real Nova that saturates its CPUs; includes verifying each instance; two runs",
 			"| `nova` | the work that nova-evac adds", `([\d.]+% and [\d.]+%);`,
 		},
 		{
