@@ -11,6 +11,8 @@ on() {
     node_pid "$1" >/dev/null && return
     if [[ $1 = compute-* ]] && ! has_systemd && ! is_emulated "$1"; then
         node_on "$1" down 9>&- && detached /dev/null "$LABDIR/power.sh" plug "$1"
+    elif has_plane; then
+        node_on "$1" down 9>&-      # plane/node.sh plugs it in
     else
         node_on "$1" 9>&-
     fi && cloud_power on "$1" 9>&-

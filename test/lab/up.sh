@@ -1,6 +1,7 @@
 #!/bin/bash
 # up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--brokers 3] [--clock SECONDS] [--owner PID]
 # up.sh --systemd [--suite SUITE] [--deploy] [--remotes N] [--ipmi] [--owner PID]
+# up.sh --cloud nova --control-plane separate|hyperconverged [--stock-messaging] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up controllers ctl1.. and remote nodes compute-1.. (three of each by default) and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
@@ -9,18 +10,22 @@
 # lab goes down by itself when that process ends. A lab of the same name still up is taken down.
 # --ipmi adds a BMC for each node that fence_ipmilan can use. NOVASIM_ARGS: more arguments for novasim.
 # --brokers 3 gives the real Nova a RabbitMQ cluster with quorum queues.
+# --control-plane runs Nova on the controllers, and configures the cluster with nova-evac setup: see plane/up.sh.
 # With --systemd the nodes are machines of Debian 13, or of SUITE, that have no cluster software yet.
 # --deploy gives them Ansible and Podman.
 . "$(dirname "$0")/cluster/lib.sh"
 controllers=3 remotes=3 brokers=1 cloud=novasim config= example= clock=0 owner= alone= ipmi= systemd= deploy= suite=trixie image=
+plane= messaging=
 while [ $# -gt 0 ]; do case $1 in
     --cloud|--config|--controllers|--remotes|--brokers|--clock|--owner|--suite) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
+    --control-plane) [ $# -ge 2 ] || die "$1 needs a value"; plane=$2; shift 2;;
+    --stock-messaging) messaging=stock; shift;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
     --systemd) systemd=1; shift;;
     --deploy) deploy=deploy; shift;;
     --cloud-only) alone=1; shift;;
-    *) sed -n '2,13s/^# //p' "$0" >&2; exit 2;;
+    *) sed -n '2,15s/^# //p' "$0" >&2; exit 2;;
 esac; done
 case $cloud in novasim|nova|none) ;; *) die "--cloud $cloud: it can be novasim, nova or none";; esac
 [[ $controllers =~ ^[1-9]$ ]] && { [ -z "$example" ] || [ "$controllers" = 3 ]; } || die "--controllers $controllers: it can be 1 to 9, and with the example 3"
@@ -37,8 +42,12 @@ n=$controllers
 [ -z "$alone" ] || { [ "$cloud" = nova ] && [ -z "$config$example" ]; } || die "--cloud-only is for the real Nova, and has no cluster that takes a configuration"
 [ -z "$systemd" ] || { [ "$cloud" = novasim ] && [ -z "$config$example" ]; } || die "--systemd needs novasim, and has no cluster that takes a configuration"
 [ -z "$alone" ] || n=0 remotes=0
+case $plane in ''|separate) ;; hyperconverged) remotes=0;; *) die "--control-plane $plane: it can be separate or hyperconverged";; esac
+[ -z "$plane" ] || [ "$cloud $n $config$example" = "nova 3 " ] || die "--control-plane needs the real Nova and three controllers, and takes no configuration"
+[ -z "$messaging" ] || [ -n "$plane" ] || die "--stock-messaging needs --control-plane"
+[ -z "$plane" ] || export NOVA_EVAC_TOKEN=3650      # corosync's default
 start=; [ -z "$owner" ] || { starttime "$owner" && start=$STARTED; } || die "--owner $owner: there is no such process"
-"$LABDIR/install.sh" || die "install failed"
+"$LABDIR/${plane:+plane/}install.sh" || die "install failed"
 [ -z "$systemd" ] || image=$("$LABDIR/systemd/image.sh" "$suite" $deploy) || die "could not build the image"
 exec 7>"$DIR.lock"; flock -w 5 7 || die "another up.sh of lab $LAB is at work"
 if read -r p st 2>/dev/null <"$DIR/owner" && pid_alive "$DIR/owner" && [ "$p" != "${owner:-}" ]; then
@@ -93,7 +102,9 @@ fi
 
 # The cloud before the nodes: its start keeps the machine so busy that corosync
 # might lose its token.
-if [ "$cloud" != none ]; then
+if [ -n "$plane" ]; then
+    "$LABDIR/cloud.sh" --seed-only 7>&- & wait $! || die "Nova has no seed"
+elif [ "$cloud" != none ]; then
     args=; [ "$cloud" != novasim ] || args=${NOVASIM_ARGS:-}
     "$LABDIR/cloud.sh" $args 7>&- & wait $! || die "the cloud did not come up"
     echo "$cloud answers after $(since)"
@@ -114,6 +125,10 @@ ready() {   # every controller online, one DC, quorum: asked of every controller
 }
 wait_for 300 ready || { "$LABDIR/exec.sh" ctl1 timeout 10 crm_mon -1 >&2; die "the cluster did not form in 300 s"; }
 [ "$n" = 0 ] || echo "quorate, with a DC after $(since)"
+if [ -n "$plane" ]; then
+    "$LABDIR/plane/up.sh" "$plane" $messaging 7>&- & wait $! || die "the control plane did not come up"
+    echo "the control plane runs after $(since)"
+fi
 if [ -n "$config" ]; then
     "$LABDIR/load.sh" "$config" 7>&- || die "the configuration did not come up"
     echo "configuration runs after $(since)"

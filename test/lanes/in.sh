@@ -13,7 +13,7 @@ mkdir -p "$root"/{src,kept,var/cache/nova-evac-lab}
 # A name of its own: a lab outside, when it goes down, ends every process with its name in
 # the environment, and sees those in here. Seven letters: a lab's name has twelve at most,
 # and "_nova" may follow.
-name=$(basename "$root"); name=${name:0:7}
+name=$(basename "$root"); name=${name//[^a-zA-Z0-9]/_}; name=${name:0:7}
 # pivot_root and not chroot: the labs make namespaces of their own in it. The shell stays
 # as the pid namespace's first process, to reap those that lost their parents.
 bound env -i NOVA_EVAC_LAB="$name" SOURCE="$SOURCE" TREE="$root" WRITE="$write" HOME=/root LC_ALL=C.UTF-8 TERM="${TERM:-dumb}" \

@@ -44,7 +44,7 @@ minimum() {
 install() {
     cp -L /etc/resolv.conf /etc/hosts "$1/etc/"
     if [ -z "$bare" ]; then
-        "$LANES/in.sh" --write "$1" sh -c 'test/lab/install.sh && apt-get clean' >&2
+        "$LANES/in.sh" --write "$1" sh -c 'test/lab/plane/install.sh && apt-get clean' >&2
     elif [ -z "$(ls "$1"/var/lib/apt/lists/*Packages* 2>/dev/null)" ]; then
         "$LANES/in.sh" --write "$1" apt-get update -qq >&2
     fi

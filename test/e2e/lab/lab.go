@@ -64,6 +64,11 @@ type Options struct {
 	Remotes int
 	// Brokers is how many nodes the real Nova's RabbitMQ has, 1 if 0. With 3 its queues are quorum queues.
 	Brokers int
+	// ControlPlane runs the real Nova's control plane on the controllers, so that it dies with them: Separate or
+	// Hyperconverged. The cluster gets the recommended configuration, and takes no Config.
+	ControlPlane string
+	// StockMessaging leaves that control plane's oslo.messaging as Debian ships it.
+	StockMessaging bool
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
 	Clock time.Duration
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
@@ -116,6 +121,7 @@ type Lab struct {
 	name  string
 	net   string
 	cloud string
+	plane bool // it has [Options.ControlPlane]
 	env   []string
 	http  *http.Client
 }
@@ -137,6 +143,7 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 		l.cloud = Novasim
 	case Nova:
 		l.name += o.Kind()
+		l.plane = o.ControlPlane != ""
 		if l.net, err = networkAfter(l.net); err != nil {
 			return nil, err
 		}
@@ -169,6 +176,12 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.Suite != "" {
 		args = append(args, "--suite", o.Suite)
+	}
+	if o.ControlPlane != "" {
+		args = append(args, "--control-plane", o.ControlPlane)
+	}
+	if o.StockMessaging {
+		args = append(args, "--stock-messaging")
 	}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")
@@ -314,6 +327,9 @@ func (l *Lab) HTTP() *http.Client { return l.http }
 // CloudURL is the URL at which keystone answers, without /v3: the OS_AUTH_URL of the
 // lab is CloudURL()+"/v3", and novasim's control API is below CloudURL()+"/control/".
 func (l *Lab) CloudURL() string {
+	if l.plane {
+		return "http://" + l.net + ".200:15000"
+	}
 	if l.cloud == Nova {
 		return "http://" + l.net + ".250:15000"
 	}

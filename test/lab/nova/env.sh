@@ -20,9 +20,11 @@ TOKEN_EXPIRATION=${TOKEN_EXPIRATION:-3600}   # seconds, keystone [token]expirati
 SERVICE_DOWN_TIME=${SERVICE_DOWN_TIME:-60}   # nova's default; forced_down does not wait for it
 REPORT_INTERVAL=${REPORT_INTERVAL:-2}        # nova's default is 10; most tests wait for a heartbeat
 API_DATABASE=${API_DATABASE:-nova_cell0}     # nova-api's own, as under kolla-ansible; OpenStack-Ansible's is nova
+API_IP=127.0.0.1 STUB_IP=127.0.0.1           # where Nova's services reach Keystone, and the stubs
+if has_plane; then COMPUTES=$(cat "$DIR/plane") API_IP=$VIP STUB_IP=$CLOUD_IP; fi
 
 export PYTHONDONTWRITEBYTECODE=1 PYTHONPATH=$NOVA/py LC_ALL=C.UTF-8
-export OS_AUTH_URL=http://127.0.0.1:$P_KEYSTONE/v3 OS_USERNAME=admin OS_PASSWORD=$ADMIN_PASS \
+export OS_AUTH_URL=http://$API_IP:$P_KEYSTONE/v3 OS_USERNAME=admin OS_PASSWORD=$ADMIN_PASS \
        OS_PROJECT_NAME=admin OS_USER_DOMAIN_NAME=Default OS_PROJECT_DOMAIN_NAME=Default \
        OS_REGION_NAME=RegionOne OS_IDENTITY_API_VERSION=3
 
@@ -47,6 +49,19 @@ spawn() {
 }
 sql() { mariadb --no-defaults -S "$RUN/mysql.sock" -u root "$@"; }
 start_cinder() { start cinder $PY "$NOVA/py/stub.py" cinder "$P_CINDER" "$RUN/state/cinder.json"; }
+start_helpers() {   # launch.py for spawn, and the stubs
+    mkfifo "$RUN/spawn" && start launch $PY "$NOVA/py/launch.py" serve "$RUN" || return
+    start neutron $PY "$NOVA/py/stub.py" neutron "$P_NEUTRON"
+    start glance $PY "$NOVA/py/stub.py" glance "$P_GLANCE" "$IMAGE"
+    start_cinder
+}
+# A seed is bootstrapped MariaDB and fernet keys. Its name changes with whatever it is made of.
+seed() {
+    echo "$CACHE/seed-$({ cat "$NOVA"/{up,env,configure}.sh
+        dpkg-query -W python3-nova python3-keystone python3-placement mariadb-server-core; } | sha256sum | cut -c1-12)"
+}
+# script FILE MODULE: Debian's own start script; since 2026 there is none, and its module does the same
+script() { if [ -e "/usr/bin/$1" ]; then echo "--wsgi-file /usr/bin/$1"; else echo "--module $2:application"; fi; }
 alive() { pid_alive "$RUN/pid/$1"; }
 wsgi() { # wsgi NAME PORT "OPTIONS FOR THE APPLICATION" VAR=VALUE...
     local name=$1 port=$2 app=$3; shift 3

@@ -1,163 +1,27 @@
 #!/bin/bash
-# up.sh [--reseed]: a real Nova on fake hypervisors, in the network namespace of the
+# up.sh [--reseed|--seed-only]: a real Nova on fake hypervisors, in the network namespace of the
 # lab's cloud. The first run bootstraps (database schemas, keystone, cells, catalogue,
-# flavors) and keeps the result in SEED; later runs copy it.
+# flavors) and keeps the result in SEED; later runs copy it. --seed-only ends once there is a seed.
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
-# A seed is bootstrapped MariaDB and fernet keys. Its name changes with whatever it is made of.
-SEED=$CACHE/seed-$({ cat "$NOVA/up.sh" "$NOVA/env.sh"
-    dpkg-query -W python3-nova python3-keystone python3-placement mariadb-server-core; } | sha256sum | cut -c1-12)
+SEED=$(seed)
 [ "${1:-}" != --reseed ] || rm -rf "$SEED"
 T0=${EPOCHREALTIME/./}
 say() { local d=$(( ${EPOCHREALTIME/./} - T0 )); printf "nova: %4d.%ds %s\n" $((d/1000000)) $((d/100000%10)) "$*"; }
 die() { say "FAILED: $*" >&2; exit 1; }
 if [ -n "$(ls "$RUN/pid" 2>/dev/null)" ]; then echo "nova/up.sh: already up" >&2; exit 1; fi
-rm -rf "$RUN"; mkdir -p "$RUN"/{log,pid,etc,state,lock,rabbit}
-# Python services keep what they know of installed packages in one file (stevedore/_cache.py), and write it
-# all at once when it is not there: now and then one reads a mixture, and does not find its driver.
-export XDG_CACHE_HOME="$RUN/cache"
-mkdir -p "$XDG_CACHE_HOME/python-entrypoints" && touch "$XDG_CACHE_HOME/python-entrypoints/.disable"
 SOCK=$RUN/mysql.sock
 # Of labs that start together, one makes the seed, and the others wait for it.
 exec 6>"$SEED.lock"; flock 6 || die "lock of the seed"
 FRESH=1; [ -d "$SEED/mysql" ] && FRESH=0 && touch "$SEED" && exec 6>&-
 find "$CACHE" -maxdepth 1 -name 'seed*' -mtime +1 -exec rm -rf {} +      # unused for two days
+[ "$FRESH ${1:-}" != "0 --seed-only" ] || exit 0
 
 # ---- configuration -------------------------------------------------------------------------
 # the cell's database has an account of its own, so that it alone can be away (control.sh)
 db() { local as=lab; [ "$1" != nova ] || as=cell; echo "mysql+pymysql://$as:lab@localhost/$1?unix_socket=$SOCK"; }
-auth() { cat <<E
-auth_type = password
-auth_url = http://127.0.0.1:$P_KEYSTONE/v3
-username = nova
-password = $ADMIN_PASS
-project_name = service
-user_domain_name = Default
-project_domain_name = Default
-region_name = RegionOne
-E
-}
 TRANSPORT_URL=rabbit://$(for n in $(seq "$(brokers)"); do echo "guest:guest@127.0.0.1:$(broker_port "$n")"; done | paste -sd,)/
-# With a delay of a second, the default, oslo.messaging 14.0 retries a dead node for ever and never tries the next.
-CLUSTER=; [ "$(brokers)" = 1 ] || CLUSTER=$'rabbit_quorum_queue = true\nkombu_reconnect_delay = 0.1'
-mkdir -p "$RUN/etc/keystone" "$RUN/etc/placement"
-cat >"$RUN/etc/keystone/keystone.conf" <<E
-[DEFAULT]
-log_file = $RUN/log/keystone.log
-[database]
-connection = $(db keystone)
-[token]
-provider = fernet
-expiration = $TOKEN_EXPIRATION
-allow_expired_window = 0
-[fernet_tokens]
-key_repository = $RUN/keystone/fernet
-[fernet_receipts]
-key_repository = $RUN/keystone/fernet
-[credential]
-key_repository = $RUN/keystone/credential
-[identity]
-password_hash_rounds = 4
-# Without a cache each token costs dozens of queries. This one is coherent in a single process only.
-[cache]
-enabled = true
-backend = dogpile.cache.memory_pickle
-E
-cat >"$RUN/etc/placement/placement.conf" <<E
-[DEFAULT]
-log_file = $RUN/log/placement.log
-[api]
-auth_strategy = keystone
-[keystone_authtoken]
-www_authenticate_uri = http://127.0.0.1:$P_KEYSTONE/
-$(auth)
-[placement_database]
-connection = $(db placement)
-max_pool_size = 20
-E
-cat >"$RUN/etc/nova.conf" <<E
-[DEFAULT]
-debug = ${NOVA_DEBUG:-false}
-transport_url = $TRANSPORT_URL
-rpc_response_timeout = 60
-my_ip = 127.0.0.1
-host = controller
-state_path = $RUN/state/controller
-enabled_apis = osapi_compute
-osapi_compute_listen = 0.0.0.0
-osapi_compute_listen_port = $P_NOVA
-osapi_compute_workers = ${API_WORKERS:-2}
-report_interval = $REPORT_INTERVAL
-service_down_time = $SERVICE_DOWN_TIME
-compute_driver = labdrv.LabDriver
-update_resources_interval = 60
-sync_power_state_interval = ${SYNC_POWER_INTERVAL:-600}
-running_deleted_instance_poll_interval = 1800
-heal_instance_info_cache_interval = 0
-max_concurrent_builds = ${MAX_BUILDS:-10}
-[wsgi]
-api_paste_config = $CACHE/nova-api-paste.ini
-[api]
-auth_strategy = keystone
-[conductor]
-workers = 1
-[scheduler]
-workers = 1
-max_attempts = 10
-[filter_scheduler]
-shuffle_best_same_weighed_hosts = true
-enabled_filters = ComputeFilter,ComputeCapabilitiesFilter,ServerGroupAntiAffinityFilter,ServerGroupAffinityFilter
-[quota]
-driver = nova.quota.NoopQuotaDriver
-[keystone_authtoken]
-www_authenticate_uri = http://127.0.0.1:$P_KEYSTONE/
-$(auth)
-[placement]
-$(auth)
-[neutron]
-endpoint_override = http://127.0.0.1:$P_NEUTRON
-$(auth)
-[glance]
-endpoint_override = http://127.0.0.1:$P_GLANCE
-num_retries = 0
-[cinder]
-endpoint_template = http://127.0.0.1:$P_CINDER/v3
-# Cinder lets nobody else detach what an instance uses: without it no volume is evacuated
-[service_user]
-send_service_user_token = true
-$(auth)
-[vnc]
-enabled = false
-[oslo_concurrency]
-lock_path = $RUN/lock
-[oslo_messaging_rabbit]
-heartbeat_timeout_threshold = 60
-$CLUSTER
-[oslo_messaging_notifications]
-driver = noop
-[key_manager]
-backend = nova.keymgr.conf_key_mgr.ConfKeyManager
-fixed_key = 0000000000000000000000000000000000000000000000000000000000000000
-E
-# apart, since nova-compute must not see it ("No DB access allowed in nova-compute")
-cat >"$RUN/etc/nova-db.conf" <<E
-[api_database]
-connection = $(db nova_api)
-[database]
-connection = $(db nova)
-E
-# As under kolla-ansible, nova-api and the scheduler know only cell0's database, and find the cell through its mapping.
-cat >"$RUN/etc/nova-top-db.conf" <<E
-[api_database]
-connection = $(db nova_api)
-connection_recycle_time = 10
-max_pool_size = 1
-[database]
-connection = $(db "$API_DATABASE")
-connection_recycle_time = 10
-max_pool_size = 1
-max_overflow = 1000
-E
+. "$NOVA/configure.sh"
 cat >"$RUN/etc/my.cnf" <<E
 [mysqld]
 user = root
@@ -222,10 +86,7 @@ sql -e 'select 1' >/dev/null || { tail -5 "$RUN/log/mariadb.log" >&2; die "maria
 sql -e "create or replace user cell@localhost identified by 'lab'; grant all on nova.* to cell@localhost" || die "account of the cell"
 say "mariadb up"
 
-mkfifo "$RUN/spawn" && start launch $PY "$NOVA/py/launch.py" serve "$RUN" || die launch
-start neutron $PY "$NOVA/py/stub.py" neutron "$P_NEUTRON"
-start glance $PY "$NOVA/py/stub.py" glance "$P_GLANCE" "$IMAGE"
-start_cinder
+start_helpers || die launch
 
 NM() { $PY "$NOVA/py/launch.py" nova-manage --config-file "$RUN/etc/nova.conf" --config-file "$RUN/etc/nova-db.conf" "$@"; }
 if [ $FRESH = 1 ]; then
@@ -247,8 +108,6 @@ if [ $FRESH = 1 ]; then
 fi
 
 # ---- keystone, placement: under uwsgi --------------------------------------------------------
-# script FILE MODULE: Debian's own start script; since 2026 there is none, and its module does the same
-script() { if [ -e "/usr/bin/$1" ]; then echo "--wsgi-file /usr/bin/$1"; else echo "--module $2:application"; fi; }
 wsgi keystone "$P_KEYSTONE" "$(script keystone-wsgi-public keystone.wsgi.api)" \
     OS_KEYSTONE_CONFIG_DIR="$RUN/etc/keystone" OS_KEYSTONE_CONFIG_FILES=keystone.conf
 wsgi placement "$P_PLACEMENT" "--processes 2 $(script placement-api placement.wsgi.api)" \
@@ -326,6 +185,7 @@ if [ $FRESH = 1 ]; then     # keep a clean copy: schemas, users, catalogue, flav
     rm -rf "$SEED.$$"; mkdir -p "$SEED.$$"
     cp -a "$RUN/mysql" "$RUN/keystone" "$SEED.$$/" || die seed
     mv -T "$SEED.$$" "$SEED" || die seed
+    [ "${1:-}" != --seed-only ] || exit 0
     say "seed kept; starting again from it"
     exec "$NOVA/up.sh" 6>&-
 fi

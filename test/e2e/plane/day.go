@@ -1,0 +1,179 @@
+// Package plane plays the failure of a controller in a lab whose control plane dies with it, and measures what follows.
+// The tests judge the result, and the benchmarks print it.
+package plane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+)
+
+const (
+	// Failed is the controller that loses its power. It has the virtual IP and the active database node.
+	Failed = "ctl1"
+	// Witness is a controller that survives.
+	Witness = "ctl3"
+	// instances is the number of instances on the host that fails.
+	instances = 16
+	// spawnTime is how long the hypervisors take for a guest.
+	spawnTime = 10 * time.Second
+)
+
+// Day says what fails, and when.
+type Day struct {
+	Name string
+	// Source is the compute host that loses its power, or empty. If it is Failed, the site is hyperconverged.
+	Source string
+	// After is how long after the first evacuation request the controller fails. If 0, it fails with Source.
+	After time.Duration
+	// Owns is true if that controller is to own the evacuation. It needs After.
+	Owns bool
+}
+
+// The days.
+var (
+	Hyperconverged = Day{Name: "hyperconverged", Source: Failed}
+	Together       = Day{Name: "together", Source: "compute-1"}
+	Owner          = Day{Name: "owner", Source: "compute-1", After: 3 * time.Second, Owns: true}
+	EarlyBystander = Day{Name: "early-bystander", Source: "compute-1", After: 3 * time.Second}
+	LateBystander  = Day{Name: "late-bystander", Source: "compute-1", After: 18 * time.Second}
+	Controller     = Day{Name: "controller"}
+)
+
+// Options returns those of a lab for the day. A lab serves for one day.
+func (d Day) Options() lab.Options {
+	if d.Source == Failed {
+		return lab.Options{Cloud: lab.Nova, ControlPlane: lab.Hyperconverged}
+	}
+	return lab.Options{Cloud: lab.Nova, ControlPlane: lab.Separate}
+}
+
+func (d Day) hosts() []string {
+	if d.Source == Failed {
+		return slices.Clone(lab.Controllers)
+	}
+	return []string{"compute-1", "compute-2", "compute-3"}
+}
+
+// Healthy returns the compute hosts that do not fail.
+func (d Day) Healthy() []string {
+	return slices.DeleteFunc(d.hosts(), func(host string) bool { return host == d.Source })
+}
+
+// Begin boots the instances, and has the day's machines fail. logf receives the timeline. The caller must end the Run.
+func (d Day) Begin(ctx context.Context, l *lab.Lab, logf func(string, ...any)) (*Run, error) {
+	r := &Run{day: d, lab: l, logf: logf, noted: map[string]string{}}
+	if err := r.prepare(ctx); err != nil {
+		return nil, fmt.Errorf("prepare the day %s: %w", d.Name, err)
+	}
+	r.began = time.Now()
+	if err := r.fail(ctx); err != nil {
+		return nil, fmt.Errorf("begin the day %s: %w", d.Name, err)
+	}
+	ctx, r.stop = context.WithCancel(ctx)
+	r.background.Go(func() { r.probeUntilRecovery(ctx) })
+	return r, nil
+}
+
+func (r *Run) prepare(ctx context.Context) (err error) {
+	if r.api, err = logIn(ctx, r.lab); err != nil {
+		return err
+	}
+	if err := r.api.shareDisks(ctx, r.day.hosts()); err != nil {
+		return err
+	}
+	for _, host := range r.day.hosts() {
+		count := 1
+		if host == r.day.Source {
+			count = instances
+		}
+		if _, err := r.lab.Boot(ctx, count, host); err != nil {
+			return err
+		}
+		if err := r.lab.SetKnob(host, "spawn_delay", strconv.Itoa(int(spawnTime.Seconds()))); err != nil {
+			return err
+		}
+	}
+	_, err = r.lab.Exec(ctx, Witness, "nova-evac", "status", "--wait-protected", "3m")
+	return err
+}
+
+func (r *Run) fail(ctx context.Context) error {
+	switch d := r.day; {
+	case d.Source == "", d.Source == Failed:
+		return r.cutPower(ctx, Failed)
+	case d.After == 0:
+		return r.cutPower(ctx, Failed, d.Source)
+	}
+	if err := r.cutPower(ctx, r.day.Source); err != nil {
+		return err
+	}
+	if err := r.chooseOwner(ctx); err != nil {
+		return err
+	}
+	err := soon(ctx, "the first evacuation", func() bool {
+		rows, _ := r.lab.Query(ctx, Witness, "select 1 from migrations")
+		return len(rows) > 0
+	})
+	if err != nil {
+		return err
+	}
+	time.Sleep(r.day.After)
+	return r.cutPower(ctx, Failed)
+}
+
+func (r *Run) cutPower(ctx context.Context, nodes ...string) error {
+	r.note("power cut", fmt.Sprint(nodes, time.Now().Format(" at 15:04:05")))
+	var group errgroup.Group
+	for _, node := range nodes {
+		group.Go(func() error { return r.lab.Kill(ctx, node, "power") })
+	}
+	return group.Wait()
+}
+
+// chooseOwner pauses the supervisors that must not get the record, from the fencing until another one has claimed it.
+func (r *Run) chooseOwner(ctx context.Context) error {
+	signalOthers := func(signal string) (err error) {
+		for _, node := range lab.Controllers {
+			if (node == Failed) != r.day.Owns {
+				err = errors.Join(err, r.lab.SignalSupervisor(ctx, node, signal))
+			}
+		}
+		return err
+	}
+	err := soon(ctx, "the fencing", func() bool {
+		cuts, _ := r.lab.PowerCuts(r.day.Source)
+		return cuts > 0
+	})
+	if err != nil {
+		return err
+	}
+	paused := signalOthers("STOP")
+	claimed := soon(ctx, "the chosen owner's claim", func() bool {
+		rows, _ := r.lab.Query(ctx, Witness,
+			"select disabled_reason like '%claim="+Failed+"/%' from services where disabled_reason like '%claim=%'")
+		return len(rows) > 0 && (rows[0][0] == "1") == r.day.Owns
+	})
+	return errors.Join(paused, claimed, signalOthers("CONT"))
+}
+
+// soon waits for a moment that must not be missed. Unlike lab.Wait, it does not slow down.
+func soon(ctx context.Context, what string, hasCome func() bool) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	for !hasCome() {
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return fmt.Errorf("wait for %s: %w", what, ctx.Err())
+		}
+	}
+	return nil
+}
