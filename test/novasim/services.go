@@ -77,7 +77,7 @@ func (h *host) status() string {
 // up is Nova's view of a service: forced_down decides, or else the age of the heartbeat
 // (nova/servicegroup/api.py, service_is_up).
 func (c *Cloud) up(h *host) bool {
-	beats := h.compute && !c.now.Before(h.firstBeat) && !c.writes.frozen
+	beats := h.compute && !c.now.Before(h.firstBeat) && !c.writes.frozen && !c.isInGap()
 	return !h.forced && (beats || c.now.Sub(c.beat(h)) <= c.cfg.ServiceDownTime)
 }
 
@@ -91,6 +91,7 @@ func (c *Cloud) beat(h *host) time.Time {
 	if c.writes.frozen {
 		last = c.locked
 	}
+	last = c.heardUntil(h, last)
 	if !h.compute || last.Before(h.firstBeat) {
 		return h.lastBeat
 	}

@@ -1,0 +1,138 @@
+package novasim
+
+import (
+	"slices"
+	"time"
+)
+
+// This file has what follows the silent death of a controller that runs a conductor and a node of RabbitMQ, as
+// TestControlPlaneFails shows it on Nova 26 and 31. The API is back within seconds, and messaging only minutes later.
+
+// Fate is what becomes of an evacuation request in a Gap.
+type Fate int
+
+// The fates.
+const (
+	// Passes: it meets only living services.
+	Passes Fate = iota
+	// Rejected: RabbitMQ does not take it, and nova-api answers with MessageDeliveryFailure.
+	Rejected
+	// Vanishes: nova-api answers with 200, and no conductor gets it.
+	Vanishes
+	// DiesInConductor: the dead conductor has written its event. With DiesScheduled it has a destination, too.
+	DiesInConductor
+	DiesScheduled
+	// Dropped: its destination cannot write its first event, and clears the task. With DroppedAfterEvent, only the
+	// answer to that write is lost.
+	Dropped
+	DroppedAfterEvent
+	// Redelivered: a dead connection holds it until the gap ends.
+	Redelivered
+	// HeldByAPI: a proxy answers with 504, and nova-api delivers it after Gap.Delay.
+	HeldByAPI
+	// HeldByConductor: a living conductor has written its event, and continues after Gap.Delay.
+	HeldByConductor
+	// Late: nova-api answers with 200, and it arrives after Gap.Delay. With Twice, a copy follows half a minute later.
+	Late
+	Twice
+)
+
+// Gap is the time after a controller's death in which Nova's messaging is unreliable.
+type Gap struct {
+	// Conductor is the one of Config.Conductors that has died.
+	Conductor     string
+	Length, Delay time.Duration
+	// Fate decides about a request. underWay is true if Nova had accepted it before the death. It must not call the cloud.
+	Fate func(request string, underWay bool) Fate
+}
+
+type gap struct {
+	Gap
+	began, ends time.Time
+}
+
+// BeginGap has a controller die. If a gap is open, that one lasts longer.
+func (c *Cloud) BeginGap(g Gap) {
+	defer c.lock()()
+	began := c.now
+	if c.isInGap() {
+		began = c.gap.began
+	}
+	c.gap = gap{g, began, c.now.Add(g.Length)}
+	for _, i := range c.instances {
+		for _, a := range i.attempts {
+			if a.stage != scheduling || a.fate != Passes || len(a.action.events) > 0 {
+				continue
+			}
+			if a.fate = g.Fate(a.action.Request, true); a.fate == DiesInConductor || a.fate == DiesScheduled {
+				c.begin(a.action, "rebuild_server", g.Conductor)
+			}
+			if dest := c.choose(i, a.target); a.fate == DiesScheduled && dest != nil {
+				dest.allocated[i.id] = true
+			}
+		}
+	}
+}
+
+func (c *Cloud) isInGap() bool { return c.now.Before(c.gap.ends) }
+
+// livingConductor returns the host of a conductor that the last gap has spared.
+func (c *Cloud) livingConductor() string {
+	return c.cfg.Conductors[slices.IndexFunc(c.cfg.Conductors, func(host string) bool { return host != c.gap.Conductor })]
+}
+
+// publish sends an accepted evacuation to the conductors, and returns the answer that its client gets.
+func (c *Cloud) publish(a *attempt) error {
+	if c.isInGap() {
+		a.fate = c.gap.Fate(a.action.Request, false)
+	}
+	c.after(c.cfg.ScheduleTime, func() { c.route(a) })
+	switch a.fate {
+	case Rejected:
+		return Refuse(500, "Unexpected API Error. <class 'oslo_messaging.exceptions.MessageDeliveryFailure'>")
+	case HeldByAPI:
+		return Refuse(504, "The server didn't respond in time.")
+	}
+	return nil
+}
+
+// route is RabbitMQ.
+func (c *Cloud) route(a *attempt) {
+	deliver := func() { c.conductor.through(func() { c.writes.through(func() { c.conduct(a) }) }) }
+	switch a.fate {
+	case Rejected, Vanishes, DiesInConductor, DiesScheduled:
+		a.stage = over
+	case Redelivered:
+		c.after(max(c.gap.ends.Sub(c.now), 0), deliver)
+	case HeldByAPI, Late:
+		c.after(c.gap.Delay, deliver)
+	case Twice:
+		duplicate := *a
+		duplicate.fate = Late
+		c.after(c.gap.Delay, deliver)
+		c.after(30*time.Second, func() { c.route(&duplicate) })
+	default:
+		deliver()
+	}
+}
+
+// revertTask ends an attempt as reverts_task_state does after a timeout (nova/compute/manager.py).
+func (c *Cloud) revertTask(a *attempt) {
+	if a.fate == DroppedAfterEvent {
+		c.begin(a.action, "compute_rebuild_instance", a.dest.name)
+	}
+	c.after(c.cfg.RPCTimeout, func() {
+		a.stage = over
+		a.instance.taskState, a.instance.updated = "", c.now
+	})
+}
+
+// heardUntil returns until when the heartbeats of a host have reached the database, as of a moment. In a gap, a single
+// one gets through whenever the one before has timed out. The hosts recover one after the other.
+func (c *Cloud) heardUntil(h *host, at time.Time) time.Time {
+	turn := time.Duration(h.number%3) * c.cfg.ReportInterval
+	if at.Before(c.gap.began) || !at.Before(c.gap.ends.Add(-turn)) {
+		return at
+	}
+	return at.Add(-at.Sub(c.gap.began) % (c.cfg.RPCTimeout + c.cfg.ReportInterval + turn))
+}
