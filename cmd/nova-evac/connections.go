@@ -46,8 +46,8 @@ func openConnections(c *cli.Context) (conn connections, err error) {
 // operator returns the executor of an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Domain: conn.cfg.Supervisor.Domain,
-		Node:   conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
+		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings,
+		Node: conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
 // manualEvacuation returns the recorder of hosts that are to be evacuated without a fencing by the cluster.

@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -45,8 +47,18 @@ func retry(c *cli.Context) error {
 	var ids []string
 	for _, i := range overdue {
 		ids = append(ids, i.ID)
-		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: on %s since %s", i.ID, record.QuoteName(i.Name),
-			cmp.Or(i.Dest, "no host yet"), i.Began)))
+		state := fmt.Sprintf("on %s since %s", cmp.Or(i.Dest, "no host yet"), i.Began)
+		switch {
+		case i.Reason == evacuate.Collided:
+			state = "two requests have collided, and may have left guests"
+		case i.NotBegun:
+			state += ", not begun"
+		}
+		fmt.Fprintln(c.App.Writer, screen.OneLine(fmt.Sprintf("%s %s: %s", i.ID, record.QuoteName(i.Name), state)))
+	}
+	if slices.ContainsFunc(overdue, func(i evacuate.Verdict) bool { return i.NotBegun }) {
+		fmt.Fprintln(c.App.Writer, "A request that is not begun may still arrive, "+
+			"unless nova-api and nova-conductor were restarted on each controller.")
 	}
 	fmt.Fprintln(c.App.Writer, "If Nova is still rebuilding one of these, "+
 		"it will run on two hosts and may corrupt its disk (split brain).")

@@ -40,8 +40,9 @@ func Decide(s Situation, p Policy) Plan {
 	busy, overdue := occupiedSlots(plan, s)
 	plan.Slots = max(p.MaxInFlight-s.SlotsLent, 0)
 	ready := plan.Service.ForcedDown && !plan.ForceDown && s.Source.Safe()
-	plan.Paused = ready && len(s.LostHosts) > 0 && plan.Count(Waiting) > 0
-	plan.MaySend = ready && len(s.LostHosts) == 0
+	mayGetLost := len(s.LostHosts) > 0 || s.Gap.IsOpen()
+	plan.Paused = ready && mayGetLost && plan.Count(Waiting) > 0
+	plan.MaySend = ready && !mayGetLost
 	if plan.MaySend {
 		// If Nova's database has missed the end of a rebuild, Nova shows that rebuild for ever. So an overdue one gives
 		// up its slot; but it may also be merely slow, so the load on the cloud doubles at most.
@@ -116,7 +117,7 @@ func send(plan *Plan, s Situation, slots int) int {
 			fromError := cmp.Or(i.Reset, inst.Server.VMState) == "error"
 			starts := !s.Facts.CanEvacuateStopped || fromError // Nova will start it
 			plan.Send = append(plan.Send, router.route(Send{
-				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts,
+				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts, Retry: retryOf(inst),
 				Stop:           i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
 				CheckStopped:   mayHaveBeenStopped(inst),
 				CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,

@@ -503,7 +503,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 			}),
 			want: "a:rebuilding",
-			wait: "on the other hosts still logs progress for them. | To retry only those that are dead: nova-evac retry src",
+			wait: "restart nova-api and nova-conductor on each controller, and wait a minute. | Then: nova-evac retry src",
 		},
 		{
 			name: "room on a dead host alone says nothing as long as that may come back and take it",

@@ -56,7 +56,7 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 		candidates = r.s.peers()
 	}
 	send.Dest = r.destination(i, inst, candidates)
-	if !r.s.guest(inst).MayRun() {
+	if !r.s.guest(inst).MayRun() && send.Retry == nil {
 		send.PreviousHosts = r.previousHosts(inst, candidates)
 	}
 	r.count(send)
@@ -67,9 +67,12 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 // that can have the instance's disk. The first case that applies wins.
 func (r *router) destination(i Verdict, inst history.Instance, candidates []string) string {
 	healthy := r.s.healthyChoices(inst, candidates)
+	_, boundTo := inst.LostRequest()
 	switch guest := r.s.guest(inst); {
 	case guest.State == history.GuestHostUsable: // any other destination would cause split brain
 		return guest.Host
+	case slices.Contains(candidates, boundTo): // so would a lost request that does arrive
+		return boundTo
 	case len(healthy) > 0:
 		return r.best(inst, healthy)
 	case i.NeedsPeer: // the scheduler does not know which hosts have the disk

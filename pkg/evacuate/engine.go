@@ -125,6 +125,8 @@ type Engine struct {
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
 	LostHosts func([]nova.Service) []string
+	// Gap returns Situation.Gap, and is called like LostHosts. It may be nil.
+	Gap func([]nova.Service) history.Gap
 	// CanReturn reports whether the host can be powered on after the evacuation. If nil, it cannot.
 	CanReturn func() bool
 	// MachineOff reports whether the host's machine was probed and is unreachable. It is nil if it cannot be probed.
@@ -192,9 +194,10 @@ type Engine struct {
 
 // fetchedEvents holds the events of an evacuation, and when they were fetched.
 type fetchedEvents struct {
-	events nova.RebuildEvents
-	at     time.Time
-	failed bool // according to its record or its events
+	events  nova.RebuildEvents
+	at      time.Time
+	erredAt time.Time // the instance's updated_at then, if it was in error
+	failed  bool      // according to its record or its events
 }
 
 // final reports whether the events show how the evacuation ended, and so will not change.

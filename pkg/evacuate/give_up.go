@@ -28,8 +28,11 @@ func judgeAll(s Situation, p Policy) []Verdict {
 	overdueAfter, staysOff := s.History.OverdueAfter(), false
 	for _, inst := range s.History.Instances {
 		i := judge(inst, s, p)
-		i.Overdue = i.State == Rebuilding && !i.Began.IsZero() && s.History.Age(i.Began) > overdueAfter
-		staysOff = staysOff || i.Overdue ||
+		if i.State == Rebuilding && !i.Began.IsZero() {
+			age := s.History.Age(i.Began)
+			i.Overdue = age > overdueAfter || i.NotBegun && age > history.MinOverdue
+		}
+		staysOff = staysOff || i.Overdue || i.Reason == Collided ||
 			states[i.State].mustMove && s.failingFor(inst) >= giveUpAfter && !inst.InProgress && !intact(inst, s)
 		all = append(all, i)
 	}

@@ -20,6 +20,8 @@ type FencedHosts struct {
 	// These are as in history.Snapshot, and Unhealthy is as in Situation.
 	PoweredOn, MaybeRunning, KeptOff, QueuePurgeable map[string]bool
 	Unhealthy                                        []string
+	// Controllers is history.Snapshot.FencedControllers, without their conductors.
+	Controllers []history.ControllerFencing
 }
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
@@ -27,11 +29,12 @@ func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
 	if e.OnPoll != nil {
 		hosts := e.OnPoll(snapshot.Services)
 		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
-		e.unhealthy = hosts.Unhealthy
+		e.unhealthy, snapshot.FencedControllers = hosts.Unhealthy, hosts.Controllers
 		e.noteDropped()
 		snapshot.QueuePurgeable, snapshot.Dropped = hosts.QueuePurgeable, maps.Clone(e.dropped)
 		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
 	}
+	snapshot.Gap, snapshot.Answered = e.gap(snapshot.Services), e.Ledger.leftAPI
 	if e.AbandonedUpTo != nil {
 		snapshot.AbandonedUpTo = e.AbandonedUpTo()
 	}
@@ -61,7 +64,7 @@ func (e *Engine) fetchHostFacts(ctx context.Context, services []nova.Service, se
 
 // addHostFacts adds the facts about the host and its instances to the situation of a snapshot.
 func (e *Engine) addHostFacts(snapshot history.Snapshot, s *Situation) {
-	s.Facts, s.Unhealthy = e.cloud.Of(s.History.Service), e.unhealthy
+	s.Facts, s.Unhealthy, s.Gap = e.cloud.Of(s.History.Service), e.unhealthy, snapshot.Gap
 	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type

@@ -27,8 +27,11 @@ func judge(inst history.Instance, s Situation, p Policy) Verdict {
 		return i.because(QueryFailed)
 	case inst.ArrivedAfterFencing:
 		return i.because(ArrivedAfterFencing)
+	case hasCollided(inst):
+		i.Began = inst.Last.Created
+		return i.because(Collided)
 	case inst.InProgress:
-		i.State, i.Dest, i.Began = Rebuilding, inst.Dest, inst.Began
+		i.State, i.Dest, i.Began, i.NotBegun = Rebuilding, inst.Dest, inst.Began, inst.AwaitsDestination()
 		return i
 	case tried && a.lost(inst):
 		return i.because(AnswerLost)
@@ -75,7 +78,7 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p Policy) Verdict 
 	if reason := waitsForOwnHost(i, inst, s); reason != NoReason {
 		return i.because(reason)
 	}
-	if i.NeedsPeer && !guest.MayRun() && waitsForPeer(inst, s, p) {
+	if i.NeedsPeer && !guest.MayRun() && !s.Gap.IsOpen() && waitsForPeer(inst, s, p) {
 		return i.because(NoPeer)
 	}
 	if inst.StaleRequestOn != "" {
@@ -85,7 +88,7 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p Policy) Verdict 
 	switch {
 	case s.obstructed(i.ID) && guest.State != history.GuestHostUnusable:
 		return i.because(Obstructed)
-	case s.Now.Before(a.NotBefore):
+	case s.Now.Before(a.NotBefore), guest.MayRun() && s.isAwaited(guest.Host):
 		i.State = Failed
 	case guest.State == history.GuestHostUnusable:
 		i.State, i.GuestAt = Failed, guest.Host
@@ -172,6 +175,8 @@ func lastFailure(inst history.Instance, a Attempt) Reason {
 		return Abandoned
 	case inst.Last != nil && inst.Last.Outcome == history.MessageLost:
 		return MessageLost
+	case inst.Last != nil && inst.Last.Outcome == history.DiedWithController:
+		return DiedWithController
 	case a.Refused:
 		return RequestFailed
 	case inst.Guest.State != history.NoGuest:
@@ -185,7 +190,8 @@ func lastFailure(inst history.Instance, a Attempt) Reason {
 // destroy its disk at the next start.
 func canRunOnSource(i Verdict, inst history.Instance, s Situation) bool {
 	guest := s.guest(inst)
-	return (i.State == Waiting || i.State == Failed && i.Reason != QueryFailed && i.Reason != NotListed) &&
+	isInDoubt := i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == Collided
+	return (i.State == Waiting || i.State == Failed && !isInDoubt) &&
 		(guest.State == history.NoGuest || guest.LiveMigrating) && !inst.DiskLost()
 }
 

@@ -23,6 +23,7 @@ type Ledger struct {
 	slots    map[string]time.Time // submission time of each slot's instance; zero if another process submitted it
 	limit    int                  // number of slots at the last poll
 	newest   map[string]int       // newest evacuation record id of each instance at the last poll
+	leftAPI  map[string]int       // see history.Snapshot.Answered
 	queue    []Send               // what may be submitted before the next poll, in order
 	answers  chan reply
 	pending  int  // requests without a response
@@ -42,7 +43,7 @@ type reply struct {
 // NewLedger returns an empty ledger sized for p.MaxInFlight.
 func NewLedger(p Policy) *Ledger {
 	return &Ledger{attempts: map[string]Attempt{}, sent: map[string]bool{}, slots: map[string]time.Time{},
-		answers: make(chan reply, p.MaxInFlight)}
+		leftAPI: map[string]int{}, answers: make(chan reply, p.MaxInFlight)}
 }
 
 // Open reports whether any request may still be in flight.
@@ -162,6 +163,11 @@ func (l *Ledger) answered(response reply, p Policy, now time.Time) {
 	l.pending--
 	a := l.attempts[response.id]
 	a.Pending, a.Answered = false, now
+	if nova.HasLeftAPI(response.err) {
+		l.leftAPI[response.id] = a.LastRecord
+	} else if !errors.Is(response.err, nova.ErrNotSent) {
+		delete(l.leftAPI, response.id)
+	}
 	if response.dest != "" && !errors.Is(response.err, nova.ErrNotSent) && !slices.Contains(a.Named, response.dest) {
 		a.Named = append(slices.Clip(a.Named), response.dest)
 	}

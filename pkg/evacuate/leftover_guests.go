@@ -14,6 +14,30 @@ import (
 // A rebuild whose result Nova's database has lost leaves a guest on its destination. Every retry fails there until an
 // operator has removed that guest. This file has the advice to do so.
 
+// removalCost warns that such a guest may be serving its users.
+const removalCost = "Removing a guest is like a power cut, and loses its local disks. nova-evac then rebuilds it."
+
+func probablyRuns(name, host string) string {
+	return fmt.Sprintf("The guest of %s probably runs on %s, but Nova has the instance in error: it already exists there.",
+		name, host)
+}
+
+// guestRetryMessage keeps the alert for a leftover guest up during a retry, while the advice to remove it is withdrawn.
+func guestRetryMessage(plan Plan, s Situation) record.Message {
+	for n, i := range plan.Instances {
+		guest := s.guest(s.History.Instances[n])
+		if i.State != Failed && i.State != Skipped && !i.Overdue && guest.Exists && guest.MayRun() {
+			return record.Message{
+				Reason:  record.ReasonInstancesFailed,
+				Problem: probablyRuns(displayName(i), guest.Host),
+				Next:    "nova-evac is retrying, which succeeds only if that guest was removed.",
+				Action:  "Remove no guest until the retry has ended: nova-evac status --watch",
+			}
+		}
+	}
+	return record.Message{}
+}
+
 // removeLeftoverGuests returns the steps for an instance whose destination has found a guest of it. That one comes last:
 // until it is gone, it keeps a retry from starting a guest beside those on other hosts.
 func removeLeftoverGuests(inst history.Instance) string {
@@ -68,8 +92,8 @@ func leftoverSummary(plan Plan, s Situation) (m record.Message, named map[string
 	}
 	return record.Message{
 		Reason:  record.ReasonInstancesFailed,
-		Problem: fmt.Sprintf("%d instances cannot start beside their leftover guests.", len(named)),
-		Next:    "nova-evac retries automatically.",
+		Problem: fmt.Sprintf("The guests of %d instances probably run, but Nova has them in error.", len(named)),
+		Next:    removalCost,
 		Action:  record.Steps(steps...),
 	}, named
 }

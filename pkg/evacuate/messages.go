@@ -28,13 +28,15 @@ func Messages(plan Plan, s Situation) []record.Message {
 	if len(plan.Instances) > plan.Count(Skipped) {
 		messages = append(messages, writeStallMessage(s.Writes))
 	}
-	messages = append(messages, overdueMessage(plan, s), lostHostsMessage(plan, s))
+	messages = append(messages, messagingMessage(plan, s), notBegunMessage(plan, s), overdueMessage(plan, s),
+		lostHostsMessage(plan, s))
 	leftovers, covered := leftoverSummary(plan, s)
 	messages = append(messages, leftovers)
 	for _, state := range []State{Failed, Unconfirmed, Skipped} {
 		messages = append(messages, stateSummary(plan, s, state, covered))
 	}
-	return append(messages, stillDownMessage(plan, s), progressMessage(plan), tierMessage(plan))
+	return append(messages, cmp.Or(guestRetryMessage(plan, s), stillDownMessage(plan, s)),
+		progressMessage(plan), tierMessage(plan))
 }
 
 // forceDownMessage explains why the host is not forced down in Nova. It returns the zero Message if it is.
@@ -125,19 +127,23 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 	}
 }
 
-// overdueMessage lists the instances whose rebuild is overdue, and says what to check on their destinations.
-func overdueMessage(plan Plan, s Situation) record.Message {
-	var names, dests []string
+// overdueInstances returns the names of the overdue instances with this value of NotBegun, and their known destinations.
+func overdueInstances(plan Plan, notBegun bool) (names, dests []string) {
 	for _, i := range plan.Instances {
-		if i.Overdue {
+		if i.Overdue && i.NotBegun == notBegun {
 			names, dests = append(names, displayName(i)), append(dests, i.Dest)
 		}
 	}
+	slices.Sort(dests)
+	return names, slices.DeleteFunc(slices.Compact(dests), func(dest string) bool { return dest == "" })
+}
+
+// overdueMessage lists the instances whose rebuild is overdue, and says what to check on their destinations.
+func overdueMessage(plan Plan, s Situation) record.Message {
+	names, dests := overdueInstances(plan, false)
 	if len(names) == 0 {
 		return record.Message{}
 	}
-	slices.Sort(dests)
-	dests = slices.DeleteFunc(slices.Compact(dests), func(dest string) bool { return dest == "" })
 	m := record.Message{
 		Reason: record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.",
@@ -149,7 +155,12 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 				cmp.Or(hostname.Few(dests), "the other hosts")),
 			fmt.Sprintf("To retry only those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
 	}
-	for _, dest := range dests {
+	return withDownDestination(m, dests, s)
+}
+
+// withDownDestination replaces the advice for overdue instances if one of their destinations is down, and not fenced.
+func withDownDestination(m record.Message, dests []string, s Situation) record.Message {
+	for _, dest := range slices.DeleteFunc(dests, s.isAwaited) {
 		if service, known := s.History.ServiceOf(dest); known && !service.Up && !service.ForcedDown {
 			m.Next, m.Action = "nova-compute is not running on "+dest+".",
 				fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
@@ -159,9 +170,9 @@ func overdueMessage(plan Plan, s Situation) record.Message {
 	return m
 }
 
-// lostHostsMessage explains a plan that is Paused.
+// lostHostsMessage explains a plan that is Paused for them.
 func lostHostsMessage(plan Plan, s Situation) record.Message {
-	if !plan.Paused {
+	if !plan.Paused || len(s.LostHosts) == 0 {
 		return record.Message{}
 	}
 	return record.NoActionNeeded(record.ReasonDestinationLost,
@@ -264,6 +275,8 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 			Action: nova.FindGuestAdvice(guest.Host, i.ID)}
 	}
 	switch i.Reason {
+	case Collided:
+		return collisionMessage(i, inst, host)
 	case KeepsFailing, VolumeInError:
 		return failed("%s", notEvacuated(i, inst, s))
 	case ArrivedAfterFencing:
@@ -427,6 +440,8 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 		m.Problem = fmt.Sprintf("Nova aborted the evacuation of %s (%s).", name, record.Foreign(inst.Last.Events.Err))
 	case MessageLost:
 		m.Problem = fmt.Sprintf("%s lost the request to start %s.", inst.Last.Target, name)
+	case DiedWithController:
+		m.Problem = fmt.Sprintf("The request to evacuate %s was lost with a controller.", name)
 	case NoResult:
 		m.Problem = fmt.Sprintf("Nova shows no result for the rebuild of %s on %s.", name, inst.Guest.Host)
 		if inst.Guest.LiveMigrating {
@@ -475,6 +490,8 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 	switch {
 	case isLockedBySource(inst, s):
 		m = explainLock(m, s.History.Host)
+	case !inst.Guest.Exists && s.guest(inst).MayRun() && history.FailedAfterSpawn(inst.Server.Fault):
+		m.Next = fmt.Sprintf("Its guest may run on %s, so nova-evac retries only there.", s.guest(inst).Host)
 	case !inst.Guest.Exists || inst.Last.Dest == "":
 	case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
 		m.Problem = mayHaveMigrated(name, inst.MigratedTo) // Nova cannot tell it from an incomplete copy
@@ -483,6 +500,8 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 			"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
 			inst.MigratedTo, i.ID))
 	default:
+		m.Problem = probablyRuns(name, inst.Last.Dest)
+		m.Next = removalCost
 		m = m.Requiring(removeLeftoverGuests(inst))
 	}
 	return m

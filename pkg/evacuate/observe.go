@@ -16,9 +16,10 @@ type Observation struct {
 	// Host is Nova's name of the host, and Record its record.
 	Host   string
 	Record record.Record
-	// Fenced is as in Engine, FencedHosts as the result of its OnPoll, and CanReturn as in Situation.
+	// Fenced and Gap are as in Engine, FencedHosts as the result of its OnPoll, and CanReturn as in Situation.
 	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
 	FencedHosts func([]nova.Service) FencedHosts
+	Gap         func([]nova.Service) history.Gap
 	CanReturn   bool
 }
 
@@ -70,15 +71,19 @@ func (o Observation) Movable(ctx context.Context, n Nova, p Policy, now func() t
 
 // Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
 // know more or less than an observer, so that includes every instance that Nova has shown as rebuilding for that long,
-// whatever its evacuation's outcome is.
+// whatever its evacuation's outcome is. It also includes those whose requests have collided.
 func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
 	overdue, err := o.overdue(ctx, n, now, ids)
 	if err != nil || len(overdue) > 0 || o.Record.Status.Reason != record.ReasonRebuildOverdue {
 		return overdue, err
 	}
 	// The owner waits for a rebuild that looks dead from here, so it doubts that the destination is off.
-	o.FencedHosts = func(services []nova.Service) FencedHosts {
-		hosts := FencedHosts{MaybeRunning: map[string]bool{}}
+	known := o.FencedHosts
+	o.FencedHosts = func(services []nova.Service) (hosts FencedHosts) {
+		if known != nil {
+			hosts = known(services)
+		}
+		hosts.MaybeRunning = map[string]bool{}
 		for _, service := range services {
 			hosts.MaybeRunning[service.Host] = service.Host != o.Host
 		}
@@ -90,12 +95,16 @@ func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, 
 func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
 	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
 	s, err := o.situation(ctx, n, DefaultPolicy, now, func(s *history.Snapshot) {
-		open := map[string]bool{}
+		records := map[string][]nova.Migration{}
 		for _, m := range s.Evacuations {
-			open[m.Instance] = open[m.Instance] || m.Open()
+			records[m.Instance] = append(records[m.Instance], m)
 		}
 		s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), func(server nova.Server) bool {
-			return server.TaskState == "" && !open[server.ID] || len(ids) > 0 && !slices.Contains(ids, server.ID)
+			if len(ids) > 0 {
+				return !slices.Contains(ids, server.ID)
+			}
+			own := records[server.ID]
+			return server.TaskState == "" && !slices.ContainsFunc(own, nova.Migration.Open) && !history.WasRetriedAsLost(own)
 		})
 	})
 	if err != nil {
@@ -108,7 +117,7 @@ func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, 
 			i.Began = history.Stamp(server.Updated)
 			i.Overdue = s.History.Age(i.Began) > plan.OverdueAfter
 		}
-		if i.Overdue {
+		if i.Overdue || i.Reason == Collided {
 			overdue = append(overdue, i)
 		}
 	}
@@ -130,6 +139,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p Policy, now func()
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
+	e.Gap = o.Gap
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)

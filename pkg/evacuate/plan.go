@@ -30,8 +30,9 @@ type Verdict struct {
 	Decision rules.Decision
 	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.
 	Began history.Time
-	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter.
-	Overdue bool
+	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter. NotBegun is true if no destination has
+	// begun it, and the limit is then history.MinOverdue.
+	Overdue, NotBegun bool
 }
 
 // Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
@@ -44,7 +45,7 @@ type Plan struct {
 	Service nova.Service
 	// MaySend is true if more instances may be submitted as slots become free.
 	MaySend bool
-	// Paused is true if instances wait only for Nova to learn of Situation.LostHosts, which takes seconds.
+	// Paused is true if instances wait only for Nova to learn of Situation.LostHosts, or for Situation.Gap.
 	Paused bool
 	// Slots is the current limit on concurrent evacuations from the host.
 	Slots int
@@ -85,6 +86,8 @@ type Send struct {
 	// PreviousHosts are the hosts to which the instance may have been evacuated before, whatever Nova's records show.
 	// If it has an allocation in placement on one of them, that host overrides Dest.
 	PreviousHosts []string
+	// Retry is not nil if the request replaces a lost one.
+	Retry *Retry
 	// CheckStopped is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
 	// Nova would start it, so if its actions show that it was stopped, it is stopped after its arrival.
 	CheckStopped bool

@@ -75,6 +75,9 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 			s.Attempts[id] = a
 		}
 	}
+	if s.Gap.IsOpen() { // hosts that are down now show no lack of capacity
+		e.capacitySince = e.Now()
+	}
 	s.MachineOff = e.MachineOff != nil && e.MachineOff()
 	s.CapacitySince = e.capacitySince
 	e.Ledger.attempts = maps.Clone(s.Attempts)
@@ -93,7 +96,10 @@ func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Si
 	}
 	snapshot.Allocations = each(ctx, e, queryAllocations, queries.Allocations, e.Nova.AllocatedHosts)
 	snapshot.AllRecords = each(ctx, e, queryRecords, queries.AllRecords, e.Nova.EvacuationsOf)
-	e.fetchEvents(ctx, queries.Events)
+	if slices.ContainsFunc(s.History.Instances, history.Instance.MayHaveDiedWithController) {
+		snapshot.FencedControllers = e.withConductors(ctx, snapshot.FencedControllers)
+	}
+	e.fetchEvents(ctx, queries.Events, snapshot.Servers)
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.events)
 	if err := ctx.Err(); err != nil {
 		return s, err
@@ -284,19 +290,27 @@ func each[Result any](ctx context.Context, e *Engine, kind queryKind, ids []stri
 }
 
 // fetchEvents fetches the events of evacuations: for each at most every queryRetryInterval, and not again once they are
-// final. It drops the cached events of all other evacuations, except failed ones.
-func (e *Engine) fetchEvents(ctx context.Context, evacuations []nova.Migration) {
+// final. A new error of the instance has them fetched at once, because a late request may be its cause. It drops the
+// cached events of all other evacuations, except failed ones.
+func (e *Engine) fetchEvents(ctx context.Context, evacuations []nova.Migration, servers []nova.Server) {
+	erredAt := map[string]time.Time{}
+	for _, s := range servers {
+		if s.VMState == "error" {
+			erredAt[s.ID] = s.Updated
+		}
+	}
 	previous := e.events
 	e.events = e.failedEvents()
 	var unreachable error
 	for _, m := range evacuations {
 		known, cached := previous[m.ID]
-		if !cached || !known.final() && e.Now().Sub(known.at) > queryRetryInterval {
+		isStale := e.Now().Sub(known.at) > queryRetryInterval || erredAt[m.Instance].After(known.erredAt)
+		if !cached || !known.final() && isStale {
 			e.runQuery(query{m.Instance, queryEvents}, &unreachable, func() error {
 				at := e.Now() // the answer may lack what begins while Nova makes it
 				events, err := e.Nova.RebuildEvents(ctx, m.Instance, m.Created)
 				if err == nil || errors.Is(err, nova.ErrNotFound) {
-					known, cached = fetchedEvents{events: events, at: at}, true
+					known, cached = fetchedEvents{events: events, at: at, erredAt: erredAt[m.Instance]}, true
 				}
 				return err
 			})

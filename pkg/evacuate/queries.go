@@ -26,6 +26,8 @@ func PendingQueries(s Situation, p Policy) Queries {
 		switch {
 		case (i.State == Waiting || i.State == Failed) && s.CanReturn && s.failingFor(inst) >= giveUpAfter:
 			intent = history.Submit // it may wait for its host, which is safe only if it has no guest elsewhere
+		case i.Reason == Collided:
+			intent = history.Submit
 		case i.State == Waiting:
 			if waiting++; waiting <= p.MaxInFlight || s.AdmitRequested {
 				intent = history.Submit

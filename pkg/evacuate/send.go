@@ -100,6 +100,11 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
+	if send.Retry != nil {
+		if err := e.confirmLost(ctx, *send.Retry); err != nil {
+			return notSent(send.ID, err)
+		}
+	}
 	if send.Reset != "" {
 		if err := e.recheck(ctx, send.ID); err != nil {
 			return err
@@ -126,9 +131,13 @@ func (e *Engine) recheck(ctx context.Context, id string) error {
 		err = errors.New("its host may be on again")
 	}
 	if err != nil {
-		return &nova.Error{Op: "evacuate instance " + id, Kind: nova.ErrNotSent, Message: err.Error()}
+		return notSent(id, err)
 	}
 	return nil
+}
+
+func notSent(id string, cause error) error {
+	return &nova.Error{Op: "evacuate instance " + id, Kind: nova.ErrNotSent, Message: cause.Error()}
 }
 
 const (
@@ -188,7 +197,9 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 }
 
 // maySubmit repeats, right before a request, the checks of a plan whose inputs change between two polls.
-func (e *Engine) maySubmit() bool { return e.source().Safe() && len(e.lostHosts()) == 0 }
+func (e *Engine) maySubmit() bool {
+	return e.source().Safe() && len(e.lostHosts()) == 0 && !e.gap(e.services).IsOpen()
+}
 
 func (e *Engine) lostHosts() []string {
 	if e.LostHosts == nil {

@@ -30,6 +30,8 @@ type Situation struct {
 	// LostHosts are the hosts that the cluster has lost and to which Nova's scheduler would still send instances.
 	// Nothing is submitted while there are any: such a request would wait in a dead host's queue.
 	LostHosts []string
+	// Gap is the state of Nova's messaging after a controller's loss. Nothing is submitted while it is open.
+	Gap history.Gap
 	// Unhealthy are the hosts with a bad health attribute, or whose libvirt does not answer. They get an instance only
 	// if no other host takes it.
 	Unhealthy []string

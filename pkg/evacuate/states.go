@@ -55,6 +55,10 @@ const (
 	Abandoned Reason = "given up"
 	// MessageLost: the destination of its last evacuation lost the RPC message.
 	MessageLost Reason = "lost"
+	// DiedWithController: its last request was lost when a controller died.
+	DiedWithController Reason = "died with a controller"
+	// Collided: two of its requests have reached destinations. It waits for 'nova-evac retry'.
+	Collided Reason = "collided"
 	// NoResult: Nova shows no result for one of its evacuations, which may have left a guest behind.
 	NoResult Reason = "no end"
 	// Obstructed: one of its volumes or a service shows that an attempt would fail now.
@@ -112,7 +116,10 @@ const (
 var reasons = map[Reason]State{
 	// These instances are retried after their backoff.
 	RequestFailed: Failed, RebuildFailed: Failed, Abandoned: Failed, MessageLost: Failed, NoResult: Failed, NoPeer: Failed,
-	Obstructed: Failed, QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed,
+	Obstructed: Failed, QueryFailed: Failed, NotListed: Failed, RuleInputMissing: Failed, DiedWithController: Failed,
+	// This one is not.
+	Collided: Failed,
+
 	AnswerLost: Unconfirmed, MayBeInFlight: Unconfirmed, StaleRequest: Unconfirmed,
 	ArrivedAfterFencing: Skipped, SkippedInError: Skipped, NotEvacuable: Skipped, BeingDeleted: Skipped, LocalDisk: Skipped,
 	NoCapacity: Skipped, AlwaysRefused: Skipped, UnsupportedHypervisor: Skipped, HostAdmitted: Skipped,

@@ -75,6 +75,10 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		Obstructed: func(s *scene, _ *Policy) {
 			s.Obstacles = map[string]Obstacle{"a": {Volume: "v", Status: "backing-up", Since: s.Now}}
 		},
+		Collided: func(s *scene, _ *Policy) {
+			s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", nova.StatusFailed, "d1")}
+			s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Started: s.Now, Rebuilds: 2, Host: "d1", OtherHost: "d2"}}
+		},
 		AnswerLost:    func(s *scene, _ *Policy) { s.Attempts["a"] = Attempt{Lost: late} },
 		MayBeInFlight: func(s *scene, _ *Policy) { s.InFlight = late },
 		StaleRequest: func(s *scene, _ *Policy) {
@@ -127,7 +131,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		},
 	}
 	// These reasons say what came of the last request. Whether the instance waits depends on its pause.
-	sent := []Reason{RequestFailed, RebuildFailed, Abandoned, MessageLost, NoResult}
+	sent := []Reason{RequestFailed, RebuildFailed, Abandoned, MessageLost, DiedWithController, NoResult}
 	for reason, state := range reasons {
 		if muted := (Situation{QueryTimedOut: map[string]bool{"": true}}); state == Failed &&
 			blocksLaterTiers(Verdict{State: state, Reason: reason}, history.Instance{}, muted) {

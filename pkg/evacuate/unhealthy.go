@@ -11,7 +11,7 @@ import (
 
 // preferred returns the healthy ones among hosts, or all of them if none is.
 func (s Situation) preferred(hosts []string) []string {
-	if len(s.Unhealthy) == 0 {
+	if len(s.Unhealthy)+len(s.Gap.Unheard) == 0 {
 		return hosts
 	}
 	healthy := slices.DeleteFunc(slices.Clone(hosts), s.isUnhealthy)
@@ -21,7 +21,9 @@ func (s Situation) preferred(hosts []string) []string {
 	return healthy
 }
 
-func (s Situation) isUnhealthy(host string) bool { return slices.Contains(s.Unhealthy, host) }
+func (s Situation) isUnhealthy(host string) bool {
+	return slices.Contains(s.Unhealthy, host) || s.isAwaited(host)
+}
 
 // healthyChoices returns the healthy candidates that may yet accept an instance. It returns none if no candidate has to
 // be avoided, or if all healthy ones have just rejected the instance; the request may then go to any host. If that

@@ -38,6 +38,10 @@ const (
 	// as it has booted and its nova-compute starts.
 	redeliveryTimeout = timing.BrokerDisconnect + 30*time.Second
 
+	// provenMessaging is how long heartbeats must have been steady before a request counts as dead. A late request can
+	// arrive after the first new heartbeat (seen on Nova 26.2).
+	provenMessaging = time.Minute
+
 	// conductorTimeout is how long to wait for the conductor to process an evacuation whose destination is dead. A
 	// frozen conductor executes its requests when it resumes (seen on Nova 26.2).
 	conductorTimeout = 20 * time.Minute
@@ -65,9 +69,9 @@ const (
 	// decided just before the message was sent.
 	keptOffTimeout = 5 * time.Second
 
-	// minOverdue and MaxOverdue limit History.OverdueAfter. minOverdue is longer than redeliveryTimeout, so that a
+	// MinOverdue and MaxOverdue limit History.OverdueAfter. MinOverdue is longer than redeliveryTimeout, so that a
 	// queued message is not overdue, and lets Nova itself fail a rebuild that waits for Neutron.
-	minOverdue, MaxOverdue = timing.VIFPluggingTimeout + 30*time.Second, 20 * time.Minute
+	MinOverdue, MaxOverdue = timing.VIFPluggingTimeout + 30*time.Second, 20 * time.Minute
 	// overdueFactor is how many times as long as the longest successful rebuild another one may take.
 	overdueFactor = 3
 )

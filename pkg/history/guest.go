@@ -57,8 +57,8 @@ func (r *reader) guest(i Instance) Guest {
 			last = e
 		}
 	}
-	if last.ID == 0 {
-		last = r.failedInEventsOnly(i)
+	if mayNameLoser := last.Status == nova.StatusFailed && !i.failedWithGuest(last.Dest); last.ID == 0 || mayNameLoser {
+		last = cmp.Or(r.failedInEventsOnly(i), last)
 	}
 	if g.Host, g.RecordUpdated = last.Dest, last.Updated; g.Host != "" {
 		g.State = r.guestState(last)
@@ -80,12 +80,14 @@ func (r *reader) guest(i Instance) Guest {
 	return g
 }
 
-// failedInEventsOnly returns an accepted evacuation whose events show a failure that may have left a guest, with the
-// guest's host as its Dest, or the zero value. Its destination wrote the failure into an older record. A host that then
-// boots and executes that older request overwrites both the record and the instance's fault.
+// failedInEventsOnly returns an evacuation whose events show a failure that may have left a guest, and whose record does
+// not. Its Dest is the guest's host. The result is zero if there is none. Two requests can share one record, and the one
+// that fails last overwrites both that record and the instance's fault.
 func (r *reader) failedInEventsOnly(i Instance) Evacuation {
 	for _, e := range i.Evacuations {
-		if e.Source == r.Host && e.Status == nova.StatusAccepted && e.Events.Failed && i.failedWithGuest(e.Events.Host) {
+		isUnrecorded := e.Status == nova.StatusAccepted || e.Dest != e.Events.Host
+		hasLeftGuest := e.Events.Failed && e.Events.Host != "" && i.failedWithGuest(e.Events.Host)
+		if e.Source == r.Host && isUnrecorded && hasLeftGuest {
 			e.Dest = e.Events.Host
 			return e
 		}
@@ -158,6 +160,9 @@ func overlaps(a, next nova.EvacuateAction) bool {
 // returns nil if no hypervisor has checked.
 func (i Instance) NoGuestProof() *Evacuation {
 	if i.Last == nil || !inError(i.Server) || !provesNoGuest(i.Server.Fault) {
+		return nil
+	}
+	if i.Collision() != nil { // the fault and the record may be those of different requests
 		return nil
 	}
 	if i.Last.Status == nova.StatusFailed {

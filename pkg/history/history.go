@@ -43,6 +43,12 @@ type Snapshot struct {
 	// confirmed purge has dropped (see History.DroppableRebuilds).
 	QueuePurgeable map[string]bool
 	Dropped        map[QueuedRebuild]bool
+	// FencedControllers and Gap are what is known of the recent losses of controllers.
+	FencedControllers []ControllerFencing
+	Gap               Gap
+	// Answered holds the instances for whose last request this process has had nova-api's own answer: see
+	// nova.HasLeftAPI. The value is the highest ID among the instance's evacuation records before that request.
+	Answered map[string]int
 	// AbandonedUpTo is as in record.Record.
 	AbandonedUpTo int
 	// Tier returns the tier of an instance; the lowest tier is evacuated first. If nil, there is only one tier.
@@ -181,6 +187,10 @@ type RebuildEvents struct {
 	Failure string
 	// Err is Nova's error if the conductor abandoned the evacuation, and empty otherwise.
 	Err string
+	// These are as in nova.RebuildEvents.
+	Taken, FailedAt      Time
+	Conductor, OtherHost string
+	Conductors, Rebuilds int
 }
 
 // Finished reports whether the destination has finished, with or without success.
@@ -464,9 +474,18 @@ const vmError = "error"
 func (h History) OverdueAfter() time.Duration {
 	longest := time.Duration(0)
 	for _, e := range h.reader.evacuations {
-		if e.Status == nova.StatusDone { // a completed record was last written by its source's nova-compute
+		// A completed record was last written by its source's nova-compute.
+		if e.Status == nova.StatusDone && !h.reader.includesOutage(e) {
 			longest = max(longest, e.Updated.Sub(e.Created))
 		}
 	}
-	return min(max(overdueFactor*longest, minOverdue), MaxOverdue)
+	return min(max(overdueFactor*longest, MinOverdue), MaxOverdue)
+}
+
+// includesOutage reports whether the record of a successful evacuation may span more than its rebuild: it has met the
+// gap after a controller's death, or a retry has taken it over.
+func (r *reader) includesOutage(e Evacuation) bool {
+	isRetry := func(later Evacuation) bool { return later.ID > e.ID && !later.Created.After(e.Updated) }
+	hasMet := func(f ControllerFencing) bool { return r.mayHaveMet(f, e.Created, e.Updated) }
+	return slices.ContainsFunc(r.byInstance[e.Instance], isRetry) || slices.ContainsFunc(r.FencedControllers, hasMet)
 }

@@ -317,5 +317,6 @@ func asks(i Instance) []string {
 // outcomes has the texts' names for the outcomes.
 var outcomes = [...]string{"unknown", "with the conductor", "queued", "waiting for a dead destination", "at work",
 	"taken after its destination's fencing", "arriving",
-	"failed", "ended in error", "given up by the conductor", "lost", "destination dead", "came to nothing", "left over",
+	"failed", "ended in error", "given up by the conductor", "lost", "died with a controller", "destination dead",
+	"came to nothing", "left over",
 	"came before the fencing", "came after the fencing", "between other hosts"}

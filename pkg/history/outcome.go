@@ -34,6 +34,8 @@ const (
 	Abandoned
 	// MessageLost: the destination lost the RPC message.
 	MessageLost
+	// DiedWithController: its request was lost when a controller died, and no living service can hold it.
+	DiedWithController
 	// DestinationDead: every possible destination is forced down. Nova never ends such an evacuation (seen on Nova
 	// 26.2: the record remains pre-migrating forever).
 	DestinationDead

@@ -44,8 +44,15 @@ func (i Instance) Queries(intent Intent) Queries {
 	// can overwrite the record of the instance's arrival, so the host's own records do not show who is affected.
 	q.AllRecords = intent == Submit &&
 		(inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken() || i.reader.bootingHost("") != "")
-	q.Allocations = intent == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead)
+	q.Allocations = intent == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead) ||
+		intent == Follow && i.MayHaveDiedWithController()
 	return q
+}
+
+// MayHaveDiedWithController reports whether the instance's last request is old enough for that outcome, which needs
+// Snapshot.Allocations and ControllerFencing.Conductor.
+func (i Instance) MayHaveDiedWithController() bool {
+	return i.Last != nil && i.Last.unclaimed() && min(i.reader.age(*i.Last), i.reader.Gap.Age) >= redeliveryTimeout
 }
 
 // needsEvents reports whether the events of an evacuation must be fetched.
@@ -58,6 +65,8 @@ func (i Instance) needsEvents(e Evacuation, intent Intent) bool {
 		return false
 	case i.mayHaveFailed(e):
 		return true // whatever the intent: any result may make the instance the next to be submitted
+	case intent != Ignore && e.Open() && i.mayHaveCollided():
+		return true
 	case intent == Submit:
 		return completed && (i.Server.VMState == vmError || i.startedJustBeforeFencing(e))
 	case intent == Follow && inError(i.Server):
@@ -74,6 +83,13 @@ func (i Instance) mayHaveFailed(e Evacuation) bool {
 	return slices.ContainsFunc(i.Evacuations, func(failed Evacuation) bool {
 		return failed.Source == i.reader.Host && failed.Status == nova.StatusFailed && failed.Dest != "" &&
 			(e.ID == failed.ID || !e.Created.After(failed.Updated))
+	})
+}
+
+// mayHaveCollided reports whether the instance is in error after a late retry.
+func (i Instance) mayHaveCollided() bool {
+	return i.Server.VMState == vmError && i.Last != nil && slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+		return i.reader.sinceFencing(e) && i.Last.Created.Sub(e.Created) >= redeliveryTimeout
 	})
 }
 

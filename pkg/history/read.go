@@ -39,15 +39,21 @@ func newReader(snapshot Snapshot) *reader {
 		e.BeforeFencing = e.Created.Before(r.fenced.Earliest())
 		if events, fetched := snapshot.Events[m.ID]; fetched {
 			e.Events = RebuildEvents{
-				Fetched:   true,
-				FetchedAt: snapshot.Clock.Time(snapshot.EventsFetchedAt[m.ID]),
-				Sent:      Stamp(events.Sent),
-				Started:   Stamp(events.Started),
-				Ended:     Stamp(events.Ended),
-				Host:      events.Host,
-				Failed:    events.Failed,
-				Failure:   events.Failure,
-				Err:       events.Err,
+				Fetched:    true,
+				FetchedAt:  snapshot.Clock.Time(snapshot.EventsFetchedAt[m.ID]),
+				Sent:       Stamp(events.Sent),
+				Started:    Stamp(events.Started),
+				Ended:      Stamp(events.Ended),
+				Host:       events.Host,
+				Failed:     events.Failed,
+				Failure:    events.Failure,
+				Err:        events.Err,
+				FailedAt:   Stamp(events.FailedAt),
+				Taken:      Stamp(events.Taken),
+				Conductor:  events.Conductor,
+				Conductors: events.Conductors,
+				Rebuilds:   events.Rebuilds,
+				OtherHost:  events.OtherHost,
 			}
 		}
 		r.evacuations = append(r.evacuations, e)
@@ -310,32 +316,12 @@ func (r *reader) outcome(e Evacuation, i Instance) Outcome {
 		return MessageLost
 	case r.endedInError(e, i.Server):
 		return InError
+	case r.diedWithController(e, i):
+		return DiedWithController
 	case e.Dest != "":
 		return r.outcomeWithDestination(e, i.Server)
 	}
 	return r.outcomeWithoutDestination(e, i.Server)
-}
-
-// messageLost reports whether an evacuation's RPC message was lost because it reached a nova-compute that was stopping.
-// Nova does not report that (seen on Nova 26.2).
-//
-// A nova-compute consumes messages in order, so once it has started a later one it will not start this one. The message
-// still gets redeliveryTimeout, because a broker may redeliver it if it was not acknowledged. A nova-compute that was
-// stopping for minutes (since Nova 33) consumes all messages at its next start and claims the instances one by one. So
-// this evacuation's events must have been fetched after the later one was claimed.
-func (r *reader) messageLost(e Evacuation) bool {
-	sent := e.Events.Sent
-	return !e.begun() && !sent.IsZero() && r.now.Sub(sent) >= redeliveryTimeout && r.services.Of(e.Target).Up &&
-		slices.ContainsFunc(r.evacuations, func(later Evacuation) bool {
-			return later.Instance != e.Instance && startedBetween(later, e.Target, sent, e.Events.FetchedAt)
-		})
-}
-
-// startedBetween reports whether e was created after sent, and was started on host before fetched.
-func startedBetween(e Evacuation, host string, sent, fetched Time) bool {
-	started := e.Status == nova.StatusPreMigrating || e.Status == nova.StatusDone
-	return e.Dest == host && started &&
-		e.Created.After(sent.Add(timing.ClockMargin)) && fetched.Sub(e.Updated) > timing.ClockMargin
 }
 
 // endedInError reports whether the instance itself shows that its evacuation is over. When a rebuild fails, Nova clears

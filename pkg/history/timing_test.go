@@ -12,7 +12,7 @@ func TestTiming(t *testing.T) {
 		"a retry would start while RabbitMQ can still redeliver the first request: split brain")
 	inequality.Less(t, redeliveryTimeout, timing.MaxBoot,
 		"powering a destination on would shorten the wait for its queued request")
-	inequality.Less(t, redeliveryTimeout, minOverdue,
+	inequality.Less(t, redeliveryTimeout, MinOverdue,
 		"a request that is merely queued would count as overdue")
 	inequality.Less(t, minRebootTime, timing.MinBoot,
 		"a request that a rebooted host has begun would count as begun before its fencing")

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -36,6 +37,8 @@ type Facts struct {
 	View     cluster.View
 	Records  []cib.Stored
 	Disarmed []record.Disarmed
+	// ControllerLoss is when the cluster last lost a controller.
+	ControllerLoss history.ControllerLoss
 	// Unparked are the remote nodes that have left cleanly, and could not be parked.
 	Unparked []string
 	// Cloud has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
@@ -124,7 +127,7 @@ func Classify(f Facts) Account {
 			c = silent
 			a.conditions[h.name] = c
 		}
-		if c == pending && !h.isSpared() && h.isDownInNova() && found[h.judgeSilent()] {
+		if c == pending && !h.isSpared() && h.isDownInNova() && !h.isExcusedByGap(h.doubtedSince) && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}

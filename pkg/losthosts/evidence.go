@@ -1,8 +1,11 @@
 package losthosts
 
 import (
+	"time"
+
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // This file classifies a host whose fencings explain nothing.
@@ -142,7 +145,7 @@ func (h host) pagesUntilInspected() bool {
 // judgeUninspected classifies a healthy host whose guests have not been inspected since it may have booted.
 func (h host) judgeUninspected() condition {
 	switch {
-	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod:
+	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod, h.isExcusedByGap(h.guests.dueSince):
 		return h.pendingOrInMaintenance()
 	case h.count.provesNoneDown():
 	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):
@@ -166,7 +169,17 @@ func (h host) isGraceOver() bool {
 	if h.reboots {
 		grace = rebootGrace
 	}
-	return h.final || h.now.Sub(h.doubtedSince) >= grace && !h.isStarting()
+	return h.final || h.now.Sub(h.doubtedSince) >= grace && !h.isStarting() && !h.isExcusedByGap(h.doubtedSince)
+}
+
+// isExcusedByGap reports whether a controller's loss explains the evidence that has been missing since a time. It moves
+// connections and pauses heartbeats, just as a reboot does. So the grace period begins when RabbitMQ has recovered, unless
+// something else shows a reboot.
+func (h host) isExcusedByGap(since time.Time) bool {
+	loss := h.controllerLoss
+	isInGap := loss.First.Sub(since) < gracePeriod && h.now.Sub(loss.Last) < timing.BrokerDisconnect+gracePeriod
+	showsReboot := h.wentOff || h.gateWaits || h.reboots || h.wasOverdue || h.left && !h.node.Remote
+	return isInGap && !h.final && !showsReboot && (h.isConnected() || h.machineIsOn())
 }
 
 // isStarting reports whether a machine that is on has another grace period. After a maintenance, its gate has held

@@ -123,6 +123,32 @@ func TestASilentComputePagesUnlessARebootIsRuledOut(t *testing.T) {
 	}
 }
 
+// The host's connection has moved, and its heartbeats have paused, as after a reboot.
+func TestAControllersLossIsNoReboot(t *testing.T) {
+	for name, c := range map[string]struct {
+		lost, silent time.Duration // ago
+		wentOff      bool
+		want         condition
+	}{
+		"in the gap":               {lost: 4 * time.Minute, silent: 4 * time.Minute, want: pending},
+		"after it":                 {lost: 5 * time.Minute, silent: 5 * time.Minute, want: computeDownAfterBoot},
+		"the machine was off":      {lost: 2 * time.Minute, silent: 2 * time.Minute, wentOff: true, want: computeDownAfterBoot},
+		"silent since long before": {lost: time.Minute, silent: 3 * time.Minute, want: computeDownAfterBoot},
+	} {
+		r := newRack()
+		lost, lastBeat := r.Now.Add(-c.lost), r.Now.Add(-c.silent)
+		r.ControllerLoss = history.ControllerLoss{First: lost, Last: lost}
+		h := r.hosts()[0]
+		h.nova.Service.Up, h.nova.Service.Updated, h.healthyAt = false, lastBeat, lastBeat
+		h.probe, h.absence = cluster.Connectable, absence{left: true, wentOff: c.wentOff}
+		h.cover.Connection.Began = lost.Add(20 * time.Second)
+		h.noteAbsence()
+		if got := h.judgeEvidence(); got != c.want {
+			t.Errorf("%s: the condition is %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestAStartingClusterHasLostNoHost(t *testing.T) {
 	for want, self := range map[string]cluster.Node{"The cluster is starting": {Unclean: true}, "The cluster has lost": {Online: true}} {
 		r := newRack()

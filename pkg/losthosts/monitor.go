@@ -38,6 +38,9 @@ type State interface {
 	FencingTime(r record.Record, service nova.Service) history.FencingTime
 	// Probe probes machines concurrently. nodes maps each node to its name in Nova, or to "".
 	Probe(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error)
+	// OnFencings receives the cluster's history at each poll, and ControllerLoss returns the value for Facts.
+	OnFencings(all []cluster.Fencing, coverage cluster.Coverage)
+	ControllerLoss() history.ControllerLoss
 	// Unparked returns the value of Facts.Unparked.
 	Unparked() []string
 	// EnsureQuorum returns an error unless this node has quorum.

@@ -66,6 +66,8 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	if err != nil {
 		return nil, err
 	}
+	m.State.OnFencings(fencings, m.facts.Coverage)
+	m.facts.ControllerLoss = m.State.ControllerLoss()
 	m.forgetRemovedNodes()
 	m.findIronic(ctx)
 	for _, h := range m.facts.nodes() {

@@ -81,6 +81,13 @@ func IsHostOfAnotherCell(err error) bool {
 	return e.Code == http.StatusInternalServerError && strings.Contains(e.Message, "ComputeHostNotFound")
 }
 
+// HasLeftAPI reports whether the result of an evacuation request proves that nova-api will not publish it any more: it
+// has done so, or RabbitMQ has refused the message. Any other error may be a proxy's.
+func HasLeftAPI(err error) bool {
+	e := details(err)
+	return err == nil || e.Code == http.StatusInternalServerError && strings.Contains(e.Message, "MessageDeliveryFailure")
+}
+
 // IsUnreachable reports whether a request was not sent or got no response, so that the next one is likely to fail
 // too.
 func IsUnreachable(err error) bool {

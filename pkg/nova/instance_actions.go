@@ -59,6 +59,11 @@ const conductorGaveUp = "Nova's conductor aborted it"
 // RebuildEvents is the progress of an evacuation according to the events of its action. Only these events can show
 // that no service is working on the evacuation any more.
 type RebuildEvents struct {
+	// Conductors counts the conductors that have taken the request: RabbitMQ may deliver it twice. Taken is when the last
+	// one did, and Conductor is its host, which is empty below 2.62.
+	Conductors int
+	Taken      time.Time
+	Conductor  string
 	// Sent is when the conductor dispatched the evacuation to a destination, or zero if it has not.
 	Sent time.Time
 	// Err is Nova's message if the conductor gave up, for example because the scheduler did not respond for a
@@ -68,11 +73,16 @@ type RebuildEvents struct {
 	// empty below 2.62.
 	Started time.Time
 	Host    string
+	// Rebuilds counts the destinations that have begun. OtherHost is that of a second one.
+	Rebuilds  int
+	OtherHost string
 	// Ended is when the rebuild succeeded, or zero if it has not.
 	Ended time.Time
-	// Failed is true if the rebuild failed on the destination. Failure is Nova's message; it is empty below 2.84.
-	Failed  bool
-	Failure string
+	// Failed is true if the rebuild failed on the destination, at FailedAt. Failure is Nova's message; it is empty below
+	// 2.84.
+	Failed   bool
+	FailedAt time.Time
+	Failure  string
 }
 
 // RebuildEvents returns the progress of the evacuation whose record was created at the given time. The result is
@@ -88,12 +98,21 @@ func (a ActionLog) RebuildEvents(created time.Time) (RebuildEvents, error) {
 	events, err := a.Events(n)
 	var c RebuildEvents
 	for _, e := range events {
+		if e.Name == conductorEvent {
+			c.Conductors++
+			if e.Started.After(c.Taken) {
+				c.Taken, c.Conductor = e.Started, e.Host
+			}
+		}
 		switch {
 		case e.Name == rebuildEvent:
+			c.Rebuilds, c.OtherHost = c.Rebuilds+1, c.Host
 			c.Started, c.Host = e.Started, e.Host
 			c.Failed, c.Failure = c.Failed || e.failed(), cmp.Or(e.Details, c.Failure)
 			if e.Result == "Success" {
 				c.Ended = e.Finished
+			} else if e.failed() {
+				c.FailedAt = e.Finished
 			}
 		case e.Name == conductorEvent && e.failed():
 			c.Err = cmp.Or(e.Details, conductorGaveUp)

@@ -30,6 +30,8 @@ type Commands struct {
 	Members interface {
 		View(ctx context.Context) (cluster.View, error)
 	}
+	// Fencings returns the cluster's fencing history. It is nil if there is no cluster.
+	Fencings func(ctx context.Context) ([]cluster.Fencing, error)
 	// Node returns the cluster node of the host that has one of these names, or "" if the host is not a node. Node is
 	// nil if there is no cluster.
 	Node func(ctx context.Context, names ...string) (string, error)

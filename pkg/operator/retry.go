@@ -29,8 +29,9 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 	fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
 	}
-	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced}.
-		Overdue(ctx, o.Nova, o.Now, ids)
+	hosts := evacuate.FencedHosts{Controllers: o.fencedControllers(ctx)}
+	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced,
+		FencedHosts: func([]nova.Service) evacuate.FencedHosts { return hosts }}.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -44,6 +45,22 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 		return nil, fmt.Errorf("host %s: no rebuild is overdue", host)
 	}
 	return overdue, nil
+}
+
+// fencedControllers returns the fencings of full members, whose outages do not count as the time of a rebuild. If the
+// cluster does not tell, a rebuild only becomes overdue later.
+func (o Commands) fencedControllers(ctx context.Context) (fenced []history.ControllerFencing) {
+	if o.Fencings == nil {
+		return nil
+	}
+	all, _ := o.Fencings(ctx)
+	view, _ := o.Members.View(ctx)
+	for _, f := range all {
+		if node, known := view.Nodes[f.Target]; known && !node.Remote && f.CutPower() {
+			fenced = append(fenced, history.ControllerFencing{At: f.Completed, SeenAt: o.Now()})
+		}
+	}
+	return fenced
 }
 
 // Retry declares the overdue rebuilds of instances dead, so that the host's owner requests their evacuation again. It

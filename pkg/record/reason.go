@@ -82,6 +82,8 @@ const (
 	ReasonHostPoweredOn Reason = "host_powered_on"
 	// ReasonDestinationLost: the cluster has lost another host, on which Nova would still start instances.
 	ReasonDestinationLost Reason = "destination_lost"
+	// ReasonControllerLost: the cluster has lost a controller, and Nova's messaging has not recovered yet.
+	ReasonControllerLost Reason = "controller_lost"
 	// ReasonInProgress: instances are being evacuated.
 	ReasonInProgress Reason = "in_progress"
 	// ReasonUnconfirmed: requests may be in flight that Nova does not show yet.

@@ -75,5 +75,15 @@ func (p Pace) remaining(h Host, now time.Time) (time.Duration, bool) {
 	if h.Done < min(instances, evacuate.DefaultPolicy.MaxInFlight) {
 		return 0, false
 	}
+	if h.Reason == record.ReasonControllerLost || hasMissedEstimate(h, instances, now) {
+		return 0, false
+	}
 	return time.Duration(float64(instances) / perMinute * float64(time.Minute)), true
+}
+
+// hasMissedEstimate reports whether the remaining instances should have moved by now, at the rate up to the last change
+// of the host's record. A record is written only every few seconds.
+func hasMissedEstimate(h Host, instances int, now time.Time) bool {
+	estimate := h.Updated.Sub(h.Since) * time.Duration(instances) / time.Duration(h.Done)
+	return h.Updated.After(h.Since) && now.Sub(h.Updated) > max(estimate, minPaceSpan)
 }

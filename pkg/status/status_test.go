@@ -132,6 +132,15 @@ func TestColourIsForThoseWhoWantIt(t *testing.T) {
 	}
 }
 
+func TestAnEstimateThatHasPassedIsNotRepeated(t *testing.T) {
+	h := Host{Phase: record.Evacuating, Counts: record.Counts{Done: 12, Total: 16}, Since: now.Add(-3 * time.Minute), Updated: now}
+	for after, want := range map[time.Duration]bool{0: true, time.Minute: true, 61 * time.Second: false} {
+		if estimate, known := (Pace{}).remaining(h, now.Add(after)); known != want {
+			t.Errorf("after %v: %v, %v", after, estimate, known)
+		}
+	}
+}
+
 func TestThePaceIsThatOfTheLastMinutes(t *testing.T) {
 	for _, c := range []struct {
 		name  string

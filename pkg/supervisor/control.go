@@ -117,7 +117,7 @@ func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
-		Host: host, Record: r, CanReturn: s.canReturn(r),
+		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.gap,
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.fencingTime(r, c, marker)
 		},

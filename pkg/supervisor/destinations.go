@@ -105,7 +105,7 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
 		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.backend.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
-		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(),
+		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.controllers.fencings(),
 	}
 }
 

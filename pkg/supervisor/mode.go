@@ -110,7 +110,7 @@ type backend interface {
 type inCluster struct{ *Supervisor }
 
 func (inCluster) hasPower() bool  { return true }
-func (s inCluster) tasks() []task { return []task{s.watchDestinations} }
+func (s inCluster) tasks() []task { return []task{s.watchDestinations, s.watchHeartbeats} }
 
 func (s inCluster) bannedRemotes(ctx context.Context) ([]string, error) {
 	return s.Cluster.BannedRemotes(ctx)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/parking"
@@ -33,13 +34,16 @@ func (s *Supervisor) newKeeper() *parking.Keeper {
 	})
 }
 
-// notifyingLoops wraps the query of Nova's services, so that the monitor and the disabler get every result, and need no
-// poll of their own.
+// notifyingLoops wraps the query of Nova's services, so that the monitor, the disabler and controllerLosses get every
+// result, and need no poll of their own.
 func (s *Supervisor) notifyingLoops(
 	list func(context.Context) ([]nova.Service, error),
 ) func(context.Context) ([]nova.Service, error) {
 	return func(ctx context.Context) ([]nova.Service, error) {
 		services, err := list(ctx)
+		if err == nil {
+			s.controllers.observeServices(services, history.ClockOf(s.Nova.Skew()), s.Now())
+		}
 		if s.monitor != nil {
 			s.monitor.OnServices(services, err)
 		}

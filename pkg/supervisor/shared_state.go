@@ -73,3 +73,9 @@ func (st sharedState) Reads() int {
 func (st sharedState) FencingTime(r record.Record, service nova.Service) history.FencingTime {
 	return st.s.serviceFencingTime(r, service)
 }
+
+func (st sharedState) OnFencings(all []cluster.Fencing, coverage cluster.Coverage) {
+	st.s.controllers.observeFencings(all, coverage, st.s.Now())
+}
+
+func (st sharedState) ControllerLoss() history.ControllerLoss { return st.s.controllers.last() }

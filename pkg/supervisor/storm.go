@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -71,6 +72,15 @@ func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	}
 	o.unnamed = max(0, min(mapped, unseen))
 	return o
+}
+
+// withHostsUp returns a snapshot for down, in which Nova has these hosts as up.
+func (n snapshot) withHostsUp(hosts []string) snapshot {
+	n.cloud.Services = slices.Clone(n.cloud.Services)
+	for at, s := range n.cloud.Services {
+		n.cloud.Services[at].Up = s.Up || slices.Contains(hosts, s.Host)
+	}
+	return n
 }
 
 // census is what the cluster and the records know about the compute hosts, by their names in Nova.

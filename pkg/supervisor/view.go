@@ -128,6 +128,9 @@ func (s *Supervisor) viewNow(ctx context.Context) (cluster.View, error) { return
 func (s *Supervisor) queryView(ctx context.Context) (cluster.View, error) {
 	queriedAt := s.Now()
 	view, err := s.Members.View(ctx)
+	if err == nil {
+		s.controllers.observeView(view, s.Now())
+	}
 	if err == nil && s.cluster.update(view, queriedAt, s.Now()) {
 		s.Log.Warn("a controller joined or left, and no alert reported it; nova-evac now polls the cluster every second. " +
 			"To configure the alert: nova-evac setup")

@@ -183,12 +183,12 @@ func (v *Verifier) noteRecords() {
 }
 
 // pollInterval returns how often the host is polled, or 0 if its results cannot change.
-func (h *verifiedHost) pollInterval(results verify.Verification) time.Duration {
+func (h *verifiedHost) pollInterval(results verify.Verification, expectsLateRequests bool) time.Duration {
 	switch {
 	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0:
 		return verify.PollInterval
 	// Even a record without an owner or counts may have rebuilds in progress: those that an earlier owner has requested.
-	case h.stage.recorded && h.record.Unfinished(), results.Open():
+	case h.stage.recorded && (h.record.Unfinished() || expectsLateRequests), results.Open():
 		return verify.RecheckInterval
 	}
 	return 0
@@ -200,7 +200,7 @@ func (v *Verifier) poll(ctx context.Context) error {
 	var due []string
 	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
 		h := v.hosts[name]
-		interval := h.pollInterval(v.tracker.Get(name))
+		interval := h.pollInterval(v.tracker.Get(name), v.tracker.ExpectsLateRequests(name))
 		// Rounds are not exactly roundInterval apart.
 		if interval > 0 && v.Now().Sub(h.polled) >= interval+delay-roundInterval/2 {
 			due, h.polled = append(due, name), v.Now()

@@ -30,8 +30,11 @@ func TestHostIsPolledWhileItsResultsCanChange(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			results := verify.Verification{Results: []verify.Result{{State: c.result}}}
-			if got := c.host.pollInterval(results); got != c.want {
+			if got := c.host.pollInterval(results, false); got != c.want {
 				t.Errorf("got %v, want %v", got, c.want)
+			}
+			if got := c.host.pollInterval(results, true); (got > 0) != (c.want > 0 || c.host.stage.recorded) {
+				t.Errorf("while a late request may arrive: got %v", got)
 			}
 		})
 	}

@@ -29,6 +29,8 @@ func Assess(e Evidence, source string) Assessment {
 		return Assessment{State: Exempt, Cause: Gone}
 	case e.ServerErr != nil:
 		return Assessment{State: Unverified, Cause: NoNova, Incomplete: true, Err: e.ServerErr}
+	case s.VMState == "error" && s.Rebuilding() && !strings.EqualFold(s.Host, source): // as a late request leaves it
+		return Assessment{State: NeedsLook, Cause: InError}
 	case s.TaskState != "": // ports and volumes may be moving
 		return Assessment{State: Unverified, Cause: Busy, Incomplete: true}
 	case strings.EqualFold(s.Host, source):

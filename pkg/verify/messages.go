@@ -51,6 +51,11 @@ func (r Result) Explain() Explanation {
 		return Explanation{"Nova has the instance in error.",
 			"An operation on " + host + " has failed since the evacuation.",
 			[]string{"To see the fault: openstack server show -c fault " + id}}
+	case SecondGuest:
+		other := cmp.Or(r.Subject, "another host")
+		return Explanation{fmt.Sprintf("DANGER: evacuations have started guests on both %s and %s.", host, other),
+			"A request has arrived after its retry. Two guests corrupt their disk.",
+			[]string{fmt.Sprintf("To end the one that Nova does not know, on %s: virsh destroy %s", other, id), console}}
 	case PortUnbound:
 		return Explanation{fmt.Sprintf("No network: port %s is not bound to %s.", subject, host),
 			"Likely cause: the host's network agent is down, or the host lacks the port's physical network.",

@@ -15,6 +15,7 @@ import (
 type Nova interface {
 	Cloud
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
+	Operations(ctx context.Context, id string) ([]nova.Operation, error)
 	Skew() nova.Skew
 }
 
@@ -47,6 +48,9 @@ type Tracker struct {
 type trackedHost struct {
 	Verification
 	timers map[int]*timers // by evacuation
+	// retried is the last result of retriedInstances.
+	retried          map[string][]nova.Migration
+	retriedCheckedAt time.Time
 }
 
 // timers are the times that a Tracker has measured for one open result, on its own clock.
@@ -101,7 +105,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 	group.SetLimit(Concurrency)
 	for n, host := range hosts {
 		group.Go(func() error {
-			arrivals[n], saturated[n], errs[n] = t.arrivals(ctx, t.hosts[host].Verification)
+			arrivals[n], saturated[n], errs[n] = t.arrivals(ctx, t.hosts[host])
 			return nil
 		})
 	}
@@ -119,6 +123,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 			failed[host] = errs[n]
 		} else {
 			h.reconcile(arrivals[n])
+			t.checkRetried(ctx, h)
 		}
 		due[n] = h.due(t.Now(), delay, yield)
 		for _, r := range due[n] {
@@ -150,9 +155,9 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 }
 
 // arrivals returns the instances that have left a host within Retention, by the ID of one evacuation each. It also
-// reports whether the evacuations show that Nova is saturated.
-func (t *Tracker) arrivals(ctx context.Context, v Verification) (arrivals map[int]string, saturated bool, err error) {
-	began := t.Now()
+// reports whether the evacuations show that Nova is saturated, and renews h.retried.
+func (t *Tracker) arrivals(ctx context.Context, h *trackedHost) (arrivals map[int]string, saturated bool, err error) {
+	began, v := t.Now(), h.Verification
 	since := t.novaTime(began).Add(-Retention)
 	if since.Before(v.Since) {
 		since = v.Since
@@ -160,9 +165,12 @@ func (t *Tracker) arrivals(ctx context.Context, v Verification) (arrivals map[in
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	evacuations, err := t.Nova.Evacuations(ctx, v.Source, since)
+	if err == nil {
+		h.retried = retriedInstances(evacuations, v.Source)
+	}
 	chosen := map[string]nova.Migration{}
 	for _, m := range evacuations { // newest first
-		if m.Source == v.Source && v.preference(m) > v.preference(chosen[m.Instance]) {
+		if m.Source == v.Source && h.preference(m) > h.preference(chosen[m.Instance]) {
 			chosen[m.Instance] = m
 		}
 	}
@@ -175,9 +183,11 @@ func (t *Tracker) arrivals(ctx context.Context, v Verification) (arrivals map[in
 
 // preference ranks an instance's evacuations, and is 0 for one that has not succeeded. When a host returns, its
 // nova-compute also completes the abandoned evacuations. Such a one must not replace the one that has a result.
-func (v Verification) preference(m nova.Migration) int {
-	_, known := v.Find(m.ID)
+func (h *trackedHost) preference(m nova.Migration) int {
+	r, known := h.Find(m.ID)
 	switch {
+	case r.State.Open() && h.retried[m.Instance] != nil: // whatever a late request has written into the record
+		return 3
 	case m.Status == nova.StatusDone, m.Status == nova.StatusCompleted && known:
 		return 2
 	case m.Status == nova.StatusCompleted:
@@ -277,6 +287,8 @@ func believe(a Assessment, r Result, covered bool, waited, lasted, timeout time.
 	// A supervisor that is cut off from the cloud gives up last, so that another one can conclude first.
 	deadline := 2 * timeout
 	switch {
+	case r.Cause == SecondGuest: // Nova does not learn of that guest's end
+		return a.Cause == Gone
 	case a.State == Working, a.State == Exempt:
 		return true
 	case a.Cause.Certain():

@@ -14,7 +14,8 @@ import (
 // oneInstance is a cloud in which one instance was evacuated from the host old at t0.
 type oneInstance struct {
 	Evidence
-	listErr error
+	listErr    error
+	operations []nova.Operation
 }
 
 func (c *oneInstance) Skew() nova.Skew { return nova.Skew{} }
@@ -33,6 +34,10 @@ func (c *oneInstance) Evacuations(_ context.Context, _ string, since time.Time) 
 
 func (c *oneInstance) Server(context.Context, string) (nova.Server, error) {
 	return c.Evidence.Server, c.ServerErr
+}
+
+func (c *oneInstance) Operations(context.Context, string) ([]nova.Operation, error) {
+	return c.operations, nil
 }
 
 func (c *oneInstance) Diagnostics(context.Context, string) (nova.Diagnostics, error) {

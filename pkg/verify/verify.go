@@ -38,6 +38,8 @@ func (s State) progress() int {
 		return 0
 	case NeedsLook:
 		return 1
+	case Exempt: // it may replace a final result: see trackedHost.reopen
+		return 3
 	}
 	return 2
 }
@@ -45,7 +47,7 @@ func (s State) progress() int {
 // Cause explains a State other than Starting and Working. Its values are a public interface, and never change.
 type Cause string
 
-// The causes of NeedsLook. The first six are certain, and the others are suspicions.
+// The causes of NeedsLook. The first seven are certain, and the others are suspicions.
 const (
 	InError         Cause = "in_error"
 	PortUnbound     Cause = "port_unbound"
@@ -53,6 +55,7 @@ const (
 	SubportDown     Cause = "subport_down"
 	VolumeDetached  Cause = "volume_detached"
 	VolumeElsewhere Cause = "volume_elsewhere"
+	SecondGuest     Cause = "second_guest"
 
 	NotRunning Cause = "not_running"
 	DiskErrors Cause = "disk_errors"
@@ -82,7 +85,8 @@ const (
 // Certain reports whether a cause is a fact in Nova, Neutron or Cinder. The other causes of NeedsLook rest on a guest's
 // counters, and a healthy guest may never write or send.
 func (c Cause) Certain() bool {
-	return slices.Contains([]Cause{InError, PortUnbound, PortDown, SubportDown, VolumeDetached, VolumeElsewhere}, c)
+	return slices.Contains([]Cause{InError, PortUnbound, PortDown, SubportDown, VolumeDetached, VolumeElsewhere,
+		SecondGuest}, c)
 }
 
 // Result is the verification of one instance after one evacuation.
@@ -91,8 +95,8 @@ type Result struct {
 	Evacuation int
 	State      State
 	Cause      Cause
-	// Instance and Name identify the instance, Host is where it runs, and Subject is the port or volume that Cause is
-	// about. They are stored only for findings, and only for the first ones; see Verification.Encode.
+	// Instance and Name identify the instance, Host is where it runs, and Subject is the port, volume or host that
+	// Cause is about. They are stored only for findings, and only for the first ones; see Verification.Encode.
 	Instance, Name, Host, Subject string
 	// The first sign of life, which is the guest's first write, came after SilentAt and no later than AliveAt, by Nova's
 	// clock. SilentAt is zero if the first probe already found it, and AliveAt while no probe has.

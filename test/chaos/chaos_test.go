@@ -70,7 +70,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.novaBegan = w.clock(novaClock)()
 		w.configure()
 		w.assignNames(3 + int(w.chance("hosts")*3))
-		cfg := novasim.Config{Hosts: w.hosts, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
+		cfg := novasim.Config{Hosts: w.hosts, Conductors: conductors, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
 			RebuildTime: time.Second + time.Duration(w.chance("rebuild")*float64(20*time.Second)), RebuildLimit: int(w.chance("limit") * 4),
 			ScheduleTime: time.Duration(w.chance("schedule") * float64(2*time.Second)), ClaimDelay: time.Duration(w.chance("claim") * float64(time.Second)),
 			SettleTime:         20*time.Millisecond + time.Duration(max(0, w.chance("settle")-0.8)*float64(time.Minute)),

@@ -199,12 +199,16 @@ func (w *world) crash(about string, n *node) {
 // powerOff cuts the power of a controller.
 func (w *world) powerOff(n *node) {
 	w.mu.Lock()
-	if n.poweredOffAt.IsZero() {
+	hadPower := n.poweredOffAt.IsZero()
+	if hadPower {
 		n.poweredOffAt = time.Now()
 	}
 	n.power, n.unclean = false, n.unclean || n.isolatedSince.IsZero()
 	w.mu.Unlock()
 	w.log("%s loses its power", n.name)
+	if hadPower && w.runsControlPlane() {
+		w.loseControlPlane(n)
+	}
 	w.kill(n)
 }
 
@@ -250,6 +254,7 @@ func (w *world) fence(about string, n *node) {
 	n.unclean, n.believedRunning, n.isolatedCIB, n.isolatedSince = false, false, nil, time.Time{}
 	w.mu.Unlock()
 	w.log("%s is fenced", n.name)
+	w.fencingEnds(cluster.Fencing{Target: n.name})
 	w.alert()
 	w.pause("boot "+about, 5*time.Second, 90*time.Second)
 	w.mu.Lock()

@@ -60,8 +60,7 @@ func (w *world) injectFaultOfKind(about string, kind int) {
 	case 0, 1: // the process dies; Pacemaker finds out and starts another one
 		w.crash(about, n)
 	case 2: // power
-		w.powerOff(n)
-		w.fence(about, n)
+		w.controllerDies(about, n.name)
 	case 3: // cable: the node is on, reaches Nova, and is fenced
 		w.isolate(n)
 		w.fence(about, n)

@@ -165,7 +165,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 		if p.w.guards.noHeartbeats && p.w.isCutOff(s.Host) {
 			services[n].Up, services[n].Updated = false, p.w.novaBegan.Add(-time.Minute)
 		}
-		if p.w.guards.noWriteStallCheck && !s.ForcedDown {
+		if (p.w.guards.noWriteStallCheck || p.w.guards.noGap) && !s.ForcedDown {
 			services[n].Updated = p.w.clock(novaClock)()
 		}
 		hidesClaims := p.w.guards.noTakeover || p.w.guards.noNames // the marker would stand in for either guard
@@ -314,6 +314,9 @@ func (p *process) RebuildEvents(ctx context.Context, id string, created time.Tim
 	err = p.request(ctx, "course", id, func() (err error) { course, err = p.direct().RebuildEvents(ctx, id, created); return err })
 	if p.w.guards.noQueue && !course.Sent.IsZero() {
 		course.Sent = course.Sent.Add(-time.Hour)
+	}
+	if p.w.guards.noConductorName {
+		course.Conductor = conductorOn("ctl3")
 	}
 	course.Failure = p.w.guards.failure(course.Failure)
 	return course, err
@@ -465,6 +468,9 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 	})
 	if p.w.guards.noTaskReset && nova.IsConflict(err) {
 		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}
+	}
+	if p.w.guards.noAPIAnswer && errors.Is(err, nova.ErrUnknownOutcome) {
+		return nil
 	}
 	if p.w.guards.noUnconfirmed && errors.Is(err, nova.ErrUnknownOutcome) {
 		return &nova.Error{Op: "evacuate", Kind: nova.ErrNotSent, Message: err.Error()}

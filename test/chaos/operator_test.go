@@ -29,7 +29,7 @@ func (w *world) shell(about string) operator.Commands {
 	at := w.randomController(w.nth("shell " + about))
 	p := &process{w: w, node: w.nodes[at], id: "shell@" + at, began: time.Now()}
 	return operator.Commands{Records: w.records, Nova: novaShell{w.nova(at), w}, Now: w.clock(at), Members: p,
-		Node: w.nodeOf, APITimeout: w.config.apiTimeout()}
+		Fencings: p.Fencings, Node: w.nodeOf, APITimeout: w.config.apiTimeout()}
 }
 
 // intervene has an operator hold a host that is being evacuated, and later resume, admit or forget it.

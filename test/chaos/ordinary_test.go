@@ -38,6 +38,7 @@ var ordinaryFaults = []struct {
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"monitors", (*world).guestsCrash},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
+	{"plane", func(*world, injector) {}},    // see runsControlPlane
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes
 	{"nova", func(*world, injector) {}},     // it has worlds of its own: see restoresNova
 }

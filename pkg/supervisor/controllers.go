@@ -1,0 +1,122 @@
+package supervisor
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+)
+
+// controllerLosses remembers when controllers were lost and fenced, and what Nova's heartbeats have shown since. It is
+// safe for concurrent use.
+type controllerLosses struct {
+	mu      sync.Mutex
+	tracker history.GapTracker
+	members map[string]member
+	// fenced is replaced, and never modified.
+	fenced []history.ControllerFencing
+}
+
+// member is a full member as of the last view.
+type member struct {
+	cluster.Node
+	wasLive, hasRunSupervisor bool
+}
+
+// mayBeController is false for a member that is only a compute host.
+func (m member) mayBeController() bool { return m.hasRunSupervisor || !m.wasLive }
+
+// observeView notes each controller that has become unclean, or has gone offline. One that was fenced between two views
+// looks like one that has left cleanly.
+func (c *controllerLosses) observeView(view cluster.View, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	members := map[string]member{}
+	for name, n := range view.Nodes {
+		if n.Remote {
+			continue
+		}
+		before := c.members[name]
+		isLost := n.Unclean && !before.Unclean
+		isGone := !n.Online && !n.Unclean && (before.Online || before.Unclean)
+		if (isLost || isGone) && before.mayBeController() {
+			c.tracker.NoteLoss(now)
+		}
+		members[name] = member{n, before.wasLive || n.Live(), before.hasRunSupervisor || view.Supervisors[name]}
+	}
+	c.members = members
+}
+
+// observeFencings takes the cluster's history, which also has the fencings from before this supervisor's start.
+func (c *controllerLosses) observeFencings(all []cluster.Fencing, coverage cluster.Coverage, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var fenced []history.ControllerFencing
+	for _, f := range slices.Backward(all) {
+		if m, isMember := c.members[f.Target]; !isMember || !m.mayBeController() || !f.CutPower() {
+			continue
+		}
+		known := slices.IndexFunc(c.fenced, func(k history.ControllerFencing) bool {
+			return k.Names[0] == f.Target && k.At.Equal(f.Completed)
+		})
+		if known >= 0 {
+			fenced = append(fenced, c.fenced[known])
+			continue
+		}
+		names := []string{f.Target, cmp.Or(coverage.Nodes[f.Target].Plug, f.Target)}
+		fenced = append(fenced, history.ControllerFencing{Names: names, At: f.Completed, SeenAt: now})
+		c.tracker.NoteLoss(timing.Earlier(f.Completed, now))
+	}
+	c.fenced = fenced
+}
+
+func (c *controllerLosses) observeServices(services []nova.Service, clock history.Clock, now time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.tracker.Observe(hostname.Distinct(services), clock, now)
+}
+
+func (c *controllerLosses) gap(services []nova.Service, clock history.Clock, now time.Time) history.Gap {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.tracker.Gap(services, clock, now)
+}
+
+func (c *controllerLosses) last() history.ControllerLoss {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.tracker.Loss()
+}
+
+func (c *controllerLosses) fencings() []history.ControllerFencing {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.fenced
+}
+
+// heartbeatPollInterval is short enough to see each heartbeat.
+const heartbeatPollInterval = timing.ReportInterval / 4
+
+// watchHeartbeats lists Nova's services after a controller's loss, until ctx ends. An evacuation's own polls can be too
+// far apart, and one that begins later should not have to watch from the start. The other loops log Nova's errors.
+func (s *Supervisor) watchHeartbeats(ctx context.Context) {
+	for range loop.Every(ctx, heartbeatPollInterval, loop.AfterInterval) {
+		age := s.Now().Sub(s.controllers.last().Last)
+		if age < history.MaxGap || age < history.MaxOverdue && s.claims.count() > 0 {
+			_, _ = s.Nova.Services(ctx) // see notifyingLoops
+		}
+	}
+}
+
+// gap returns the state of Nova's messaging for the destinations among services.
+func (s *Supervisor) gap(services []nova.Service) history.Gap {
+	return s.controllers.gap(services, history.ClockOf(s.Nova.Skew()), s.Now())
+}
