@@ -31,7 +31,7 @@ import (
 
 // order has the parts in the order in which they run. Those from "cluster" on need root.
 var order = []string{"agents", "engine", "scale", "supervisors", "guests", "slow", "disaster", "drain", "cluster", "rack",
-	"silence", "nova", "rehearsal"}
+	"silence", "nova", "rehearsal", "plane"}
 
 func main() {
 	// What a part has started ends with it.
@@ -42,7 +42,8 @@ func main() {
 	flag.Parse()
 	parts := map[string]func(context.Context) error{"agents": agents, "engine": engine, "scale": scale,
 		"supervisors": supervisors, "guests": watchGuests, "slow": slowAPI, "disaster": disaster, "drain": drainHost,
-		"cluster": cluster, "rack": rack, "silence": silencePrice, "nova": realNova, "rehearsal": rehearsal}
+		"cluster": cluster, "rack": rack, "silence": silencePrice, "nova": realNova, "rehearsal": rehearsal,
+		"plane": controlPlane}
 	chosen := flag.Args()
 	if len(chosen) == 0 {
 		chosen = order

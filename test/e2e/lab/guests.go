@@ -123,6 +123,12 @@ func (l *Lab) Image(ctx context.Context, action string) error {
 	return err
 }
 
+// CinderVolume has the real Cinder's only cinder-volume "kill"ed, or "start" again.
+func (l *Lab) CinderVolume(ctx context.Context, action string) error {
+	_, err := l.guests(ctx, "cinder.sh", action)
+	return err
+}
+
 // Ceph runs guests/ceph.sh, which describes the arguments.
 func (l *Lab) Ceph(ctx context.Context, args ...string) (string, error) {
 	return l.guests(ctx, "ceph.sh", args...)

@@ -1,9 +1,17 @@
 #!/bin/bash
 # cinder.sh: for up.sh, the real Cinder in place of the stub, with its volumes in the lab's Ceph
+# cinder.sh kill|start: its only cinder-volume
 . "$(dirname "$0")/env.sh"
 inside "$0" "$@"
 set -e
 CINDER=$REAL/cinder
+start_service() {
+    start "cinder-$1" XDG_CACHE_HOME="$RUN/cache" $PY -c "$(main_of "cinder.cmd.$1")" --config-file "$CINDER/cinder.conf"
+}
+case ${1:-} in
+kill)  stop cinder-volume KILL || exit; exit;;
+start) start_service volume; exit;;
+esac
 mkdir -p "$CINDER"
 cat >"$CINDER/api-paste.ini" <<C
 [composite:osapi_volume]
@@ -55,7 +63,5 @@ C
 sql -e 'create database cinder character set utf8mb3'
 $PY -c "$(main_of cinder.cmd.manage)" --config-file "$CINDER/cinder.conf" db sync >"$RUN/log/cinder-sync.log" 2>&1
 stop cinder KILL
-for service in api scheduler volume; do
-    start cinder-$service XDG_CACHE_HOME="$RUN/cache" $PY -c "$(main_of cinder.cmd.$service)" --config-file "$CINDER/cinder.conf"
-done
+for service in api scheduler volume; do start_service $service; done
 wait_http "$P_CINDER" / 600 cinder-api

@@ -10,6 +10,7 @@
 # the database says it while the API is away
 # control.sh lose instances|migrations N: the API's next N queries for such a list are lost
 # control.sh lost: fails while some are still to be lost
+# control.sh hold SERVER answered|unanswered: the API publishes that server's next evacuation only after "release SERVER"
 # control.sh backup|restore: the cell's database, but for the services
 # control.sh soft-delete SERVER: as a delete does where reclaim_instance_interval is set
 # control.sh purge HOST: empty that host's queue, by the example that is shipped
@@ -25,6 +26,8 @@ case "${1:-} ${2:-}" in
 "lose instances" | "lose migrations")
     mkdir -p "$RUN/lose/$2" && cd "$RUN/lose/$2" && touch $(seq "${3:?how many}"); exit ;;
 "lost ") ! find "$RUN/lose" -type f | grep .; exit ;;
+"hold "?*) install -D /dev/stdin "$RUN/hold/$2" <<<"${3:?answered or unanswered}"; exit ;;
+"release "?*) rm "$RUN/hold/$2.held"; exit ;;
 "backup ")
     { echo "create or replace database backup;"; tables | sed 's/.*/create table backup.& as select * from nova.&;/'; } | sql
     exit ;;
@@ -75,5 +78,5 @@ read -r pid _ <"$RUN/pid/nova-$2"
 case $1 in
 freeze) kill -STOP -- "-$pid" ;;
 thaw)   kill -CONT -- "-$pid" ;;
-*)      sed -n '2,17s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,18s/^# //p' "$0"; exit 2 ;;
 esac
