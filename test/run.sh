@@ -210,10 +210,12 @@ if [ -n "$all" ] && [ -n "$root" ]; then
     lab network-13 test/lanes/run.sh trixie -test.run '^TestNetworkFailures$'
     lab conformance-13 test/lanes/run.sh trixie -test.run '^TestConformance'
     lab main-13 test/lanes/run.sh trixie -test.run "TestClusterWithRealNova/($takeover|$power_cut|^pcs_makes)"
+    lab plane-13 test/lanes/run.sh trixie -test.run '^TestControlPlaneFails$/^(hyperconverged|together)$'
     begin_tests $tests
     await_tests
     part "Debian 13: the conformance suite on Nova 31" outcome conformance-13
     part "Debian 13: the main job with Pacemaker 3 and Nova 31" outcome main-13
+    part "Debian 13: a controller takes its part of Nova with it" outcome plane-13
     part "Debian 13: network failures" outcome network-13
     part "Debian 13: setup, check, the grace period and failed fencing" outcome setup-13
 elif [ -n "$all" ]; then

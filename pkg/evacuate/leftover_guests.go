@@ -15,7 +15,7 @@ import (
 // operator has removed that guest. This file has the advice to do so.
 
 // removalCost warns that such a guest may be serving its users.
-const removalCost = "Removing a guest is like a power cut, and loses its local disks. nova-evac then rebuilds it."
+const removalCost = "Removing a guest is a power cut of up to 5 minutes, until the next retry, and loses its local disks."
 
 func probablyRuns(name, host string) string {
 	return fmt.Sprintf("The guest of %s probably runs on %s, but Nova has the instance in error: it already exists there.",
@@ -61,7 +61,7 @@ func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
 }
 
 // maxLeftoverList keeps the list of guests, and the command after it, from being cut off in the host's record.
-const maxLeftoverList = 350
+const maxLeftoverList = 270
 
 // leftoverSummary names the leftover guests of several instances, which an outage of the database leaves together. It
 // returns the zero Message unless there are several. It leaves out instances with guests on more than one host, whose

@@ -54,7 +54,7 @@ func TestSummaryNamesEachCause(t *testing.T) {
 }
 
 func TestLeftoverGuestsAreNamedTogether(t *testing.T) {
-	for _, c := range []struct{ guests, listed int }{{1, 1}, {5, 5}, {16, 8}} {
+	for _, c := range []struct{ guests, listed int }{{1, 1}, {5, 5}, {16, 6}} {
 		s := newScene(func(s *scene) {
 			for n := range c.guests {
 				i := inError(fmt.Sprintf("5b1c0a52-8f5a-4d0e-9a53-%012d", n))

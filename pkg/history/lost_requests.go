@@ -108,7 +108,14 @@ func (r *reader) wasDroppedByDestination(e Evacuation, i Instance) bool {
 	isUntouched := e.Status == nova.StatusAccepted && (!e.begun() || hasOnlyItsEvent)
 	// Its user may have asked for something since, because Nova shows it as active.
 	wasCleared := !i.Server.Rebuilding() && Stamp(i.Server.Updated).After(events.Sent)
-	return wasSent && isUntouched && wasCleared && !inError(i.Server) && i.MigratedTo == ""
+	return wasSent && isUntouched && wasCleared && !inError(i.Server) && i.MigratedTo == "" && !r.mayBeArriving(e, i)
+}
+
+// mayBeArriving reports whether a rebuild may have cleared the instance's task by its success. Records cross, so that of e
+// need not show it.
+func (r *reader) mayBeArriving(e Evacuation, i Instance) bool {
+	isClaimedSince := func(other Evacuation) bool { return !other.unclaimed() && other.Updated.After(e.Created) }
+	return r.began.Sub(Stamp(i.Server.Updated)) < hostUpdateTimeout || slices.ContainsFunc(i.Evacuations, isClaimedSince)
 }
 
 // reachedNoConductor reports whether a request has no event although nova-api is done with it. Until then, nova-api

@@ -46,21 +46,28 @@ func TestWhichRequestHasDiedWithAController(t *testing.T) {
 		change func(*Snapshot)
 		want   string // or the host that the retry names
 	}{
-		"in the fenced conductor":         {dead, on(), anywhere},
-		"which had a destination":         {dead, on("d1"), "d1"},
-		"which the request named":         {dead, func(s *Snapshot) { s.Evacuations[0].Dest = "d1" }, "d1"},
-		"which is not heard":              {dead, on("d2"), waits},
-		"which is one of two":             {dead, on("d1", "d2"), waits},
-		"in a living conductor":           {taken(1, "ctl2", 12), answered, waits},
-		"in the conductor's next boot":    {taken(1, "ctl1", 90), answered, waits},
-		"in two conductors":               {taken(2, "ctl1", 12), on(), waits},
-		"in a conductor without a name":   {events{Conductors: 1}, func(s *Snapshot) { s.FencedControllers[0].Conductor = "" }, waits},
-		"sent":                            {sent, on("d1"), waits},
-		"sent, and the task is cleared":   {sent, cleared, "d1"},
-		"cleared after the first event":   {begun, cleared, "d1"},
-		"cleared after the claim":         {begun, func(s *Snapshot) { cleared(s); s.Evacuations[0].Status = nova.StatusPreMigrating }, waits},
-		"cleared before it was sent":      {sent, func(s *Snapshot) { cleared(s); s.Servers[0].Updated = second(12) }, waits},
-		"cleared, and then rebooted":      {sent, func(s *Snapshot) { cleared(s); s.Servers[0].TaskState = "rebooting_hard" }, "d1"},
+		"in the fenced conductor":       {dead, on(), anywhere},
+		"which had a destination":       {dead, on("d1"), "d1"},
+		"which the request named":       {dead, func(s *Snapshot) { s.Evacuations[0].Dest = "d1" }, "d1"},
+		"which is not heard":            {dead, on("d2"), waits},
+		"which is one of two":           {dead, on("d1", "d2"), waits},
+		"in a living conductor":         {taken(1, "ctl2", 12), answered, waits},
+		"in the conductor's next boot":  {taken(1, "ctl1", 90), answered, waits},
+		"in two conductors":             {taken(2, "ctl1", 12), on(), waits},
+		"in a conductor without a name": {events{Conductors: 1}, func(s *Snapshot) { s.FencedControllers[0].Conductor = "" }, waits},
+		"sent":                          {sent, on("d1"), waits},
+		"sent, and the task is cleared": {sent, cleared, "d1"},
+		"cleared after the first event": {begun, cleared, "d1"},
+		"cleared after the claim":       {begun, func(s *Snapshot) { cleared(s); s.Evacuations[0].Status = nova.StatusPreMigrating }, waits},
+		"cleared before it was sent":    {sent, func(s *Snapshot) { cleared(s); s.Servers[0].Updated = second(12) }, waits},
+		"cleared, and then rebooted":    {sent, func(s *Snapshot) { cleared(s); s.Servers[0].TaskState = "rebooting_hard" }, "d1"},
+		"cleared just now":              {begun, func(s *Snapshot) { cleared(s); s.Servers[0].Updated = second(290) }, waits},
+		"cleared under an older record": {begun, func(s *Snapshot) {
+			cleared(s)
+			older := accepted(0, -60)
+			older.Status, older.Dest, older.Updated = nova.StatusPreMigrating, "d1", second(15)
+			s.Evacuations = append(s.Evacuations, older)
+		}, waits},
 		"cleared by an error":             {sent, func(s *Snapshot) { cleared(s); s.Servers[0].VMState = vmError }, waits},
 		"begun":                           {begun, on("d1"), waits},
 		"no event, and nova-api answered": {events{}, answered, anywhere},

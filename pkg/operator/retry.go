@@ -12,8 +12,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Overdue returns the instances of a host under evacuation whose rebuild is overdue. If ids are given, it returns those
-// instances, or an error if one of them is not overdue.
+var errNoneOverdue = errors.New("no rebuild is overdue")
+
+// Overdue returns the instances of a host under evacuation whose rebuild is overdue, or whose requests have collided. If
+// ids are given, it returns those instances, or an error if one of them is not overdue.
 func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]evacuate.Verdict, error) {
 	found, err := o.Find(ctx, host)
 	if err != nil {
@@ -42,7 +44,7 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 		}
 	}
 	if len(overdue) == 0 {
-		return nil, fmt.Errorf("host %s: no rebuild is overdue", host)
+		return nil, fmt.Errorf("host %s: %w", host, errNoneOverdue)
 	}
 	return overdue, nil
 }
@@ -73,13 +75,14 @@ func (o Commands) Retry(ctx context.Context, host string, ids []string) error {
 	}
 	newest := 0
 	for _, i := range overdue {
-		evacuations, err := o.Nova.EvacuationsOf(ctx, i.ID)
+		id, err := o.newestEvacuation(ctx, i.ID)
 		if err != nil {
 			return err
 		}
-		for _, m := range evacuations {
-			newest = max(newest, m.ID)
-		}
+		newest = max(newest, id)
+	}
+	if err := o.checkOtherCollisions(ctx, host, overdue, newest); err != nil {
+		return err
 	}
 	err = o.change(ctx, host, func(r record.Record) (record.Record, error) {
 		r.AbandonedUpTo = max(r.AbandonedUpTo, newest)
@@ -91,6 +94,38 @@ func (o Commands) Retry(ctx context.Context, host string, ids []string) error {
 	for _, i := range overdue {
 		if err := o.Nova.Reset(ctx, i.ID, "error"); err != nil && !errors.Is(err, nova.ErrNotFound) {
 			return err
+		}
+	}
+	return nil
+}
+
+func (o Commands) newestEvacuation(ctx context.Context, instance string) (id int, err error) {
+	evacuations, err := o.Nova.EvacuationsOf(ctx, instance)
+	for _, m := range evacuations {
+		id = max(id, m.ID)
+	}
+	return id, err
+}
+
+// checkOtherCollisions returns an error if abandoning the evacuations up to an ID would end the wait of an instance whose
+// requests have collided, and that the operator has not chosen. The record has one such ID for the whole host.
+func (o Commands) checkOtherCollisions(ctx context.Context, host string, chosen []evacuate.Verdict, upTo int) error {
+	all, err := o.Overdue(ctx, host, nil)
+	if err != nil && !errors.Is(err, errNoneOverdue) {
+		return err
+	}
+	for _, i := range all {
+		isChosen := slices.ContainsFunc(chosen, func(c evacuate.Verdict) bool { return c.ID == i.ID })
+		if i.Reason != evacuate.Collided || isChosen {
+			continue
+		}
+		id, err := o.newestEvacuation(ctx, i.ID)
+		if err != nil {
+			return err
+		}
+		if id <= upTo {
+			return fmt.Errorf("host %s: this would also retry instance %s, whose requests have collided; "+
+				"remove its guests as 'nova-evac status %[1]s --instances' says, and name it too", host, i.ID)
 		}
 	}
 	return nil

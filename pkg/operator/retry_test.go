@@ -1,10 +1,12 @@
 package operator
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -32,7 +34,32 @@ func (f *fixture) wantReset(ids ...string) {
 	}
 }
 
+// collidedNova shows that two destinations have begun the request for one instance.
+type collidedNova struct {
+	evacuate.Nova
+	instance string
+}
+
+func (n collidedNova) RebuildEvents(ctx context.Context, id string, created time.Time) (nova.RebuildEvents, error) {
+	events, err := n.Nova.RebuildEvents(ctx, id, created)
+	if id == n.instance {
+		events.Started, events.Rebuilds = created, 2
+	}
+	return events, err
+}
+
 func TestRetry(t *testing.T) {
+	run(t, "ends the wait after a collision only for what is named", func(f *fixture) {
+		f.hangRebuilds()
+		f.evacuate(f.instances[0])
+		f.evacuate(f.instances[1])
+		time.Sleep(time.Hour)
+		f.must(f.commands.Nova.Reset(f.Context(), f.instances[0], "error"))
+		f.commands.Nova = collidedNova{f.commands.Nova, f.instances[0]}
+		_ = f.wantRefusal(func() error { return f.commands.Retry(f.Context(), host, f.instances[1:]) })
+		f.must(f.commands.Retry(f.Context(), host, f.instances))
+		f.wantRecord(host, "abandoned=4")
+	})
 	run(t, "resets only what is overdue", func(f *fixture) {
 		f.hangRebuilds()
 		f.must(f.commands.Retry(f.Context(), "compute-1", nil))

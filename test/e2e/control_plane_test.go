@@ -27,7 +27,7 @@ func TestControlPlaneFails(t *testing.T) {
 	for _, day := range []plane.Day{plane.Hyperconverged, plane.Together, plane.Owner, plane.EarlyBystander,
 		plane.LateBystander, plane.Controller} {
 		t.Run(day.Name, func(t *testing.T) {
-			d := beginDay(t, day, day.Options())
+			d := startLabWith(t, day.Options()).beginDay(day)
 			s := d.await(unaidedLimit, func(s plane.State) bool {
 				if day.Source == "" {
 					return s.IsOver() && d.run.Elapsed() > gapEnd
@@ -49,10 +49,12 @@ func TestControlPlaneFails(t *testing.T) {
 
 // With oslo.messaging 14.0.0, a service may retry its dead node of RabbitMQ until that returns. On a hyperconverged
 // machine it would return only after the evacuation.
-func TestControlPlaneWithStockMessaging(t *testing.T) {
+func TestControlPlaneWithOldMessaging(t *testing.T) {
 	options := plane.Hyperconverged.Options()
-	options.StockMessaging = true
-	d := beginDay(t, plane.Hyperconverged, options)
+	options.OldMessaging = true
+	c := startLabWith(t, options)
+	c.must(c.ConnectAllTo(t.Context(), plane.Failed))
+	d := c.beginDay(plane.Hyperconverged)
 	s := d.await(unaidedLimit, func(s plane.State) bool { return s.AllRan > 0 || s.NeedsOperator() })
 	if s.AllRan == 0 {
 		d.restartNova()
@@ -66,11 +68,10 @@ type controlPlaneDay struct {
 	run *plane.Run
 }
 
-func beginDay(t *testing.T, day plane.Day, options lab.Options) controlPlaneDay {
-	c := startLabWith(t, options)
-	run, err := day.Begin(t.Context(), c.Lab, t.Logf)
+func (c *cluster) beginDay(day plane.Day) controlPlaneDay {
+	run, err := day.Begin(c.Context(), c.Lab, c.Logf)
 	c.must(err)
-	t.Cleanup(run.End)
+	c.Cleanup(run.End)
 	return controlPlaneDay{c, day, run}
 }
 

@@ -1,7 +1,7 @@
 #!/bin/bash
 # up.sh [--cloud novasim|nova|none] [--config FILE|--example] [--controllers N] [--remotes N] [--ipmi] [--brokers 3] [--clock SECONDS] [--owner PID]
 # up.sh --systemd [--suite SUITE] [--deploy] [--remotes N] [--ipmi] [--owner PID]
-# up.sh --cloud nova --control-plane separate|hyperconverged [--stock-messaging] [--owner PID]
+# up.sh --cloud nova --control-plane separate|hyperconverged [--old-messaging] [--owner PID]
 # up.sh --cloud nova --cloud-only [--clock SECONDS] [--owner PID] -
 # bring up controllers ctl1.. and remote nodes compute-1.. (three of each by default) and, at NET.250, a
 # cloud that the nodes can reach, or a real Nova alone. FILE is a crmsh configuration to load (see
@@ -19,7 +19,7 @@ plane= messaging=
 while [ $# -gt 0 ]; do case $1 in
     --cloud|--config|--controllers|--remotes|--brokers|--clock|--owner|--suite) [ $# -ge 2 ] || die "$1 needs a value"; declare "${1#--}=$2"; shift 2;;
     --control-plane) [ $# -ge 2 ] || die "$1 needs a value"; plane=$2; shift 2;;
-    --stock-messaging) messaging=stock; shift;;
+    --old-messaging) messaging=old; shift;;
     --example) example=20; shift;;
     --ipmi) ipmi=ipmi; shift;;
     --systemd) systemd=1; shift;;
@@ -44,7 +44,7 @@ n=$controllers
 [ -z "$alone" ] || n=0 remotes=0
 case $plane in ''|separate) ;; hyperconverged) remotes=0;; *) die "--control-plane $plane: it can be separate or hyperconverged";; esac
 [ -z "$plane" ] || [ "$cloud $n $config$example" = "nova 3 " ] || die "--control-plane needs the real Nova and three controllers, and takes no configuration"
-[ -z "$messaging" ] || [ -n "$plane" ] || die "--stock-messaging needs --control-plane"
+[ -z "$messaging" ] || [ -n "$plane" ] || die "--old-messaging needs --control-plane"
 [ -z "$plane" ] || export NOVA_EVAC_TOKEN=3650      # corosync's default
 start=; [ -z "$owner" ] || { starttime "$owner" && start=$STARTED; } || die "--owner $owner: there is no such process"
 "$LABDIR/${plane:+plane/}install.sh" || die "install failed"

@@ -67,8 +67,8 @@ type Options struct {
 	// ControlPlane runs the real Nova's control plane on the controllers, so that it dies with them: Separate or
 	// Hyperconverged. The cluster gets the recommended configuration, and takes no Config.
 	ControlPlane string
-	// StockMessaging leaves that control plane's oslo.messaging as Debian ships it.
-	StockMessaging bool
+	// OldMessaging gives that control plane's oslo.messaging the fault of 14.0.0, which retries a dead broker for ever.
+	OldMessaging bool
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
 	Clock time.Duration
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
@@ -180,8 +180,8 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	if o.ControlPlane != "" {
 		args = append(args, "--control-plane", o.ControlPlane)
 	}
-	if o.StockMessaging {
-		args = append(args, "--stock-messaging")
+	if o.OldMessaging {
+		args = append(args, "--old-messaging")
 	}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")

@@ -1,7 +1,7 @@
 #!/bin/bash
-# up.sh separate|hyperconverged [stock]: for ../up.sh, start the control plane on the controllers of a cluster without
+# up.sh separate|hyperconverged [old]: for ../up.sh, start the control plane on the controllers of a cluster without
 # resources, and protect three compute hosts as the manual recommends. They are the remote nodes, or the controllers
-# themselves. ctl1 gets the virtual IP and the active database node. "stock" leaves oslo.messaging as Debian ships it.
+# themselves. ctl1 gets the virtual IP and the active database node. "old" gives oslo.messaging the fault of 14.0.0.
 # shellcheck source=test/lab/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
 if [ "$1" = separate ]; then echo compute-{1,2,3}; else echo ctl{1,2,3}; fi >"$DIR/plane"
@@ -12,7 +12,7 @@ inside "$0" "$@"
 api_has_server || die "the control plane needs a Nova before 34, whose API has a server of its own"
 # shellcheck source=test/lab/plane/configure.sh
 . "$LABDIR/plane/configure.sh"
-[ "${2:-}" != stock ] || touch "$RUN/stock-messaging"
+[ "${2:-}" != old ] || touch "$RUN/old-messaging"
 
 # The seed is that of a lab with four compute hosts and one controller.
 seed_changes() {
@@ -73,7 +73,7 @@ for node in "${CONTROLLERS[@]}"; do
     install -m 600 /dev/stdin "$disk/root/password" <<<"$ADMIN_PASS"
     echo 180 >"$disk/etc-corosync/boot-seconds"     # a server's firmware: see node-init
 done
-"$LABDIR/exec.sh" ctl1 nova-evac setup --apply --yes --auth-url "$(auth_url)" --username admin --project-name admin \
+"$LABDIR/exec.sh" ctl1 nova-evac setup --apply --yes --auth-url "$(auth_url nova)" --username admin --project-name admin \
     --password-file /root/password --transport-url-file /root/nova.conf --save /root/undo.xml || exit
 for host in $COMPUTES; do "$LABDIR/exec.sh" "$host" nova-evac gate --announce || exit; done
 has_vip ctl1 || die "ctl1 has lost the virtual IP"
