@@ -173,8 +173,8 @@ func (h host) isGraceOver() bool {
 }
 
 // isExcusedByGap reports whether a controller's loss explains the evidence that has been missing since a time. It moves
-// connections and pauses heartbeats, just as a reboot does. So the grace period begins when RabbitMQ has recovered, unless
-// something else shows a reboot.
+// connections and pauses heartbeats, just as a reboot does. So the grace period begins when RabbitMQ has recovered,
+// unless something else shows a reboot.
 func (h host) isExcusedByGap(since time.Time) bool {
 	loss := h.controllerLoss
 	isInGap := loss.First.Sub(since) < gracePeriod && h.now.Sub(loss.Last) < timing.BrokerDisconnect+gracePeriod

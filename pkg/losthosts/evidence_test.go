@@ -149,6 +149,28 @@ func TestAControllersLossIsNoReboot(t *testing.T) {
 	}
 }
 
+// The start of a resource replaces its probe in the CIB, which may have been the member's oldest action.
+func TestAResourceThatMovesToAMemberIsNoReboot(t *testing.T) {
+	for name, c := range map[string]struct {
+		oldestAction time.Duration // ago
+		left, want   bool
+	}{
+		"a resource has moved":      {oldestAction: time.Hour - time.Second},
+		"it has rejoined unnoticed": {oldestAction: time.Minute, want: true},
+		"it was seen to leave":      {oldestAction: time.Hour - time.Second, left: true, want: true},
+	} {
+		r := newRack()
+		h, lastBeat := r.hosts()[0], r.Now.Add(-5*time.Minute)
+		h.node.Remote, h.left = false, c.left
+		h.nova.Service.Up, h.nova.Service.Updated, h.healthyAt = false, lastBeat, lastBeat
+		h.cover.Connection.Began = r.Now.Add(-c.oldestAction)
+		h.guests.inspectedUnder, h.guests.session.connectedAt = r.Now.Add(-time.Hour), h.cover.Connection.Began
+		if got := h.mayHaveRebooted(); got != c.want {
+			t.Errorf("%s: mayHaveRebooted is %v", name, got)
+		}
+	}
+}
+
 func TestAStartingClusterHasLostNoHost(t *testing.T) {
 	for want, self := range map[string]cluster.Node{"The cluster is starting": {Unclean: true}, "The cluster has lost": {Online: true}} {
 		r := newRack()
