@@ -52,9 +52,7 @@ func TestControlPlaneFails(t *testing.T) {
 func TestControlPlaneWithOldMessaging(t *testing.T) {
 	options := plane.Hyperconverged.Options()
 	options.OldMessaging = true
-	c := startLabWith(t, options)
-	c.must(c.ConnectAllTo(t.Context(), plane.Failed))
-	d := c.beginDay(plane.Hyperconverged)
+	d := startLabWith(t, options).beginDay(plane.Hyperconverged)
 	s := d.await(unaidedLimit, func(s plane.State) bool { return s.AllRan > 0 || s.NeedsOperator() })
 	if s.AllRan == 0 {
 		d.restartNova()

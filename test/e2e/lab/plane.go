@@ -27,9 +27,3 @@ func (l *Lab) RestartNova(ctx context.Context, node string) error {
 	_, err := l.run(ctx, longTimeout, unix.SIGTERM, "plane/node.sh", "restart", node)
 	return err
 }
-
-// ConnectAllTo has all of Nova's services use the node of RabbitMQ on one controller. Otherwise each picks one at random.
-func (l *Lab) ConnectAllTo(ctx context.Context, controller string) error {
-	_, err := l.run(ctx, longTimeout, unix.SIGTERM, "plane/node.sh", "attract", controller)
-	return err
-}

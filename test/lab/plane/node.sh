@@ -2,11 +2,10 @@
 # node.sh on|off NODE: what a node's power does to its services; power.sh calls it
 # node.sh sql NODE QUERY: ask that controller's database node, also while the API is away
 # node.sh rabbitmqctl NODE ARGUMENT...
-# node.sh attract NODE: move all connections to that controller's node of RabbitMQ
 # node.sh restart NODE: restart Nova's services there, as an operator would
 # shellcheck source=test/lab/plane/services.sh
 . "$(dirname "$0")/services.sh"
-usage() { sed -n '2,6s/^# //p' "$0" >&2; exit 2; }
+usage() { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
 [ $# -ge 2 ] || usage
 node=$2
 need "$node"
@@ -26,12 +25,6 @@ boot_controller() {
     start_nova "$node"
 }
 
-rabbitmqctl_on() { on_node "$1" bash "$RUN/$1/rabbit.sh" rabbitmqctl --silent "${@:2}"; }
-suspend_listeners() { [ "$1" = "$node" ] || rabbitmqctl_on "$1" suspend_listeners; }
-close_connections() { [ "$1" = "$node" ] || rabbitmqctl_on "$1" close_all_connections "moved by the lab"; }
-resume_listeners() { [ "$1" = "$node" ] || rabbitmqctl_on "$1" resume_listeners; }
-has_all_consumers() { [ "$(rabbitmqctl_on "$node" list_consumers queue_name | grep -cxE 'conductor|scheduler|compute')" = 9 ]; }
-
 case $1 in
 on) start "boot@$node" "$LABDIR/plane/node.sh" boot "$node" ;;
 boot)
@@ -49,7 +42,6 @@ restart)
     fi
     ! is_compute_host || { "$NOVA/compute.sh" kill "$node" && "$NOVA/compute.sh" start "$node" --nowait; } ;;
 sql) sql_on "$node" nova -e "${3:?a query}" ;;
-rabbitmqctl) rabbitmqctl_on "${@:2}" ;;
-attract) on_all suspend_listeners && on_all close_connections && await has_all_consumers && on_all resume_listeners ;;
+rabbitmqctl) on_node "$node" bash "$RUN/$node/rabbit.sh" rabbitmqctl --silent "${@:3}" ;;
 *) usage ;;
 esac
