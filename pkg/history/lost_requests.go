@@ -99,8 +99,8 @@ func (r *reader) diedInConductor(e Evacuation, f ControllerFencing) bool {
 }
 
 // wasDroppedByDestination reports whether a destination has had no answer when it wrote its first event. It then clears
-// the task, and claims nothing (nova/compute/manager.py, reverts_task_state). The event exists if only the answer was lost
-// (seen on Nova 26.2). Another request that fails clears the task too, but leaves an error or a live migration.
+// the task, and claims nothing (nova/compute/manager.py, reverts_task_state). The event exists if only the answer was
+// lost (seen on Nova 26.2). Another request that fails clears the task too, but leaves an error or a live migration.
 func (r *reader) wasDroppedByDestination(e Evacuation, i Instance) bool {
 	events, hosts := e.Events, r.possibleQueues(e)
 	wasSent := events.Conductors == 1 && !events.Sent.IsZero() && len(hosts) == 1
@@ -111,8 +111,8 @@ func (r *reader) wasDroppedByDestination(e Evacuation, i Instance) bool {
 	return wasSent && isUntouched && wasCleared && !inError(i.Server) && i.MigratedTo == "" && !r.mayBeArriving(e, i)
 }
 
-// mayBeArriving reports whether a rebuild may have cleared the instance's task by its success. Records cross, so that of e
-// need not show it.
+// mayBeArriving reports whether a rebuild may have cleared the instance's task by its success. Records cross, so that
+// of e need not show it.
 func (r *reader) mayBeArriving(e Evacuation, i Instance) bool {
 	isClaimedSince := func(other Evacuation) bool { return !other.unclaimed() && other.Updated.After(e.Created) }
 	return r.began.Sub(Stamp(i.Server.Updated)) < hostUpdateTimeout || slices.ContainsFunc(i.Evacuations, isClaimedSince)

@@ -55,18 +55,24 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 		want    RebuildEvents
 	}{
 		{"sent, taken and ended", at(32, 37), rebuiltAnswer, "req-c6aa44b1",
-			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Ended: at(32, 40)}},
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
+				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Ended: at(32, 40)}},
 		{"failed", at(32, 37), strings.ReplaceAll(rebuiltAnswer, `"2026-11-24T01:32:40.000000", "result": "Success"`,
 			`"2026-11-24T01:32:40.000000", "result": "Error"`), "req-c6aa44b1",
-			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Failed: true}},
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
+				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Failed: true, FailedAt: at(32, 40)}},
 		{"failed, and Nova says why", at(32, 37), strings.NewReplacer(
 			`"2026-11-24T01:32:40.000000", "result": "Success"`, `"2026-11-24T01:32:40.000000", "result": "Error"`,
 			`"hostId": "af36", "details": null`, `"details": "RemoteError"`).Replace(rebuiltAnswer), "req-c6aa44b1",
-			RebuildEvents{Sent: at(32, 38), Started: at(32, 38), Host: "compute-3", Failed: true, Failure: "RemoteError"}},
-		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1", RebuildEvents{}},
-		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42", RebuildEvents{Err: "MessagingTimeout"}},
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
+				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Failed: true, FailedAt: at(32, 40), Failure: "RemoteError"}},
+		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1",
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37)}},
+		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42",
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(28, 38), Err: "MessagingTimeout"}},
 		{"given up, below 2.84", at(30, 0), strings.ReplaceAll(givenUpAnswer, `"details": "MessagingTimeout"`,
-			`"x": ""`), "req-75cf0d42", RebuildEvents{Err: "Nova's conductor aborted it"}},
+			`"x": ""`), "req-75cf0d42",
+			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(28, 38), Err: "Nova's conductor aborted it"}},
 		{"from before all actions", at(20, 0), "", "", RebuildEvents{}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -92,7 +92,8 @@ func (s *Supervisor) clusterBlocker(now snapshot) blocker {
 	}
 	alive := *s.aliveComputes.Load()
 	if storm := now.down(alive, s.Now()).storm(s.Guard); !storm.IsZero() {
-		// After a controller's loss, Nova has healthy hosts as down. Only the end of that gap shows whether it is a storm.
+		// After a controller's loss, Nova has healthy hosts as down. Only the end of that gap shows whether it is a
+		// storm.
 		gap := s.controllers.gap(now.cloud.Services, now.cloud.Clock, s.Now())
 		if gap.IsOpen() && now.withHostsUp(gap.Unheard).down(alive, s.Now()).storm(s.Guard).IsZero() {
 			return evacuate.GapMessage(gap)

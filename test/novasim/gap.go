@@ -42,7 +42,8 @@ type Gap struct {
 	// Conductor is the one of Config.Conductors that has died.
 	Conductor     string
 	Length, Delay time.Duration
-	// Fate decides about a request. underWay is true if Nova had accepted it before the death. It must not call the cloud.
+	// Fate decides about a request. underWay is true if Nova had accepted it before the death. It must not call the
+	// cloud.
 	Fate func(request string, underWay bool) Fate
 }
 
