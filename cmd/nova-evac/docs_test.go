@@ -236,6 +236,15 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 			"| `rack` | 8 of 24 hosts, from the power cut |", `all back after ([\d.]+ s)`,
 		},
 		{
+			"from a power loss of one of three hyperconverged machines until its 16 instances are back",
+			"Nova, Keystone, Galera and RabbitMQ fail with it; Neutron and storage do not; simulated guests",
+			"| `plane` | one of three hyperconverged", `(\d+ s) after the power cut`,
+		},
+		{
+			"the same, if a controller fails during a host's evacuation", "the same; some runs need an operator",
+			"| from a power cut until all 16 instances run", `unaided after (\d+ to \d+ s)`,
+		},
+		{
 			"Nova's additional work for 50 instances, over a loop that only sends the requests",
 			"a real Nova that saturates its CPUs; includes verifying each instance; two runs",
 			"| `nova` | the work that nova-evac adds", `([\d.]+% and [\d.]+%);`,
@@ -254,4 +263,5 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 		rows = append(rows, []string{figure.what, match[1], figure.conditions})
 	}
 	golden.Table(t, filepath.Join(repository, "README.md"), "figures", rows)
+	golden.Table(t, filepath.Join(repository, "docs/limits.md"), "controllers", slices.Concat(rows[:1], rows[3:5]))
 }
