@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -47,9 +48,8 @@ func removeLeftoverGuests(inst history.Instance) string {
 		if len(steps) > 0 {
 			on = "Only then, on"
 		}
-		// Nova also finds a guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
-		steps = append(steps, fmt.Sprintf("%s %s, remove the leftover guest: virsh destroy %s; virsh undefine --nvram %[3]s",
-			on, host, inst.Server.ID))
+		steps = append(steps, fmt.Sprintf("%s %s, remove the leftover guest: %s",
+			on, host, nova.RemoveGuestCommand(inst.Server.ID)))
 	}
 	return record.Steps(steps...)
 }
@@ -76,7 +76,7 @@ func leftoverSummary(plan Plan, s Situation) (m record.Message, named map[string
 	if len(named) < 2 {
 		return record.Message{}, nil
 	}
-	steps := []string{"On each host, remove the leftover guests: virsh destroy ID; virsh undefine --nvram ID"}
+	steps := []string{"On each host, remove the leftover guests: " + nova.RemoveGuestCommand("ID")}
 	room, listed := maxLeftoverList, 0
 	for _, host := range slices.Sorted(maps.Keys(byHost)) {
 		ids, on := byHost[host], "Guests on "+host+": "

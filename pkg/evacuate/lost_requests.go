@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -91,8 +92,7 @@ func collisionMessage(i Verdict, inst history.Instance, host string) record.Mess
 		Problem: fmt.Sprintf("Two requests to evacuate %s have collided, and its guest may run on %s.", displayName(i), hosts),
 		Next:    "nova-evac sends no third one, which could start a second guest.",
 		Action: record.Steps(
-			fmt.Sprintf("When no rebuild of it runs there, remove any guest, which is like a power cut: "+
-				"virsh destroy %s; virsh undefine --nvram %[1]s", i.ID),
+			"When no rebuild of it runs there, remove any guest, which is like a power cut: "+nova.RemoveGuestCommand(i.ID),
 			fmt.Sprintf("Then: nova-evac retry %s %s", host, i.ID)),
 	}
 }

@@ -62,8 +62,7 @@ func (r *reader) mayHaveMet(f ControllerFencing, from, to Time) bool {
 // service can hold it. Once it is retried, it is no longer the last one, and counts as in progress again unless the retry
 // takes its record. So a retry that is lost too is left to an operator.
 func (r *reader) diedWithController(e Evacuation, i Instance) bool {
-	isLast := i.Last != nil && i.Last.ID == e.ID
-	if !isLast || !e.Events.Fetched || !e.unclaimed() || !r.hasHadTimeToArrive(e) {
+	if !i.MayHaveDiedWithController() || i.Last.ID != e.ID || !e.Events.Fetched || !r.isMessagingProven(e) {
 		return false
 	}
 	return slices.ContainsFunc(r.FencedControllers, func(f ControllerFencing) bool {
@@ -74,11 +73,10 @@ func (r *reader) diedWithController(e Evacuation, i Instance) bool {
 	})
 }
 
-// hasHadTimeToArrive reports whether RabbitMQ would have redelivered a request by now, and whether messaging has worked
-// since for long enough. A request that may be bound to a host needs that host's heartbeats, because the retry names it.
-func (r *reader) hasHadTimeToArrive(e Evacuation) bool {
-	_, placementAnswered := r.Allocations[e.Instance]
-	if !placementAnswered || min(r.age(e), r.Gap.Age) < redeliveryTimeout {
+// isMessagingProven reports whether messaging has worked for long enough to deliver a late request. A request that may be
+// bound to a host needs that host's heartbeats, because the retry names it.
+func (r *reader) isMessagingProven(e Evacuation) bool {
+	if _, placementAnswered := r.Allocations[e.Instance]; !placementAnswered {
 		return false
 	}
 	hosts := r.possibleQueues(e)

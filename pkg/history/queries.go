@@ -44,13 +44,13 @@ func (i Instance) Queries(intent Intent) Queries {
 	// can overwrite the record of the instance's arrival, so the host's own records do not show who is affected.
 	q.AllRecords = intent == Submit &&
 		(inError(i.Server) && i.lacksDestination() || i.mayBeOvertaken() || i.reader.bootingHost("") != "")
-	q.Allocations = intent == Follow && i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead) ||
-		intent == Follow && i.MayHaveDiedWithController()
+	q.Allocations = intent == Follow &&
+		(i.lacksDestination() && (len(q.Events) > 0 || i.reader.anyDead) || i.MayHaveDiedWithController())
 	return q
 }
 
-// MayHaveDiedWithController reports whether the instance's last request is old enough for that outcome, which needs
-// Snapshot.Allocations and ControllerFencing.Conductor.
+// MayHaveDiedWithController reports whether the instance's last request is unclaimed although RabbitMQ would have
+// redelivered it by now. That outcome also needs Snapshot.Allocations and ControllerFencing.Conductor.
 func (i Instance) MayHaveDiedWithController() bool {
 	return i.Last != nil && i.Last.unclaimed() && min(i.reader.age(*i.Last), i.reader.Gap.Age) >= redeliveryTimeout
 }

@@ -231,6 +231,12 @@ func (a ActionLog) startedOnSourceSince(m Migration) bool {
 	return false
 }
 
+// RemoveGuestCommand returns the commands that power off an instance's guest, and remove its definition: Nova also finds a
+// guest that is defined and does not run (nova/virt/libvirt/driver.py, instance_exists).
+func RemoveGuestCommand(instance string) string {
+	return fmt.Sprintf("virsh destroy %s; virsh undefine --nvram %[1]s", instance)
+}
+
 // FindGuestAdvice returns the steps for an instance whose guest a live migration may have left on dest. That guest may
 // be serving its users, and may have the only current copy of a local disk, so no step destroys it.
 func FindGuestAdvice(dest, instance string) string {

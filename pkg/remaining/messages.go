@@ -160,7 +160,7 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) record.Message {
 }
 
 func destroyGuestStep(i nova.Server, host string) string {
-	return fmt.Sprintf("On %s: virsh destroy %s; virsh undefine --nvram %[2]s", host, i.ID)
+	return fmt.Sprintf("On %s: %s", host, nova.RemoveGuestCommand(i.ID))
 }
 
 // mayHaveMigrated reports an instance whose guest a live migration from host may have left on dest. Nova never learns

@@ -1,11 +1,10 @@
 #!/bin/bash
 # node.sh on|off NODE: what a node's power does to its services; power.sh calls it
 # node.sh sql NODE QUERY: ask that controller's database node, also while the API is away
-# node.sh rabbitmqctl NODE ARGUMENT...
 # node.sh restart NODE: restart Nova's services there, as an operator would
 # shellcheck source=test/lab/plane/services.sh
 . "$(dirname "$0")/services.sh"
-usage() { sed -n '2,5s/^# //p' "$0" >&2; exit 2; }
+usage() { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
 [ $# -ge 2 ] || usage
 node=$2
 need "$node"
@@ -42,6 +41,5 @@ restart)
     fi
     ! is_compute_host || { "$NOVA/compute.sh" kill "$node" && "$NOVA/compute.sh" start "$node" --nowait; } ;;
 sql) sql_on "$node" nova -e "${3:?a query}" ;;
-rabbitmqctl) on_node "$node" bash "$RUN/$node/rabbit.sh" rabbitmqctl --silent "${@:3}" ;;
 *) usage ;;
 esac
