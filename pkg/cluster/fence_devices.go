@@ -125,7 +125,7 @@ func (Recovery) AgentError(ctx context.Context, id, node string) string {
 	if err != nil || !exists {
 		return ""
 	}
-	input, usable := deviceRequest(ctx, device, node)
+	input, usable := deviceRequest(ctx, c, device, node)
 	if !usable {
 		return ""
 	}

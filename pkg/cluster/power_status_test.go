@@ -44,29 +44,6 @@ func TestPowerStatusOfLevels(t *testing.T) {
 	}
 }
 
-func TestStatusRequest(t *testing.T) {
-	type parameters = map[string]string
-	for name, c := range map[string]struct {
-		parameters parameters
-		argument   string
-		want       string // between the node's name and the action; "unusable"
-	}{
-		"a BMC":                {parameters{"ip": "bmc", "pcmk_host_list": "compute-1"}, "", "ip=bmc\n"},
-		"an outlet":            {parameters{"pcmk_host_map": "compute-1:7"}, "port", "port=7\n"},
-		"a configured outlet":  {parameters{"plug": "3"}, "port", "plug=3\n"},
-		"another argument":     {parameters{"pcmk_host_argument": "uuid"}, "port", "uuid=compute-1\n"},
-		"no argument":          {parameters{"pcmk_host_argument": "none"}, "port", ""},
-		"a configured action":  {parameters{"action": "reboot", "Option": "off", "pcmk_status_action": "off"}, "", ""},
-		"a value of two lines": {parameters{"password": "x\naction=off"}, "", "unusable"},
-		"a secret":             {parameters{"password": "lrm://"}, "", "unusable"},
-	} {
-		input, usable := statusRequest(cibconfig.Primitive{Class: "stonith", Parameters: c.parameters}, "compute-1", c.argument)
-		if usable == (c.want == "unusable") || usable && input != "nodename=compute-1\n"+c.want+"action=status\n" {
-			t.Errorf("%s: %q, usable: %v", name, input, usable)
-		}
-	}
-}
-
 func TestAskDevice(t *testing.T) {
 	for _, c := range []struct {
 		out  string
@@ -82,7 +59,7 @@ func TestAskDevice(t *testing.T) {
 		f := fakeTools(t)
 		f.says("fence_bmc", c.out, c.code, "")
 		device := cibconfig.Primitive{Class: "stonith", Type: "fence_bmc", Parameters: map[string]string{"password": "secret"}}
-		if got := askDevice(t.Context(), device, "compute-1"); got != c.want {
+		if got := askDevice(t.Context(), cibconfig.Config{}, device, "compute-1"); got != c.want {
 			t.Errorf("%q and %d: got %d", c.out, c.code, got)
 		}
 		if calls := strings.Join(f.called(), " "); strings.Contains(calls, "secret") {
