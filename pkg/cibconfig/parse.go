@@ -27,7 +27,7 @@ func Parse(cib []byte) (Config, error) {
 		return Config{}, fmt.Errorf("read the cluster's configuration: %w in the element %s",
 			ErrNoConfiguration, root.Name())
 	}
-	r := parser{byID: map[string]*Element{}, referenced: map[string]bool{}}
+	r := parser{root: root, byID: map[string]*Element{}, referenced: map[string]bool{}}
 	r.FeatureSet, r.ValidateWith = root.Attr("crm_feature_set"), root.Attr("validate-with")
 	r.Status, r.Quorate = root.Child("status"), root.Attr("dc-uuid") != "" && IsTrue(root.Attr("have-quorum"))
 	r.IDs = map[string]bool{}
@@ -67,6 +67,7 @@ func Parse(cib []byte) (Config, error) {
 // parser builds a Config. The names of elements and attributes are those of Pacemaker's schemas (xml/*.rng).
 type parser struct {
 	Config
+	root       *Element
 	byID       map[string]*Element
 	referenced map[string]bool // the IDs that some id-ref refers to
 }
@@ -114,6 +115,7 @@ func (r *parser) primitive(x *Element, clone, group string) Primitive {
 	}
 	if p.IsFenceDevice() {
 		p.cachedTargets = p.targets()
+		p.ParameterSets = r.parameterSets(x, clone, group)
 	}
 	for _, list := range slices.Concat(x.Find("operations"), template.Find("operations")) {
 		p.SharesOperations = p.SharesOperations || r.referenced[r.resolveRef(list).Attr("id")]

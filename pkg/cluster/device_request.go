@@ -8,10 +8,22 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// deviceRequest is statusRequest for the agent that is installed.
-func deviceRequest(ctx context.Context, c cibconfig.Config, device cibconfig.Primitive, node string) (input string, usable bool) {
+// deviceRequest returns the standard input with which this controller's fencer would ask a device for a node's power.
+// usable is false if that cannot be determined: with other parameters, the agent might report on another machine.
+func deviceRequest(ctx context.Context, c cibconfig.Config, device cibconfig.Primitive, node string) (
+	input string, usable bool) {
+	device, _, err := resolveDevice(ctx, c, device, pacemaker.SecretsDir)
+	if err != nil {
+		return "", false
+	}
+	return agentRequest(ctx, device, node)
+}
+
+// agentRequest is statusRequest for the agent that is installed. The device is a result of resolveDevice.
+func agentRequest(ctx context.Context, device cibconfig.Primitive, node string) (input string, usable bool) {
 	metadata, _, err := run(ctx, 0, "stonith_admin", "--metadata", "--agent", device.Type)
 	input, usable = statusRequest(device, node, hostArgument(metadata))
 	return input, usable && err == nil
@@ -31,7 +43,7 @@ func hostArgument(metadata []byte) string {
 }
 
 // statusRequest returns an agent's standard input, with the parameters that Pacemaker would pass (make_args). usable is
-// false if a value cannot be passed: it has several lines, or is kept by cibsecret.
+// false if a value cannot be passed, because it has several lines.
 func statusRequest(device cibconfig.Primitive, node, defaultHostArgument string) (input string, usable bool) {
 	parameters := maps.Clone(device.Parameters)
 	// An old configuration may set action=reboot, or option, its former name.
@@ -48,7 +60,7 @@ func statusRequest(device cibconfig.Primitive, node, defaultHostArgument string)
 	input = "nodename=" + node + "\n"
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		line := name + "=" + parameters[name]
-		if strings.ContainsAny(line, "\r\n") || parameters[name] == "lrm://" {
+		if strings.ContainsAny(line, "\r\n") {
 			return "", false
 		}
 		input += line + "\n"

@@ -20,7 +20,6 @@ func TestStatusRequest(t *testing.T) {
 		"no argument":          {parameters{"pcmk_host_argument": "none"}, "port", ""},
 		"a configured action":  {parameters{"action": "reboot", "Option": "off", "pcmk_status_action": "off"}, "", ""},
 		"a value of two lines": {parameters{"password": "x\naction=off"}, "", "unusable"},
-		"a secret":             {parameters{"password": "lrm://"}, "", "unusable"},
 	} {
 		input, usable := statusRequest(cibconfig.Primitive{Class: "stonith", Parameters: c.parameters}, "compute-1", c.argument)
 		if usable == (c.want == "unusable") || usable && input != "nodename=compute-1\n"+c.want+"action=status\n" {

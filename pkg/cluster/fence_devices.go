@@ -125,12 +125,16 @@ func (Recovery) AgentError(ctx context.Context, id, node string) string {
 	if err != nil || !exists {
 		return ""
 	}
-	input, usable := deviceRequest(ctx, c, device, node)
+	device, secrets, err := resolveDevice(ctx, c, device, pacemaker.SecretsDir)
+	if err != nil {
+		return ""
+	}
+	input, usable := agentRequest(ctx, device, node)
 	if !usable {
 		return ""
 	}
 	_, stderr, _ := pacemaker.RunAgent(ctx, statusTimeout, device.Type, input)
-	return agentError(string(stderr), secretsOf(ctx, device))
+	return agentError(string(stderr), append(secrets, secretsOf(ctx, device)...))
 }
 
 // errorLine matches an error of the agents' common library, after its timestamp (fence-agents, fencing.py).

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/suggest"
 )
 
@@ -132,7 +133,7 @@ func IsSharedWithHook(name string) bool { return lookup(name).isSharedWithHook()
 func (p Parameter) isSharedWithHook() bool { return p.Group == Login || p.Name == "domain" }
 
 // IsCIBSecret reports whether a value in the CIB stands for one that cibsecret keeps in a file.
-func IsCIBSecret(value string) bool { return value == secretPlaceholder }
+func IsCIBSecret(value string) bool { return value == pacemaker.SecretPlaceholder }
 
 // Redact returns a parameter's value for a message: "***" if it may contain a secret, as a webhook's URL does.
 func Redact(spelling, value string) string {

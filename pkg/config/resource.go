@@ -3,21 +3,15 @@ package config
 import (
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 )
 
-// SecretsDir is where Pacemaker stores the values of secret parameters (cibsecret), one file each, under the resource's
-// ID.
-const SecretsDir = "/var/lib/pacemaker/lrm/secrets"
-
-// secretPlaceholder replaces the value of a secret in the CIB (Pacemaker, lib/pacemaker-internal's
-// pcmk__substitute_secrets).
-const secretPlaceholder = "lrm://"
+// SecretsDir is where cibsecret keeps the values of secret parameters.
+const SecretsDir = pacemaker.SecretsDir
 
 // Resource holds the parameters of the cluster's own nova-evacuate resource, under their canonical names. It is zero if
 // the cluster has no such resource.
@@ -65,11 +59,11 @@ func readResource(primitive cibconfig.Primitive, secretsDir string) Resource {
 	values, unreadable := maps.Clone(primitive.Parameters), map[string]error{}
 	for spelling, value := range values {
 		name, known := canonicalNames[strings.ReplaceAll(spelling, "-", "_")]
-		if !known || value != secretPlaceholder {
+		if !known || value != pacemaker.SecretPlaceholder {
 			continue
 		}
 		var err error
-		values[spelling], err = readCIBSecret(secretsDir, primitive.ID, spelling)
+		values[spelling], err = pacemaker.ReadSecret(secretsDir, primitive.ID, spelling)
 		if err != nil {
 			unreadable[name] = err
 		}
@@ -118,8 +112,8 @@ func (r Resource) settings(given map[string]string) Resource {
 func ResolveSecrets(resource cibconfig.Primitive, secretsDir string) (map[string]string, error) {
 	resolved := map[string]string{}
 	for name, value := range resource.Parameters {
-		if value == secretPlaceholder {
-			secret, err := readCIBSecret(secretsDir, resource.ID, name)
+		if value == pacemaker.SecretPlaceholder {
+			secret, err := pacemaker.ReadSecret(secretsDir, resource.ID, name)
 			if err != nil {
 				return nil, err
 			}
@@ -128,19 +122,6 @@ func ResolveSecrets(resource cibconfig.Primitive, secretsDir string) (map[string
 		resolved[name] = value
 	}
 	return resolved, nil
-}
-
-func readCIBSecret(dir, resource, parameter string) (string, error) {
-	if !filepath.IsLocal(resource) || !filepath.IsLocal(parameter) {
-		return "", fmt.Errorf("%s of the resource %s: not a valid name for a CIB secret", parameter, resource)
-	}
-	text, err := safefile.Read(filepath.Join(dir, resource, parameter))
-	if err != nil {
-		return "", fmt.Errorf("%s of the resource %s is a CIB secret that cannot be read here (run this as root on a "+
-			"cluster node): %w", parameter, resource, err)
-	}
-	// Pacemaker strips trailing white space, too.
-	return strings.TrimRight(string(text), " \t\r\n"), nil
 }
 
 // Policy lists the groups and individual parameters that govern an evacuation.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 )
@@ -41,7 +42,7 @@ func RunAgent(ctx context.Context, timeout time.Duration, agent, input string) (
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, agent)
-	cmd.Env, cmd.Stdin, cmd.WaitDelay = Environ(), strings.NewReader(input), time.Second
+	cmd.Env, cmd.Stdin, cmd.WaitDelay = AgentEnviron(), strings.NewReader(input), time.Second
 	var said bytes.Buffer
 	cmd.Stderr = &said
 	out, _ = cmd.Output()
@@ -123,4 +124,12 @@ func Environ() []string {
 		}
 	}
 	return env
+}
+
+// AgentEnviron is the environment for a fence agent. The fencer passes on all of Pacemaker's environment file, and an
+// agent may depend on any of it, such as REQUESTS_CA_BUNDLE. Only our own credentials and parameters are left out.
+func AgentEnviron() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "OS_") || strings.HasPrefix(variable, "OCF_RESKEY_")
+	})
 }

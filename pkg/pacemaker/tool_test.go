@@ -112,3 +112,12 @@ func TestCrmVerifysFindingsAreLines(t *testing.T) {
 		})
 	}
 }
+
+func TestTheEnvironmentOfAFenceAgent(t *testing.T) {
+	for name, want := range map[string]bool{"REQUESTS_CA_BUNDLE": true, "OS_PASSWORD": false, "OCF_RESKEY_password": false} {
+		t.Setenv(name, "set")
+		if _, _, code := RunAgent(t.Context(), Timeout, "sh", "printenv "+name); (code == 0) != want {
+			t.Errorf("printenv %s exits with %d", name, code)
+		}
+	}
+}
