@@ -26,7 +26,8 @@ done
 pcs -f "$cib" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac \
     password_file=/etc/nova-evac/password tenant_name=service \
     pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" \
-    pcmk_action_limit=-1 op monitor interval=60s timeout=20s
+    pcmk_action_limit=-1 op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 
 # The compute hosts. Do not set reconnect_interval. With more than four controllers, raise
 # failure-timeout to 30 s for each: otherwise a host that dies with its controller may never be fenced.
@@ -42,7 +43,8 @@ done
 # cut no power, so no other tool may act on them.
 pcs -f "$cib" stonith create fence-patience fence_nova_patience \
     pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2 compute-3" silence_timeout=50 \
-    pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s op monitor interval=60s timeout=20s
+    pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 
 # fence-patience is alone in level 1, and fails for a host that must lose its power. Both devices of
 # level 2 must then succeed, in this order.
@@ -54,8 +56,9 @@ for host in compute-1 compute-2 compute-3; do
     pcs -f "$cib" stonith level add 2 "$host" "ipmi-$host" fence-nova --force
 done
 
-# The virtual IP address of the APIs.
-pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 cidr_netmask=24 op monitor interval=10s timeout=20s
+# The virtual IP address of the APIs. Without resource-stickiness, it moves while hosts are silent.
+pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 cidr_netmask=24 \
+    op monitor interval=10s timeout=20s meta resource-stickiness=1
 
 # The supervisors run on controllers only, and are not probed elsewhere.
 pcs -f "$cib" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 \

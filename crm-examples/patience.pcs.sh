@@ -10,7 +10,8 @@ if pcs -f "$cib" stonith config fence-patience >/dev/null 2>&1; then
 else
     pcs -f "$cib" stonith create fence-patience fence_nova_patience \
         pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2 compute-3" \
-        pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s op monitor interval=60s timeout=20s
+        pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s op monitor interval=60s timeout=20s \
+        meta resource-stickiness=1
     for host in compute-1 compute-2 compute-3; do
         # The device is alone in level 1, and the previous level 1 becomes level 2.
         pcs -f "$cib" stonith level delete 1 target "$host"

@@ -51,6 +51,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkBMCOnly(c.Config, h.nodes)
 	ck.checkSupervisors(c, f.Version)
 	ck.checkForeignResources(f, h)
+	ck.checkMovingResources(f, h)
 	ck.checkHealthAttributes(f)
 	for kind, topic := range map[string]Topic{agents.Hook.Name: Hook, agents.Supervisor.Name: Clone,
 		agents.Gate.Name: Gate} {

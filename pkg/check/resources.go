@@ -40,3 +40,35 @@ func (ck *checker) checkForeignResources(f Facts, h computeHosts) {
 		}
 	}
 }
+
+// checkMovingResources reports the resources that Pacemaker moves to balance the controllers, while it tries the
+// connections of spared hosts on one after another. It stops such a resource before the next sparing, and starts it only
+// afterwards. A fence device also fences while it is being moved, and checkStickiness has the connections.
+func (ck *checker) checkMovingResources(f Facts, h computeHosts) {
+	c := f.Cluster
+	isSpared := func(n node) bool { return n.remote && c.Config.SparesSilent(n.name) }
+	if c.MayRun == nil || !slices.ContainsFunc(h.nodes, isSpared) {
+		return
+	}
+	for _, id := range foreignResources(c.Config, f.Supervisor.Health.Attributes) {
+		if c.movesForBalance(id) {
+			ck.add(Warning, Resources, id,
+				"It has no positive "+cibconfig.Stickiness+": while hosts are silent, Pacemaker may move it "+
+					"again and again, and it is down each time",
+				"crm_resource --meta -r "+id+" -p "+cibconfig.Stickiness+" -v 1")
+		}
+	}
+}
+
+// movesForBalance reports whether a resource, group or clone has a choice of controllers, and no stickiness. A clone is
+// sticky by default, and one sticky member holds its group. A mandatory colocation leaves its dependent no choice.
+func (c Cluster) movesForBalance(id string) bool {
+	parts := slices.DeleteFunc(slices.Clone(c.Config.Primitives), func(p cibconfig.Primitive) bool {
+		return p.Clone != "" || cmp.Or(p.Group, p.ID) != id
+	})
+	if len(parts) == 0 || slices.ContainsFunc(parts, c.Config.IsSticky) {
+		return false
+	}
+	allowed := slices.DeleteFunc(c.Config.Members(), func(member string) bool { return !c.MayRun(parts[0].ID, member) })
+	return len(allowed) > 1
+}

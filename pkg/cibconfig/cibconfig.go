@@ -78,6 +78,8 @@ type Primitive struct {
 	SharesOperations bool
 	// Clone and Group are the IDs of the enclosing clone and group, if any.
 	Clone, Group string
+	// GroupMeta are the meta attributes of that group, which apply unless Meta overrides them.
+	GroupMeta map[string]string
 	// ParameterSets is set for a fence device whose Parameters may differ from Pacemaker's. See Config.StandIn.
 	ParameterSets *ParameterSets
 

@@ -57,9 +57,9 @@ func (r ReconnectRound) Length() time.Duration {
 // FailureTimeout returns the recommended failure-timeout.
 func (r ReconnectRound) FailureTimeout() time.Duration { return max(2*time.Minute, r.Length()) }
 
-// IsSticky reports whether a connection has a positive stickiness, of its own or by default. Without one, Pacemaker
-// moves connections to balance the controllers whenever a host leaves. In that transition Pacemaker 3 also tries to
-// reconnect the host that has left, and fences it.
-func (c Config) IsSticky(connection Primitive) bool {
-	return parseScore(cmp.Or(connection.Meta[Stickiness], c.RscDefaults[Stickiness])) > 0
+// IsSticky reports whether a resource has a positive stickiness: its own, its group's, or by default. Without one,
+// Pacemaker moves it to balance the controllers whenever a host leaves. In a transition that moves a connection,
+// Pacemaker 3 also tries to reconnect the host that has left, and fences it.
+func (c Config) IsSticky(p Primitive) bool {
+	return parseScore(cmp.Or(p.Meta[Stickiness], p.GroupMeta[Stickiness], c.RscDefaults[Stickiness])) > 0
 }

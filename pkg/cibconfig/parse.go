@@ -113,6 +113,9 @@ func (r *parser) primitive(x *Element, clone, group string) Primitive {
 		Clone:      clone,
 		Group:      group,
 	}
+	if group != "" {
+		p.GroupMeta = r.values(r.byID[group].Find("meta_attributes"))
+	}
 	if p.IsFenceDevice() {
 		p.cachedTargets = p.targets()
 		p.ParameterSets = r.parameterSets(x, clone, group)

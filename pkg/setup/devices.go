@@ -88,3 +88,13 @@ func (b *builder) preventFenceRace() {
 	b.setParameter(device, "pcmk_delay_base", cibconfig.FenceDelay,
 		"a delay keeps two nodes from fencing each other when their link fails, so "+members[0]+" survives")
 }
+
+// newDeviceMeta returns the meta attributes of a fence device that setup creates. Without stickiness it would move
+// whenever Pacemaker tries a silent host's connection on another controller.
+func (b *builder) newDeviceMeta() []Pair {
+	meta := b.defaultOverrides()
+	if b.cfg.RscDefaults[cibconfig.Stickiness] == "" {
+		meta = append(meta, Pair{cibconfig.Stickiness, "1"})
+	}
+	return meta
+}

@@ -82,7 +82,7 @@ func (b *builder) newHook(id string) {
 				{"pcmk_host_check", "static-list"}, {"pcmk_host_map", strings.Join(plugs, ";")},
 				{cibconfig.ActionLimit, cibconfig.NoActionLimit},
 			}),
-			Meta:       b.defaultOverrides(),
+			Meta:       b.newDeviceMeta(),
 			Operations: []Operation{{"monitor", "60s", "20s"}},
 		},
 		Why: "Pacemaker calls this hook once a compute host is powered off; " +

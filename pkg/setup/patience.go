@@ -113,7 +113,7 @@ func (b *builder) addWaitingDevice(id, agent string, parameters []Pair, why stri
 	b.addStep(Step{
 		Change: AddPrimitive{
 			ID: id, Class: "stonith", Type: agent, Parameters: parameters,
-			Meta:       b.defaultOverrides(),
+			Meta:       b.newDeviceMeta(),
 			Operations: []Operation{{"monitor", "60s", "20s"}},
 		},
 		Why: why,

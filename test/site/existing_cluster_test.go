@@ -26,7 +26,8 @@ func buildClusterWithServices(s *site) {
 	startControllers(s)
 	s.runOnAll(slices.Concat(controllers, computes),
 		`printf '[Service]\nExecStart=/bin/sleep infinity\n' >/etc/systemd/system/proxy.service; systemctl daemon-reload`)
-	s.run("ctl1", s.adapt(`crm configure primitive api-address ocf:heartbeat:IPaddr2 params ip=192.0.2.200 op monitor interval=10s
+	s.run("ctl1", s.adapt(`crm configure primitive api-address ocf:heartbeat:IPaddr2 params ip=192.0.2.200 op monitor interval=10s \
+			meta resource-stickiness=1
 		crm configure primitive proxy systemd:proxy op monitor interval=10s
 		crm configure clone proxy-clone proxy
 		crm configure primitive gateway ocf:pacemaker:ping params host_list=192.0.2.250 op monitor interval=10s
@@ -77,6 +78,9 @@ func addHostsByPlaybook(s *site) {
 		s.awaitIdle(computes...)
 	})
 	s.run("ctl1", "crm_resource --resource gateway-clone --locate | grep compute-3")
+	if out := s.run("ctl1", "cibadmin --query"); strings.Contains(out, "<rsc_defaults") {
+		s.Error("the playbook has set a default in a cluster that it has not built")
+	}
 }
 
 func addUnconfinedAddress(s *site) {

@@ -36,6 +36,14 @@ class Site:
         are_ours = all(NODE.sub("", conf) == NODE.sub("", wanted) for conf in found)
         return bool(found - {wanted}) and are_ours and not any(m["cluster"]["has_resources"] for m in self.controllers)
 
+    def builds_cluster(self) -> bool:
+        """This run creates the cluster, or completes one that an interrupted run has left without resources."""
+        if any(m["cluster"]["has_resources"] for m in self.controllers):
+            return False
+        if self.starts_anew or all(m["is_bare"] for m in self.controllers):
+            return True
+        return not self.engine and all(m["corosync_conf"] == self.settings["corosync_conf"] for m in self.controllers)
+
     def is_new(self, machine: Any) -> bool:
         """A cluster without resources may never have formed, so the nodes that the collection gave it count as new."""
         is_unused = not self.cluster["has_resources"] and machine.get("corosync_conf") == self.settings["corosync_conf"]
@@ -175,7 +183,8 @@ def judge_site(machines: list[Any], settings: Any) -> dict[str, Any]:
     """Returns the problems that the survey shows, the ports to try by node, and what kind of installation this is."""
     site = Site(list(machines), settings)
     return {"problems": list(site.problems()), "ports": {m["node"]: site.ports(m) for m in site.machines},
-            "is_installed": site.cluster["has_supervisor"], "starts_anew": site.starts_anew}
+            "is_installed": site.cluster["has_supervisor"], "starts_anew": site.starts_anew,
+            "builds_cluster": site.builds_cluster()}
 
 
 def port_problems(opened: list[Any], blocked: list[Any]) -> list[Problem]:

@@ -34,6 +34,7 @@ fencing_option: {description: The cluster option that decides that., type: str, 
 members: {description: The nodes that are no remote nodes., type: list, returned: success}
 unclean: {description: The nodes that the cluster has yet to fence., type: list, returned: success}
 has_fence_device: {description: Whether there is any., type: bool, returned: success}
+has_default_stickiness: {description: Whether the resource defaults set any., type: bool, returned: success}
 has_record: {description: Whether nova-evac has a record of I(node)., type: bool, returned: success}
 remove_node: {description: The commands that remove I(node)., type: list, returned: success}
 remove_node_devices: {description: Those that delete its levels and our devices for it., type: list, returned: success}
@@ -186,6 +187,7 @@ def main() -> None:
         fencing=state.find("summary/cluster_options[@stonith-enabled='false']") is None,
         fencing_option=fencing_option(state, config),
         has_fence_device=config.find("resources//primitive[@class='stonith']") is not None,
+        has_default_stickiness=config.find("rsc_defaults/*/nvpair[@name='resource-stickiness']") is not None,
         has_record=has_record(config, node),
         remove_node=remove_node(config, node, nodes),
         remove_node_devices=remove_node_devices(config, node, devices),

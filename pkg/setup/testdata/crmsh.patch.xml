@@ -231,6 +231,9 @@
       <operations>
         <op id="fence-nova-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
       </operations>
+      <meta_attributes id="fence-nova-meta_attributes">
+        <nvpair id="fence-nova-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes>
     </primitive>
   </change>
   <!-- a silent host is waited for unless its BMC reports the power as off, so a network failure does not get healthy hosts powered off -->
@@ -247,6 +250,9 @@
       <operations>
         <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
       </operations>
+      <meta_attributes id="fence-patience-meta_attributes">
+        <nvpair id="fence-patience-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes>
     </primitive>
   </change>
   <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->

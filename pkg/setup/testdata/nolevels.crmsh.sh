@@ -25,12 +25,14 @@ CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # down in Nova
 primitive fence-nova stonith:fence_nova_evac \
     params auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map=compute-1:compute-1 pcmk_action_limit=-1 \
+    meta resource-stickiness=1 \
     op monitor interval=60s timeout=20s
 
 # a silent host is waited for unless its BMC reports the power as off, so a network failure does not
 # get healthy hosts powered off
 primitive fence-patience stonith:fence_nova_patience \
     params pcmk_host_check=static-list pcmk_host_list=compute-1 silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
+    meta resource-stickiness=1 \
     op monitor interval=60s timeout=20s
 END
 

@@ -35,12 +35,14 @@ pcs -f "$dir/after.xml" "$@" asked resource-stickiness=1
 # Pacemaker calls this hook once a compute host is powered off; it records the host and marks it
 # down in Nova
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map=compute-1:compute-1 pcmk_action_limit=-1 \
-    op monitor interval=60s timeout=20s
+    op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 
 # a silent host is waited for unless its BMC reports the power as off, so a network failure does not
 # get healthy hosts powered off
 pcs -f "$dir/after.xml" stonith create fence-patience fence_nova_patience pcmk_host_check=static-list pcmk_host_list=compute-1 silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
-    op monitor interval=60s timeout=20s
+    op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 pcs -f "$dir/after.xml" stonith level add 1 compute-1 fence-patience
 
 # Pacemaker calls a level's devices in order, so the hook runs only after the power is off

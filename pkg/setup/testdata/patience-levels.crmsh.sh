@@ -62,6 +62,7 @@ location evac-opt-in evac \
 # the grace period device probes all unreachable hosts concurrently, and must not be retried
 primitive fence-patience stonith:fence_nova_patience \
     params pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2 compute-3 rack-1 rack-2" pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s \
+    meta resource-stickiness=1 \
     op monitor interval=60s timeout=20s
 
 # with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it

@@ -213,6 +213,9 @@
       <operations>
         <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
       </operations>
+      <meta_attributes id="fence-patience-meta_attributes">
+        <nvpair id="fence-patience-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes>
     </primitive>
   </change>
   <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->

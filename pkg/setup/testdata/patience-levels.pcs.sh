@@ -83,7 +83,8 @@ pcs -f "$dir/after.xml" constraint location evac rule score=0 constraint-id=evac
 
 # the grace period device probes all unreachable hosts concurrently, and must not be retried
 pcs -f "$dir/after.xml" stonith create fence-patience fence_nova_patience pcmk_host_check=static-list 'pcmk_host_list=compute-1 compute-2 compute-3 rack-1 rack-2' pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s \
-    op monitor interval=60s timeout=20s
+    op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 
 # with symmetric-cluster=false, a resource or fence device runs only where a constraint allows it
 case $(pcs --version) in

@@ -48,11 +48,13 @@ CIB_file="$dir/after.xml" crm configure load update - <<'END'
 # down in Nova
 primitive fence-nova stonith:fence_nova_evac \
     params auth_url=https://keystone.example.org:5000/v3 username=nova-evac password_file=/etc/nova-evac/password tenant_name=service pcmk_host_check=static-list pcmk_host_map="compute-1:compute-1;compute-2:compute-2;compute-3:compute-3" pcmk_action_limit=-1 \
+    meta resource-stickiness=1 \
     op monitor interval=60s timeout=20s
 
 # the grace period device probes all unreachable hosts concurrently, and must not be retried
 primitive fence-patience stonith:fence_nova_patience \
     params pcmk_host_check=static-list pcmk_host_list="compute-1 compute-2 compute-3" pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=120s \
+    meta resource-stickiness=1 \
     op monitor interval=60s timeout=20s
 END
 

@@ -231,6 +231,9 @@
       <operations>
         <op id="fence-nova-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
       </operations>
+      <meta_attributes id="fence-nova-meta_attributes">
+        <nvpair id="fence-nova-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes>
     </primitive>
   </change>
   <!-- the grace period device probes all unreachable hosts concurrently, and must not be retried -->
@@ -246,6 +249,9 @@
       <operations>
         <op id="fence-patience-monitor-60s" name="monitor" interval="60s" timeout="20s"/>
       </operations>
+      <meta_attributes id="fence-patience-meta_attributes">
+        <nvpair id="fence-patience-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes>
     </primitive>
   </change>
   <!-- run a supervisor on each controller; one evacuates a host, and another takes over if it fails -->

@@ -62,12 +62,14 @@ pcs -f "$dir/after.xml" "$@" ipmi-compute-2 resource-stickiness=1
 # Pacemaker calls this hook once a compute host is powered off; it records the host and marks it
 # down in Nova
 pcs -f "$dir/after.xml" stonith create fence-nova fence_nova_evac cloud=prod pcmk_host_check=static-list 'pcmk_host_map=compute-1:compute-1.example.org;compute-2:compute-2.example.org' pcmk_action_limit=-1 \
-    op monitor interval=60s timeout=20s
+    op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 
 # a silent host is waited for unless its BMC reports the power as off, so a network failure does not
 # get healthy hosts powered off
 pcs -f "$dir/after.xml" stonith create fence-patience fence_nova_patience pcmk_host_check=static-list 'pcmk_host_list=compute-1 compute-2' silence_timeout=50 pcmk_action_limit=-1 pcmk_off_retries=1 pcmk_off_timeout=80s \
-    op monitor interval=60s timeout=20s
+    op monitor interval=60s timeout=20s \
+    meta resource-stickiness=1
 # level 1 of compute-1: fence-patience; currently: ipmi-compute-1
 pcs -f "$dir/after.xml" stonith level delete 1 target compute-1
 pcs -f "$dir/after.xml" stonith level add 1 compute-1 fence-patience

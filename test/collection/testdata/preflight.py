@@ -83,6 +83,20 @@ class Site(unittest.TestCase):
                       dict(a=old, settings={"has_all_controllers": False})]:
             self.assertFalse(judge(UNUSED, **given)["starts_anew"], given)
 
+    def test_who_builds_the_cluster(self):
+        ours, older, foreign = ({"corosync_conf": conf} for conf in (CONF % "new", CONF % "old", "by hand"))
+        for given, want in [
+            (dict(), True),
+            (dict(settings=KOLLA), True),
+            (dict(cluster=UNUSED, a=ours, b=ours), True),
+            (dict(cluster=UNUSED, a=older, b=older), True),
+            (dict(cluster=UNUSED, a=foreign, b=foreign), False),
+            (dict(cluster=UNUSED, a=foreign, b={"is_bare": True}), False),
+            (dict(cluster=UNUSED, settings=KOLLA), False),
+            (dict(cluster=INSTALLED, a=ours, b=ours), False),
+        ]:
+            self.assertEqual(judge(**given)["builds_cluster"], want, given)
+
     def test_an_installed_site_only_gets_a_warning_from_a_new_check(self):
         for cluster, counts in [(NO_CLUSTER, [2, 0]), (INSTALLED, [1, 1])]:
             site = judge(cluster, a={"pacemaker": "2.0.5"}, b={"pacemaker": "2.0.5"}, c={"os_family": "Suse"})

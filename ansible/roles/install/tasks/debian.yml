@@ -78,6 +78,10 @@
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: online}
   vars: {nova_evac_wanted: "{{ nova_evac_controller_nodes }}"}
 
+# Before the first resource, after which a second run could not tell who has built the cluster.
+- name: Set the defaults of a new cluster
+  ansible.builtin.import_tasks: stickiness.yml
+
 - name: Add the new compute hosts
   ansible.builtin.include_tasks: remote_nodes.yml
   when: nova_evac_computes | map(attribute='node') | difference(nova_evac_cluster.nodes) | length > 0
