@@ -67,7 +67,7 @@ func runPatience(ctx context.Context, args []string) int {
 
 // runRejoin runs the fence agent fence_nova_rejoin, which waits for a lost full member before Pacemaker cuts its power.
 func runRejoin(ctx context.Context, args []string) int {
-	agent := fence.Rejoin{Protocol: fenceProtocol(agents.Rejoin), Silence: fenceSilence()}
+	agent := fence.Rejoin{Protocol: fenceProtocol(agents.Rejoin), Silence: fenceSilence(), CIB: cluster.ReadCIB}
 	return agent.Run(ctx, args, stdin(ctx))
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/fence"
@@ -14,7 +15,11 @@ import (
 func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 	devices := c.Config.OfType(cibconfig.Patience)
 	for _, device := range slices.Concat(devices, c.Config.OfType(cibconfig.Rejoin)) {
-		gracePeriod := fence.SilenceTimeoutOf(device)
+		gracePeriod, err := fence.SilenceTimeoutOf(device)
+		if err != nil {
+			ck.add(Warning, Patience, device.ID, fmt.Sprintf("It waits for %v. Its %v", gracePeriod, err),
+				"correct the value, then run 'nova-evac setup --apply'")
+		}
 		if device.IsGracePeriod() {
 			gracePeriod = fence.PatienceOf(device)
 		}
@@ -28,14 +33,7 @@ func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 				"Pacemaker makes it probe each failed host twice (pcmk_off_retries), and recovers nothing meanwhile",
 				"set pcmk_off_retries=1")
 		}
-		limit, known := cibconfig.Duration(cmp.Or(device.Parameters[fence.OffTimeoutParameter],
-			c.Config.Property("stonith-timeout")))
-		if known && limit < gracePeriod+fence.OffMargin {
-			ck.add(Warning, Patience, device.ID,
-				fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power",
-					gracePeriod, limit),
-				fmt.Sprintf("set %s=%.0fs", fence.OffTimeoutParameter, (gracePeriod+fence.OffMargin).Seconds()))
-		}
+		ck.checkOffLimit(c.Config, device, gracePeriod)
 		var expiringEarly []string
 		for _, n := range h.nodes {
 			connection, _ := c.Config.Primitive(n.name)
@@ -60,6 +58,29 @@ func (ck *checker) checkPatience(c Cluster, h computeHosts) {
 					"it runs on two nodes (split brain)",
 				"ban it from remote nodes with a location rule: score -INFINITY if #kind eq remote")
 		}
+	}
+}
+
+// checkOffLimit reports a device that Pacemaker gives too little time for its wait.
+func (ck *checker) checkOffLimit(c cibconfig.Config, device cibconfig.Primitive, wait time.Duration) {
+	limit, known := fence.OffLimit(c, device)
+	if !known || limit >= wait+fence.OffMargin {
+		return
+	}
+	remedy := fmt.Sprintf("set %s=%.0fs", fence.OffTimeoutParameter, (wait + fence.OffMargin).Seconds())
+	switch {
+	case device.IsGracePeriod():
+		ck.add(Warning, Patience, device.ID,
+			fmt.Sprintf("It probes hosts for %v, but Pacemaker times it out after %v, and then cuts their power",
+				wait, limit), remedy)
+	case device.Type == cibconfig.Rejoin && limit < fence.OffMargin:
+		ck.add(Broken, Patience, device.ID,
+			fmt.Sprintf("Pacemaker times it out after %v, and then skips the power device: "+
+				"a failed member may never be fenced", limit), remedy)
+	default:
+		ck.add(Warning, Patience, device.ID,
+			fmt.Sprintf("Its %s is %v, but it waits at most %v, because Pacemaker times it out after %v",
+				cibconfig.SilenceTimeout, wait, fence.LongestWait(limit), limit), remedy)
 	}
 }
 

@@ -2,6 +2,7 @@ package cibconfig
 
 import (
 	"cmp"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -35,11 +36,26 @@ func Duration(text string) (time.Duration, bool) {
 		"ms": time.Millisecond, "msec": time.Millisecond, "us": time.Microsecond, "usec": time.Microsecond,
 		"m": time.Minute, "min": time.Minute, "h": time.Hour, "hr": time.Hour,
 	}[strings.TrimSpace(text[end:])]
-	return time.Duration(n) * unit, known
+	if !known || time.Duration(n) > math.MaxInt64/unit {
+		return 0, false
+	}
+	return time.Duration(n) * unit, true
+}
+
+var leadingDigits = regexp.MustCompile(`^\s*\d+`)
+
+// DeviceTimeout parses a fence device's timeout, such as pcmk_off_timeout, as this cluster's fencer does
+// (get_action_timeout). No version knows ISO 8601 there. Those before 2.1.8 ignore the unit, so that 3min is 3 seconds.
+func (c Config) DeviceTimeout(text string) (time.Duration, bool) {
+	digits := leadingDigits.FindString(text)
+	if digits == "" || !c.FeatureSetAtLeast(3, 19, 5) {
+		return Duration(digits)
+	}
+	return Duration(text)
 }
 
 // isoDurationPattern matches an ISO 8601 duration: weeks, days, and a time in hours, minutes and seconds.
-var isoDurationPattern = regexp.MustCompile(`^P(?:(\d+)W)?(?:(\d+)D)?(?:T(\d.*))?$`)
+var isoDurationPattern = regexp.MustCompile(`^P(?:(\d{1,4})W)?(?:(\d{1,4})D)?(?:T(\d.*))?$`)
 
 func isoDuration(text string) (time.Duration, bool) {
 	parts := isoDurationPattern.FindStringSubmatch(text)

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/suggest"
 )
@@ -46,6 +47,10 @@ func ParseAssignments(arguments []string) (Assignments, error) {
 // assignable returns the parameter with a spelling. The error says why it cannot be assigned, and what works instead.
 func assignable(spelling string) (Parameter, error) {
 	offered := Offered(OCFAgent...)
+	if strings.ReplaceAll(spelling, "-", "_") == cibconfig.SilenceTimeout {
+		return Parameter{}, fmt.Errorf("%s belongs to the devices fence-patience and fence-rejoin: "+
+			"set it with crm_resource, as in docs/network.md", spelling)
+	}
 	name := CanonicalName(spelling)
 	if name == "" {
 		var names []string

@@ -43,3 +43,10 @@ func TestParseAssignments(t *testing.T) {
 		}
 	}
 }
+
+func TestTheSilenceTimeoutIsSetElsewhere(t *testing.T) {
+	_, err := ParseAssignments([]string{"silence-timeout=90"})
+	if err == nil || !strings.Contains(err.Error(), "fence-patience") {
+		t.Error(err)
+	}
+}

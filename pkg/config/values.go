@@ -11,6 +11,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
@@ -158,6 +159,9 @@ func (p Parameter) parseSeconds(text string) (time.Duration, error) {
 
 func parseDuration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
+		return d, nil
+	}
+	if d, ok := cibconfig.Duration(text); ok { // an operator may write it like the timeouts beside it
 		return d, nil
 	}
 	return time.ParseDuration(text + "s")

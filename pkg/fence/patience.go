@@ -30,8 +30,7 @@ import (
 type Patience struct {
 	Protocol
 	Silence
-	// CIB returns the XML of the whole CIB.
-	CIB func(context.Context) ([]byte, error)
+	CIB CIBReader
 	// Records returns the records of fenced hosts.
 	Records func(context.Context) ([]cib.Stored, error)
 	// Probe checks whether the machine of a remote node is on.
@@ -70,18 +69,17 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 		patience = DefaultPatience
 	}
 	timeout, timeoutErr := p.silenceTimeout(r)
-	parameterErr := errors.Join(patienceErr, timeoutErr)
+	if p.rejects(r, errors.Join(patienceErr, timeoutErr)) {
+		return exitError
+	}
 	switch action := r.action; {
 	case action == "off", action == "reboot":
 		node, err := r.node()
 		if err != nil {
 			return p.fail(err)
 		}
-		if parameterErr != nil {
-			p.warn("%v; using the default", parameterErr)
-		}
 		if timeout > 0 {
-			err = p.offUnlessSilent(ctx, node, timeout)
+			err = p.offUnlessSilent(ctx, node, p.capWait(ctx, p.CIB, node, timeout))
 		} else {
 			err = p.off(ctx, node, patience)
 		}
@@ -89,8 +87,6 @@ func (p *Patience) Run(ctx context.Context, args []string, stdin io.Reader) int 
 			return exitOK
 		}
 		return p.fail(fmt.Errorf("%s is passed to the next fencing level, which cuts its power: %w", node, err))
-	case parameterErr != nil:
-		return p.fail(parameterErr)
 	case action == "validate-all":
 		return exitOK
 	case action == "monitor", action == "list", action == "list-status", action == "status":

@@ -20,8 +20,8 @@ const (
 
 // PatienceOf returns the grace period of a fence_nova_patience device.
 func PatienceOf(device cibconfig.Primitive) time.Duration {
-	if d, ok := cibconfig.Duration(device.Parameters[agents.PatienceParameter.Name]); ok && d > 0 {
-		return min(d, agents.PatienceParameter.MaxDuration)
+	if d, err := agents.PatienceParameter.Duration(device.Parameters[agents.PatienceParameter.Name]); err == nil {
+		return d
 	}
 	return DefaultPatience
 }
@@ -48,9 +48,10 @@ func SplitBrainRisks(c cibconfig.Config, allowed func(id, node string) bool) (id
 	return ids
 }
 
-// SilenceTimeoutOf returns the silence_timeout with which a fence_nova_patience or fence_nova_rejoin device runs, or 0 if
-// it has none.
-func SilenceTimeoutOf(device cibconfig.Primitive) time.Duration {
-	timeout, _ := parseSilenceTimeout(device.Parameters[cibconfig.SilenceTimeout])
-	return timeout
+// OffLimit returns the time after which Pacemaker kills a device's action off.
+func OffLimit(c cibconfig.Config, device cibconfig.Primitive) (limit time.Duration, known bool) {
+	if limit, applies := c.DeviceTimeout(device.Parameters[OffTimeoutParameter]); applies {
+		return limit, true
+	}
+	return cibconfig.Duration(c.Property("stonith-timeout"))
 }

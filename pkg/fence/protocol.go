@@ -83,6 +83,20 @@ func (p Protocol) warn(format string, args ...any) {
 	fmt.Fprintf(p.Stderr, "%s: warning: %s\n", p.As.Name, text)
 }
 
+// rejects prints the error of a parameter that has a default, if any, and reports whether the action must fail. Only
+// validate-all does: Pacemaker stops a device whose monitor fails.
+func (p Protocol) rejects(r request, err error) bool {
+	if err == nil {
+		return false
+	}
+	if r.action == "validate-all" {
+		p.fail(err)
+		return true
+	}
+	p.warn("%v; using the default", err)
+	return false
+}
+
 // printHosts prints names in the format of the list or list-status action. For other actions it prints nothing.
 func (p Protocol) printHosts(names []string, action string) int {
 	for _, name := range names {

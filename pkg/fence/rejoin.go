@@ -16,6 +16,7 @@ import (
 type Rejoin struct {
 	Protocol
 	Silence
+	CIB CIBReader
 }
 
 // Run performs one action and returns the exit code. If args is empty, it reads the parameters from stdin.
@@ -25,25 +26,22 @@ func (a *Rejoin) Run(ctx context.Context, args []string, stdin io.Reader) int {
 		return code
 	}
 	timeout, timeoutErr := a.silenceTimeout(r)
+	if a.rejects(r, timeoutErr) {
+		return exitError
+	}
 	switch r.action {
 	case "off", "reboot":
 		node, err := r.node()
 		if err != nil {
 			return a.fail(err)
 		}
-		if timeoutErr != nil {
-			a.warn("%v; using the default", timeoutErr)
-		}
-		rule, _ := a.decide(ctx, a.Protocol, node, timeout)
+		rule, _ := a.decide(ctx, a.Protocol, node, a.capWait(ctx, a.CIB, node, timeout))
 		if rule.Outcome != silence.Cut {
 			return a.fail(fmt.Errorf("%s keeps its power: %s", node, rule.Reason))
 		}
 		fmt.Fprintf(a.Stderr, "%s is passed to its power device: %s\n", node, rule.Reason)
 		return exitOK
 	case "validate-all", "monitor":
-		if timeoutErr != nil {
-			return a.fail(timeoutErr)
-		}
 		return exitOK
 	case "on", "status", "list", "list-status": // it lists no node, so that Pacemaker never picks it by itself
 		return exitOK

@@ -85,7 +85,7 @@ func (b *builder) planPatience() {
 		b.updatePatience(p, nodes)
 	} else {
 		hosts := []Pair{{"pcmk_host_check", "static-list"}, {"pcmk_host_list", strings.Join(nodes, " ")}}
-		b.addWaitingDevice(b.patienceID, cibconfig.Patience, append(hosts, waitLimits(p, fence.DefaultPatience)...),
+		b.addWaitingDevice(b.patienceID, cibconfig.Patience, append(hosts, b.waitLimits(p, fence.DefaultPatience)...),
 			whyPatience)
 	}
 	b.optIn(b.patienceID+"-opt-in", b.patienceID)
@@ -104,7 +104,7 @@ func (b *builder) updatePatience(p cibconfig.Primitive, nodes []string) {
 	if !p.IsGracePeriod() {
 		b.setParameter(p, cibconfig.SilenceTimeout, "", whyGracePeriod)
 	}
-	for _, limit := range waitLimits(p, fence.PatienceOf(p)) {
+	for _, limit := range b.waitLimits(p, fence.PatienceOf(p)) {
 		b.setParameter(p, limit.Name, limit.Value, whyPatience)
 	}
 }
@@ -122,10 +122,10 @@ func (b *builder) addWaitingDevice(id, agent string, parameters []Pair, why stri
 
 // waitLimits returns the Pacemaker parameters that a device needs in order to wait. By default, Pacemaker would run it
 // for one host at a time, try each twice, and allow it only a minute. A longer timeout of the device is kept.
-func waitLimits(device cibconfig.Primitive, wait time.Duration) []Pair {
+func (b *builder) waitLimits(device cibconfig.Primitive, wait time.Duration) []Pair {
 	timeout := device.Parameters[fence.OffTimeoutParameter]
 	minimum := (wait + fence.OffMargin).Round(time.Second)
-	if !atLeast(minimum)(timeout) {
+	if limit, _ := b.cfg.DeviceTimeout(timeout); limit < minimum {
 		timeout = seconds(minimum)
 	}
 	return []Pair{{"pcmk_action_limit", "-1"}, {"pcmk_off_retries", "1"}, {fence.OffTimeoutParameter, timeout}}

@@ -200,9 +200,13 @@ func (b *builder) planSilenceDevices(levelSteps []Step) (unused []string) {
 func (b *builder) planSilenceDevice(id, agent string, nodes []string, waits bool) {
 	device, exists := b.cfg.Primitive(id)
 	parameters := []Pair{{"pcmk_host_check", "static-list"}, {"pcmk_host_list", strings.Join(nodes, " ")}}
-	timeout := fence.SilenceTimeoutOf(device)
+	timeout, err := fence.SilenceTimeoutOf(device)
+	if err != nil {
+		b.problem("%s: %v. Correct the value, then run setup again", id, err)
+	}
 	for _, other := range b.cfg.OfType(agent) { // the device may replace one that an operator has named
-		timeout = cmp.Or(timeout, fence.SilenceTimeoutOf(other))
+		inherited, _ := fence.SilenceTimeoutOf(other)
+		timeout = cmp.Or(timeout, inherited)
 	}
 	timeout = cmp.Or(timeout, silence.DefaultTimeout)
 	if waits {
@@ -214,7 +218,7 @@ func (b *builder) planSilenceDevice(id, agent string, nodes []string, waits bool
 		value := cmp.Or(device.Parameters[name], fmt.Sprint(fence.DefaultPatience.Seconds()))
 		parameters = append(parameters, Pair{name, value})
 	}
-	parameters = append(parameters, waitLimits(device, timeout)...)
+	parameters = append(parameters, b.waitLimits(device, timeout)...)
 	if exists {
 		b.overrideDefaults(device, nil)
 		for _, p := range parameters {

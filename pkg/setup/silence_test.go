@@ -213,3 +213,27 @@ func TestARejoinDeviceMustRunSomewhere(t *testing.T) {
 		t.Error(err, plan.Problems)
 	}
 }
+
+func TestAnOperatorsSilenceTimeout(t *testing.T) {
+	for _, c := range []struct {
+		timeout, limit, wantLimit string
+		wantProblems              int
+	}{
+		{"2min", "80s", "150s", 0},
+		{"50", "3min", "80s", 0}, // this cluster's fencer ignores the unit
+		{"soon", "80s", "80s", 2},
+		{"0", "80s", "80s", 2},
+	} {
+		s := newSite(t, "", "")
+		s.setup(Input{})
+		s.edit(`"silence_timeout" value="50"`, `"silence_timeout" value="`+c.timeout+`"`)
+		s.edit(`value="80s"`, `value="`+c.limit+`"`)
+		problems := fmt.Sprint(s.setup(Input{}).Problems)
+		if strings.Count(problems, `silence_timeout is "`+c.timeout) != c.wantProblems {
+			t.Errorf("%+v: %s", c, problems)
+		}
+		if strings.Count(s.cib, `"pcmk_off_timeout" value="`+c.wantLimit+`"`) != 2 {
+			t.Errorf("%+v: the devices have other limits:\n%s", c, s.cib)
+		}
+	}
+}

@@ -2,11 +2,11 @@
 from __future__ import annotations
 
 import re
-from difflib import get_close_matches
 from typing import Any, Iterable
 
 from ansible.errors import AnsibleFilterError  # type: ignore
 from ansible_collections.nova_evac.ha.plugins.module_utils.cib import YES
+from ansible_collections.nova_evac.ha.plugins.module_utils.suggest import advice
 
 PREFIX = "nova_evac_"
 NODE = re.compile(r"^[ \t]*node\s*\{[^{}]*\}[ \t]*\n", re.MULTILINE)
@@ -17,8 +17,8 @@ def unknown_variables(names: Iterable[str], known: Iterable[str]) -> list[str]:
     suffixes = [name[len(PREFIX):] for name in known]
     sentences = []
     for name in sorted(n for n in names if n.startswith(PREFIX) and n[len(PREFIX):] not in suffixes):
-        nearest, = get_close_matches(name[len(PREFIX):], suffixes, n=1, cutoff=0)
-        sentences.append(f"WARNING: the variable {name} is unknown, and has no effect. Did you mean {PREFIX}{nearest}?")
+        hint = advice(name[len(PREFIX):], suffixes, PREFIX)
+        sentences.append(f"WARNING: the variable {name} is unknown, and has no effect.{hint}")
     return sentences
 
 

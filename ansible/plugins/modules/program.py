@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import json
 import re
-from difflib import get_close_matches
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, Iterator
@@ -12,6 +11,7 @@ from xml.etree.ElementTree import fromstring
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
 from ansible_collections.nova_evac.ha.plugins.module_utils.command import last_lines, run
 from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Problem, problem
+from ansible_collections.nova_evac.ha.plugins.module_utils.suggest import advice
 
 DOCUMENTATION = """
 module: program
@@ -77,8 +77,7 @@ def parameter_problems(module: AnsibleModule, program: Path, login: dict[str, st
     known = [p.attrib["name"] for p in fromstring(run([str(agent), "meta-data"]).stdout).iter("parameter")]
     given = {name.replace("-", "_"): str(value) for name, value in module.params["parameters"].items() if value != ""}
     for name in sorted(set(given) - set(known)):
-        nearest, = get_close_matches(name, known, n=1, cutoff=0)
-        yield problem("inventory", f"nova_evac_parameters has the unknown {name}. Did you mean {nearest}?", True)
+        yield problem("inventory", f"nova_evac_parameters has the unknown {name}.{advice(name, known)}", True)
     variables = {f"OCF_RESKEY_{name}": str(value) for name, value in {**given, **login}.items() if name in known}
     code, _, err = module.run_command([str(agent), "validate-all"], environ_update=variables)
     if code == OCF_ERR_CONFIGURED:

@@ -200,6 +200,13 @@ class Filters(unittest.TestCase):
         found = site.unknown_variables(["nova_evac_bmc", "nova_evac_bmc_user", "nova_evac_parameter", "other"], known)
         self.assertEqual([text.split()[-1] for text in found], ["nova_evac_bmc_username?", "nova_evac_parameters?"])
 
+    def test_no_wild_guess(self):
+        known = ["nova_evac_absence_timeout", "nova_evac_api_timeout"]
+        for name, end in [("silence_timeout", "docs/network.md."), ("silent_timeout", "docs/network.md."),
+                          ("patience_timeout", "effect."), ("fence_timeout", "effect."), ("timeout", "effect."),
+                          ("absense_timeout", "nova_evac_absence_timeout?")]:
+            self.assertEqual(site.unknown_variables(["nova_evac_" + name], known)[0].split()[-1], end, name)
+
 
 class Supervisors(unittest.TestCase):
     def test_whether_the_site_exists_and_asks_the_monitors(self):
