@@ -3,7 +3,13 @@
 # without stickiness to balance them. The default also covers what an operator adds later.
 - name: Make the resources of a new cluster sticky
   ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + ['crm_attribute', '--type=rsc_defaults', '--name=resource-stickiness', '--update=1'] }}"
+    argv: "{{ nova_evac_prefix + ['cibadmin', '--modify', '--scope', 'configuration', '--xml-text', nova_evac_xml] }}"
+  vars:
+    # crmsh gives the set this ID too, so an operator's later value replaces ours.
+    nova_evac_xml: >-
+      <configuration><rsc_defaults><meta_attributes id="rsc-options">
+      <nvpair id="rsc-options-resource-stickiness" name="resource-stickiness" value="1"/>
+      </meta_attributes></rsc_defaults></configuration>
   when: nova_evac_site.builds_cluster and not nova_evac_cluster.has_default_stickiness
   changed_when: true
   delegate_to: "{{ nova_evac_leader }}"
