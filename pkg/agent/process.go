@@ -149,15 +149,10 @@ func (a *ResourceAgent) launch() (p process, exited <-chan struct{}, err error) 
 	return p, done, nil
 }
 
-// childEnv returns the supervisor's environment, which inherits the cluster's proxy settings.
+// childEnv returns the supervisor's environment. It inherits Pacemaker's environment file, which has the proxy settings,
+// and whatever the fence agents need when the supervisor asks them for a host's power.
 func childEnv() []string {
-	env := append(pacemaker.Environ(), "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root")
-	for _, name := range []string{"http_proxy", "https_proxy", "no_proxy", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"} {
-		if value := os.Getenv(name); value != "" {
-			env = append(env, name+"="+value)
-		}
-	}
-	return env
+	return append(pacemaker.AgentEnviron(), "LC_ALL=C", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "HOME=/root")
 }
 
 // writePidFile atomically replaces the pid file.

@@ -595,3 +595,10 @@ func TestStartWarnsButRuns(t *testing.T) {
 	}
 	i.does("stop", Success)
 }
+
+func TestTheSupervisorInheritsWhatFenceAgentsNeed(t *testing.T) {
+	t.Setenv("REQUESTS_CA_BUNDLE", "/etc/bmc.pem")
+	if !strings.Contains(strings.Join(childEnv(), " "), "REQUESTS_CA_BUNDLE=/etc/bmc.pem") {
+		t.Error("the variable is dropped")
+	}
+}
