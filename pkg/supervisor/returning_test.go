@@ -597,3 +597,19 @@ func TestForgetOfAnUnknownHostSurvivesItsOwner(t *testing.T) {
 		w.awaitReturn()
 	})
 }
+
+// Without that mark the host would count as lost, and be fenced again.
+func TestForgetBeforeTheEvacuationLeavesTheHostForcedDown(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		now := time.Now()
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
+		r := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
+		_, err := w.records.Create(w.Context(), r.WithRequest(record.RequestForget, now))
+		w.must(err)
+		w.start("ctl1")
+		w.awaitReturn()
+		if h := w.cloud.Host("compute-1"); !h.ForcedDown || w.accepted() > 0 {
+			t.Errorf("%d evacuations; %+v", w.accepted(), h)
+		}
+	})
+}
