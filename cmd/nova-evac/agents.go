@@ -78,8 +78,8 @@ func fenceSilence() fence.Silence {
 		}
 	}
 	return fence.Silence{
-		Cluster: silence.NewPacemaker(), Publish: publisher(fence.GracePeriodAttribute),
-		Verdicts: silence.ReadVerdicts, PublishVerdict: publisher(silence.VerdictAttribute),
+		Cluster: silence.NewPacemaker(new(agentCloud).list), Publish: publisher(fence.GracePeriodAttribute),
+		PublishVerdict: publisher(silence.VerdictAttribute),
 	}
 }
 

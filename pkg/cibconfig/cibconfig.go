@@ -118,8 +118,11 @@ type Location struct {
 	ID        string
 	Resources []string
 	Pattern   string
-	Score     string
-	Rules     []ConstraintRule
+	// It has either Node and Score, or Rules.
+	Node, Score string
+	Rules       []ConstraintRule
+	// ForRole is true if the constraint, or a part of it, names a role.
+	ForRole bool
 }
 
 // AppliesTo reports whether the constraint applies to a resource.

@@ -241,7 +241,8 @@ func parseLevel(x *Element) Level {
 }
 
 func parseLocation(x *Element) Location {
-	l := Location{ID: x.Attr("id"), Pattern: x.Attr("rsc-pattern"), Score: x.Attr("score")}
+	l := Location{ID: x.Attr("id"), Pattern: x.Attr("rsc-pattern"), Node: x.Attr("node"), Score: x.Attr("score")}
+	x.Walk(func(e *Element) { l.ForRole = l.ForRole || e.Attr("role") != "" && e.Attr("role") != "Started" })
 	if resource := x.Attr("rsc"); resource != "" {
 		l.Resources = append(l.Resources, resource)
 	}

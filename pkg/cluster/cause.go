@@ -109,8 +109,12 @@ func (e evidence) cause() record.Cause {
 	if e.coverage == nil {
 		return record.CauseUnknown
 	}
-	_, isComputeNode := e.coverage.Nodes[e.node]
+	cover, isComputeNode := e.coverage.Nodes[e.node]
 	reached, requested, left := e.wasReached(), e.wasRequested(), e.hasLeft()
+	sparesLate := cover.SparesSilent && !cover.Member
+	if sparesLate && cover.Connection.Banned && !e.final {
+		requested = Yes // the ban that precedes a request may have ended Pacemaker's own fencing
+	}
 	switch {
 	case !isComputeNode:
 		return record.HasFailed
@@ -118,7 +122,9 @@ func (e evidence) cause() record.Cause {
 		return record.HadLeft
 	case reached == No && requested == No:
 		return record.WasLate
-	case reached != Yes && requested != Yes, left == Unanswered:
+	case reached == No && requested == Yes && sparesLate: // it may only be slow to boot
+		return record.HadLeft
+	case reached != Yes && (requested != Yes || sparesLate), left == Unanswered:
 		return record.CauseUnknown
 	case left == Yes:
 		return record.HadLeft

@@ -15,6 +15,8 @@ type NodeStatus struct {
 	ID string
 	// Joined is true while the cluster counts the node as a member. Its loss may not have been detected yet.
 	Joined bool
+	// Expected is true for a full member that has neither left cleanly nor been fenced.
+	Expected bool
 	// Terminate is true if an operator has asked for the node's fencing, as 'crm node fence' does.
 	Terminate bool
 	// StopFailed is true if a stop, or another action with on-fail=fence, has failed on the node.
@@ -27,7 +29,9 @@ type NodeStatus struct {
 // StatusOf returns the status of a node. It is zero if the CIB has none.
 func StatusOf(c cibconfig.Config, node string) NodeStatus {
 	state := stateOf(c.Status, node)
-	s := NodeStatus{ID: state.Attr("id"), Joined: statusBool(state.Attr("in_ccm"))}
+	s := NodeStatus{
+		ID: state.Attr("id"), Joined: statusBool(state.Attr("in_ccm")), Expected: state.Attr("expected") == "member",
+	}
 	for _, pair := range state.Find("transient_attributes", "instance_attributes", "nvpair") {
 		s.Terminate = s.Terminate || pair.Attr("name") == "terminate" && statusBool(pair.Attr("value"))
 	}

@@ -3,7 +3,10 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"os/exec"
 	"slices"
+	"sync"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
@@ -15,13 +18,23 @@ type PowerStatus int
 
 // The states. Only ReportedOff is evidence that a fencing would take nobody's power.
 const (
+	// PowerUnknown: the devices cannot report the power, and may well be able to cut it.
 	PowerUnknown PowerStatus = iota
 	ReportedOn
 	ReportedOff
+	// PowerSilent: each way to cut the power has a device whose query has failed. The agents have the same exit code
+	// for a refused login as for a timeout, and a cut would fail in both cases.
+	PowerSilent
 )
+
+// IsReport reports whether a device has answered.
+func (s PowerStatus) IsReport() bool { return s == ReportedOn || s == ReportedOff }
 
 // statusTimeout limits a fence agent's action status. It is the usual timeout of a device's monitor, which asks the same.
 const statusTimeout = timing.OperationTimeout
+
+// nextDeviceDelay is how long the first device has before the others are asked too. Many PDUs allow only one session.
+const nextDeviceDelay = 3 * time.Second
 
 // PowerStatus asks the power devices of a node. It runs their agents itself, because 'stonith_admin --query' succeeds
 // whether the power is on or off (seen on Pacemaker 3.0.0).
@@ -39,34 +52,69 @@ func (Recovery) PowerStatus(ctx context.Context, node string) (PowerStatus, erro
 
 // AskPower is Recovery.PowerStatus for a configuration that has been read.
 func AskPower(ctx context.Context, c cibconfig.Config, node string) PowerStatus {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	return powerStatus(c, node, func(device cibconfig.Primitive) PowerStatus { return askDevice(ctx, c, device, node) })
 }
 
-// powerStatus returns the answer of the first fencing level that has one. A machine with two supplies is off only if
-// both are, and a PDU feeds a machine that has shut down, so levels are not compared with each other.
+// powerStatus returns the report of the first fencing level that has one. A PDU feeds a machine that has shut down, so
+// levels are not compared with each other. A device that cuts no power, such as kdump, counts neither way.
 func powerStatus(c cibconfig.Config, node string, ask func(cibconfig.Primitive) PowerStatus) PowerStatus {
-	for _, level := range c.LevelsOf(node) {
-		var answers []PowerStatus
-		for _, id := range level.Devices {
-			if device, _ := c.Primitive(id); c.KnowsPower(device) {
-				answers = append(answers, ask(device))
-			}
-		}
-		switch {
-		case slices.Contains(answers, ReportedOn):
-			return ReportedOn
-		case len(answers) > 0 && !slices.Contains(answers, PowerUnknown):
-			return ReportedOff
+	answers := map[string]func() PowerStatus{}
+	devices, _ := c.PowerDevices(node)
+	for n, device := range devices {
+		answer := sync.OnceValue(func() PowerStatus { return ask(device) })
+		answers[device.ID] = answer
+		if n > 0 { // a dead BMC must not use up the time in which a PDU could answer
+			defer time.AfterFunc(nextDeviceDelay, func() { answer() }).Stop()
 		}
 	}
-	return PowerUnknown
+	var levels []PowerStatus
+	for _, level := range c.LevelsOf(node) {
+		var devices []PowerStatus
+		for _, id := range level.Devices {
+			if answer := answers[id]; answer != nil {
+				devices = append(devices, answer())
+			}
+		}
+		if len(devices) == 0 {
+			continue
+		}
+		status := levelStatus(devices)
+		if status.IsReport() {
+			return status
+		}
+		levels = append(levels, status)
+	}
+	if len(levels) == 0 || slices.Contains(levels, PowerUnknown) {
+		return PowerUnknown
+	}
+	return PowerSilent
+}
+
+// levelStatus combines the answers of one level's devices. A cut needs all of them, and a machine with two supplies is
+// off only if both are.
+func levelStatus(devices []PowerStatus) PowerStatus {
+	for _, status := range []PowerStatus{PowerSilent, ReportedOn, PowerUnknown} {
+		if slices.Contains(devices, status) {
+			return status
+		}
+	}
+	return ReportedOff
 }
 
 // askDevice runs a device's agent. The exit code 2 means both "off" and "bad arguments" (fence-agents, fencing.py), so
 // the output has to agree.
 func askDevice(ctx context.Context, c cibconfig.Config, device cibconfig.Primitive, node string) PowerStatus {
 	const exitOff = 2
+	// The plugins of Linux-HA, such as external/ipmi, are no programs.
+	if _, err := exec.LookPath(device.Type); err != nil || !c.KnowsPower(device) {
+		return PowerUnknown
+	}
 	input, usable := deviceRequest(ctx, c, device, node)
+	if !usable && ctx.Err() != nil {
+		return PowerSilent
+	}
 	if !usable {
 		return PowerUnknown
 	}
@@ -75,6 +123,14 @@ func askDevice(ctx context.Context, c cibconfig.Config, device cibconfig.Primiti
 		return ReportedOn
 	case code == exitOff && bytes.Contains(out, []byte("Status: OFF")):
 		return ReportedOff
+	case code == 0, code == exitOff, lacksStatus(ctx, device.Type):
+		return PowerUnknown
 	}
-	return PowerUnknown
+	return PowerSilent
+}
+
+// lacksStatus reports whether an agent's metadata has actions, and status is not among them.
+func lacksStatus(ctx context.Context, agent string) bool {
+	actions := Pacemaker{}.FenceActions(ctx, []string{agent})[agent]
+	return len(actions) > 0 && !slices.Contains(actions, "status")
 }

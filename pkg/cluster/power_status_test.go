@@ -8,19 +8,24 @@ import (
 )
 
 func TestPowerStatusOfLevels(t *testing.T) {
-	// Each device is named after its agent and its answer. Those that know nothing of the power claim that it is off.
-	answers := map[string]PowerStatus{"on": ReportedOn, "off": ReportedOff}
+	// Each device is named after its agent and its answer. Those that cut no power claim that it is off.
+	answers := map[string]PowerStatus{"on": ReportedOn, "off": ReportedOff, "silent": PowerSilent}
 	for levels, want := range map[string]PowerStatus{
 		"ipmilan:off,nova_evac:off":             ReportedOff,
 		"ipmilan:on,nova_evac:off":              ReportedOn,
-		"ipmilan:silent,nova_evac:off":          PowerUnknown,
+		"ipmilan:silent,nova_evac:off":          PowerSilent,
+		"kdump:off,ipmilan:silent idrac:silent": PowerSilent,
+		"kdump:off":                             PowerUnknown,
+		"ipmilan:silent sbd:unknown":            PowerUnknown,
+		"apc:on,apc:silent":                     PowerSilent,
+		"apc:off,apc:unknown":                   PowerUnknown,
 		"apc:off,apc:off":                       ReportedOff,
 		"apc:off,apc:on":                        ReportedOn,
-		"apc:off,apc:silent":                    PowerUnknown,
+		"apc:off,apc:silent":                    PowerSilent,
 		"ipmilan:off apc:on":                    ReportedOff,
 		"ipmilan:on apc:off":                    ReportedOn,
 		"ipmilan:silent apc:off":                ReportedOff,
-		"sbd:off,nova_evac:off":                 PowerUnknown,
+		"sbd:unknown,nova_evac:off":             PowerUnknown,
 		"scsi:off,nova_evac:off":                PowerUnknown,
 		"nova_patience:on kdump:on ipmilan:off": ReportedOff,
 		"":                                      PowerUnknown,
@@ -54,7 +59,7 @@ func TestAskDevice(t *testing.T) {
 		{"Status: OFF\n", 2, ReportedOff},
 		{"", 2, PowerUnknown}, // bad arguments
 		{"", 0, PowerUnknown},
-		{"Status: OFF\n", 1, PowerUnknown},
+		{"Status: OFF\n", 1, PowerSilent},
 	} {
 		f := fakeTools(t)
 		f.says("fence_bmc", c.out, c.code, "")
@@ -66,4 +71,20 @@ func TestAskDevice(t *testing.T) {
 			t.Errorf("the password is in a command line: %s", calls)
 		}
 	}
+}
+
+func TestADeviceThatCannotReportIsNotSilent(t *testing.T) {
+	f := fakeTools(t)
+	f.says("fence_sbd", "Status: OFF\n", 2, "")
+	f.says("fence_relay", "", 1, "")
+	expectUnknown := func(agent string) {
+		device := cibconfig.Primitive{Class: "stonith", Type: agent, Parameters: map[string]string{}}
+		if got := askDevice(t.Context(), cibconfig.Config{}, device, "compute-1"); got != PowerUnknown {
+			t.Errorf("%s: got %d", agent, got)
+		}
+	}
+	expectUnknown("fence_sbd")
+	expectUnknown("external/ipmi")
+	f.says("stonith_admin", `<resource-agent><actions><action name="off"/></actions></resource-agent>`, 0, "")
+	expectUnknown("fence_relay")
 }

@@ -84,6 +84,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		failures := newDetections(events.Observer, log)
 		events.Sinks = append(events.Sinks, failures.observe)
 		go failures.run(ctx)
+		go cluster.NewPowerRelay().Serve(ctx, s.Changes)
 	}
 	var attributes sync.WaitGroup // they are cleared before the process exits
 	defer attributes.Wait()

@@ -15,8 +15,7 @@ type Silence struct {
 	Cluster silence.Cluster
 	// Publish sets a node's GracePeriodAttribute for `status`. An empty value ends the grace period.
 	Publish func(ctx context.Context, node, value string) error
-	// Verdicts and PublishVerdict read and write silence.VerdictAttribute.
-	Verdicts       func(ctx context.Context) (map[string]silence.Verdict, error)
+	// PublishVerdict writes silence.VerdictAttribute.
 	PublishVerdict func(ctx context.Context, node, value string) error
 }
 
@@ -40,13 +39,7 @@ func (s Silence) decide(ctx context.Context, p Protocol, node string, timeout ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 	defer cancel()
-	verdict := silence.Verdict{
-		Outcome: rule.Outcome, Power: evidence.Power, Repeated: evidence.SparedBefore, Since: began, At: time.Now(),
-	}
-	if verdict.Repeated {
-		earlier, _ := s.Verdicts(ctx) // without it, the outage only seems shorter
-		verdict.Since = cmp.Or(earlier[node].Since, began)
-	}
+	verdict := evidence.Verdict(rule.Outcome, began, time.Now())
 	if err := s.PublishVerdict(ctx, node, verdict.String()); err != nil {
 		p.warn("publish the verdict for 'nova-evac status': %v", err)
 	}

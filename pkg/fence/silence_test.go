@@ -12,6 +12,7 @@ import (
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/silence"
 )
 
@@ -22,10 +23,14 @@ type day struct {
 	later *silence.Facts
 	// unreadable reports whether the cluster's tools fail. Optional.
 	unreadable func(after time.Duration) bool
-	// The BMC answers after a second, or times out after 20 with PowerUnknown.
-	power  cluster.PowerStatus
-	answer func(node string, after time.Duration) cluster.ProbeResult
-	frozen bool
+	// The BMC answers after a second, unless it is silent. One that is silent reports the power as on from bmcBack on.
+	// elsewhere is what another controller reports.
+	power, elsewhere cluster.PowerStatus
+	bmcBack          time.Duration
+	// Nova hangs unless beatsEnd is set. That is when the heartbeats of compute-1 end.
+	beatsEnd time.Duration
+	answer   func(node string, after time.Duration) cluster.ProbeResult
+	frozen   bool
 
 	began    time.Time
 	verdicts map[string]string
@@ -47,10 +52,37 @@ func (d *day) Facts(context.Context, string) (silence.Facts, error) {
 }
 
 func (d *day) Power(ctx context.Context, _ string) cluster.PowerStatus {
-	if loop.Sleep(ctx, time.Second); d.power == cluster.PowerUnknown {
-		loop.Sleep(ctx, 19*time.Second)
+	if d.bmcBack > 0 && time.Since(d.began) >= d.bmcBack {
+		return cluster.ReportedOn
+	}
+	if loop.Sleep(ctx, time.Second); d.power == cluster.PowerSilent {
+		loop.Sleep(ctx, 7*time.Second)
 	}
 	return d.power
+}
+
+func (d *day) PowerElsewhere(ctx context.Context, _ string) cluster.PowerStatus {
+	if d.elsewhere.IsReport() {
+		return d.elsewhere
+	}
+	<-ctx.Done()
+	return cluster.PowerSilent
+}
+
+func (d *day) Services(ctx context.Context) silence.Listing {
+	if d.beatsEnd == 0 {
+		<-ctx.Done()
+		return silence.Listing{}
+	}
+	service := func(host string, end time.Duration) nova.Service {
+		last := d.began.Add(min(time.Since(d.began), end).Truncate(10 * time.Second))
+		return nova.Service{Host: host, Updated: last, Up: time.Since(last) < time.Minute}
+	}
+	return silence.Listing{Services: map[string]nova.Service{"compute-1": service("1", d.beatsEnd), "compute-5": service("5", never)}}
+}
+
+func sparedAs(outcome silence.Outcome) silence.Facts {
+	return silence.Facts{Earlier: silence.Verdict{Outcome: outcome}}
 }
 
 func (d *day) Probe(ctx context.Context, node string) cluster.ProbeResult {
@@ -71,17 +103,15 @@ func (d *day) run(t *testing.T, as agents.Agent, parameters string) (code, secon
 		s := Silence{
 			Cluster: d,
 			Publish: func(_ context.Context, _, value string) error { d.notes = append(d.notes, value); return nil },
-			Verdicts: func(context.Context) (map[string]silence.Verdict, error) {
-				return silence.ParseVerdicts(d.verdicts), nil
-			},
 			PublishVerdict: func(_ context.Context, node, value string) error {
 				d.verdicts = map[string]string{cluster.KeyOf(node): value}
 				return nil
 			},
 		}
-		run := (&Patience{Protocol: p, Silence: s}).Run
+		noLimit := func(context.Context) ([]byte, error) { return nil, errors.New("no connection") }
+		run := (&Patience{Protocol: p, Silence: s, CIB: noLimit}).Run
 		if as.PrecedesPower {
-			run = (&Rejoin{Protocol: p, Silence: s}).Run
+			run = (&Rejoin{Protocol: p, Silence: s, CIB: noLimit}).Run
 		}
 		code = run(t.Context(), nil, strings.NewReader("nodename=compute-1\n"+strings.ReplaceAll(parameters, " ", "\n")))
 		seconds = int(time.Since(d.began).Seconds())
@@ -93,6 +123,8 @@ const offWithWait = "action=off silence_timeout=50"
 
 func TestWhenARemoteNodeLosesItsPower(t *testing.T) {
 	const spare, cut, on, off = exitOK, exitError, cluster.ReportedOn, cluster.ReportedOff
+	const silent = cluster.PowerSilent
+	alive, noDevice := sparedAs(silence.SparedAlive), sparedAs(silence.SparedNoDevice)
 	one, three := dead(1, never, 0), dead(3, never, 0)
 	for name, c := range map[string]struct {
 		day           day
@@ -102,24 +134,40 @@ func TestWhenARemoteNodeLosesItsPower(t *testing.T) {
 		"a power cut":                  {day{power: off, answer: one}, offWithWait, cut, 1},
 		"three power cuts":             {day{power: off, answer: three}, offWithWait, cut, 1},
 		"a panic":                      {day{power: on, answer: one}, offWithWait, cut, 50},
-		"a pulled plug":                {day{answer: one}, offWithWait, cut, 50},
+		"a pulled plug":                {day{power: silent, answer: one}, offWithWait, spare, 50},
 		"a frozen daemon":              {day{power: on, answer: one, frozen: true}, offWithWait, cut, 50},
-		"a reset":                      {day{power: on, answer: dead(1, 9*time.Second, cluster.Reachable)}, offWithWait, cut, 9},
+		"a reset":                      {day{power: on, answer: dead(1, 9*time.Second, cluster.Reachable)}, offWithWait, cut, 50},
 		"a link that returns":          {day{power: on, answer: dead(1, 45*time.Second, cluster.Connectable)}, offWithWait, spare, 45},
-		"before its BMC has answered":  {day{answer: dead(1, 9*time.Second, cluster.Connectable)}, offWithWait, spare, 9},
+		"before its BMC has answered":  {day{power: silent, answer: dead(1, 9*time.Second, cluster.Connectable)}, offWithWait, spare, 9},
 		"a rack":                       {day{power: on, answer: three}, offWithWait, spare, 5},
-		"a rack with its BMCs":         {day{answer: three}, offWithWait, spare, 20},
+		"a rack with its BMCs":         {day{power: silent, answer: three}, offWithWait, spare, 20},
 		"a rack, and a short timeout":  {day{answer: three}, "action=off silence_timeout=1", spare, 5},
-		"the last host of a rack":      {day{facts: silence.Facts{SparedBefore: true}, power: on, answer: one}, offWithWait, spare, 3},
+		"the last host of a rack":      {day{facts: sparedAs(silence.SparedSilent), power: on, answer: one, beatsEnd: -time.Hour}, offWithWait, spare, 3},
 		"a typing error":               {day{power: on, answer: one}, "action=off silence_timeout=soon", cut, 50},
 		"a request during the wait":    {day{later: &silence.Facts{Requested: true}, power: on, answer: one}, offWithWait, cut, 22},
-		"a request at the last moment": {day{later: &silence.Facts{Requested: true}, answer: three}, offWithWait, cut, 20},
+		"a request at the last moment": {day{later: &silence.Facts{Requested: true}, power: silent, answer: three}, offWithWait, cut, 20},
 		"the quorum is lost meanwhile": {day{later: &silence.Facts{NoQuorum: true}, power: on, answer: one}, offWithWait, spare, 22},
 		"a member that is back":        {day{facts: silence.Facts{Member: true, InCorosync: true}}, offWithWait, cut, 0},
 
+		"a firewall":               {day{power: on, answer: dead(3, 0, cluster.Reachable)}, offWithWait, spare, 3},
+		"a slow boot":              {day{facts: silence.Facts{NeverReached: true}, power: on, answer: one}, offWithWait, spare, 1},
+		"heartbeats":               {day{power: on, answer: one, beatsEnd: never}, offWithWait, spare, 21},
+		"then Nova hangs":          {day{facts: alive, power: on, answer: one}, offWithWait, spare, 10},
+		"then they end":            {day{facts: alive, power: on, answer: one, beatsEnd: -30 * time.Second}, offWithWait, cut, 50},
+		"and Nova still has it up": {day{facts: alive, power: on, answer: one, beatsEnd: -30 * time.Second}, "action=off silence_timeout=9", spare, 9},
+
+		"a device that cannot report":       {day{answer: one}, offWithWait, cut, 50},
+		"a busy BMC":                        {day{power: silent, bmcBack: 5 * time.Second, answer: one}, offWithWait, cut, 50},
+		"another controller reaches it":     {day{power: silent, elsewhere: on, answer: one}, offWithWait, cut, 50},
+		"and hears that the power is off":   {day{power: silent, elsewhere: off, answer: one}, offWithWait, cut, 5},
+		"a silent BMC, and a short timeout": {day{power: silent, answer: one}, "action=off silence_timeout=1", spare, 18},
+		"a BMC returns during the wait":     {day{power: silent, bmcBack: 30 * time.Second, answer: one}, offWithWait, spare, 50},
+		"it is still silent":                {day{facts: noDevice, power: silent, answer: one}, offWithWait, spare, 20},
+		"it has returned":                   {day{facts: noDevice, power: on, answer: one}, offWithWait, cut, 50},
+
 		"the tools fail": {day{unreadable: func(time.Duration) bool { return true }}, offWithWait, cut, 50},
 		"the tools work only once": {
-			day{unreadable: func(after time.Duration) bool { return after != 2*time.Second }, answer: three}, offWithWait, spare, 22},
+			day{unreadable: func(after time.Duration) bool { return after != 2*time.Second }, answer: three}, offWithWait, spare, 7},
 	} {
 		if code, seconds := c.day.run(t, agents.Patience, c.parameters); code != c.code || seconds != c.seconds {
 			t.Errorf("%s: exit code %d after %d s, want %d after %d s", name, code, seconds, c.code, c.seconds)
@@ -131,6 +179,8 @@ func TestWhenAFullMemberLosesItsPower(t *testing.T) {
 	const spare, cut = exitError, exitOK
 	out, back := silence.Facts{Member: true}, silence.Facts{Member: true, InCorosync: true}
 	unclean := silence.Facts{Member: true, InCorosync: true, UncleanOnline: true}
+	noDevice := sparedAs(silence.SparedNoDevice)
+	noDevice.Member = true
 	failed := unclean
 	failed.StopFailed = true
 	for name, c := range map[string]struct {
@@ -139,7 +189,10 @@ func TestWhenAFullMemberLosesItsPower(t *testing.T) {
 		code, seconds int
 	}{
 		"a power cut":                    {day{facts: out, power: cluster.ReportedOff}, offWithWait, cut, 1},
-		"a pulled plug":                  {day{facts: out}, offWithWait, cut, 50},
+		"a pulled plug":                  {day{facts: out, power: cluster.PowerSilent}, offWithWait, spare, 50},
+		"and its second level":           {day{facts: noDevice}, "action=off", spare, 0},
+		"its BMC has returned":           {day{facts: noDevice, power: cluster.ReportedOn}, offWithWait, cut, 50},
+		"a panic":                        {day{facts: out, power: cluster.ReportedOn}, offWithWait, cut, 50},
 		"a link that returns":            {day{facts: out, later: &back}, offWithWait, spare, 20},
 		"a request during the wait":      {day{facts: out, later: &silence.Facts{Member: true, Requested: true}}, offWithWait, cut, 20},
 		"a failed stop":                  {day{facts: failed}, offWithWait, cut, 0},
@@ -163,8 +216,7 @@ func TestWhatTheAgentPublishes(t *testing.T) {
 		t.Errorf("the grace period of a single host: %q", alone.notes)
 	}
 	first := silence.Verdict{Outcome: silence.SparedSilent, Since: time.Unix(7, 0).UTC()}
-	rack := day{facts: silence.Facts{SparedBefore: true}, power: cluster.ReportedOn, answer: dead(3, never, 0),
-		verdicts: map[string]string{cluster.KeyOf("compute-1"): first.String()}}
+	rack := day{facts: silence.Facts{Earlier: first}, power: cluster.ReportedOn, answer: dead(3, never, 0), beatsEnd: -time.Hour}
 	rack.run(t, agents.Patience, offWithWait)
 	want := first
 	want.Power, want.Repeated, want.At = cluster.ReportedOn, true, rack.began.Add(5*time.Second).UTC()

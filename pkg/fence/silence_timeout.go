@@ -15,7 +15,7 @@ import (
 // limitReadTimeout is the part of OffMargin that remains for reading a device's limit.
 const limitReadTimeout = OffMargin - silence.Overrun - publishTimeout
 
-// CIBReader returns the XML of the whole CIB. An agent without one waits no longer than silence.DefaultTimeout.
+// CIBReader returns the XML of the whole CIB.
 type CIBReader func(context.Context) ([]byte, error)
 
 // SilenceTimeoutOf returns the silence_timeout of a fence_nova_patience or fence_nova_rejoin device, or 0 if it has
@@ -74,9 +74,6 @@ func (p Protocol) capWait(ctx context.Context, read CIBReader, node string, time
 
 // configuration returns an empty configuration if the CIB cannot be read.
 func (read CIBReader) configuration(ctx context.Context) (c cibconfig.Config) {
-	if read == nil {
-		return c
-	}
 	ctx, cancel := context.WithTimeout(ctx, limitReadTimeout)
 	defer cancel()
 	if text, err := read(ctx); err == nil {

@@ -55,7 +55,7 @@ func (h Heartbeats) Observe(service nova.Service, fencing, now time.Time) Livene
 	}
 	switch {
 	case service.Updated.Equal(state.last.Updated):
-	case changedByRequest(service, state.last):
+	case ChangedByRequest(service, state.last):
 		state.last = service
 	default:
 		state.interval = service.Updated.Sub(state.last.Updated)
@@ -84,7 +84,7 @@ func RecentlyHeard(service nova.Service, all []nova.Service) bool {
 	})
 }
 
-// changedByRequest reports whether an API request changed a service between two polls.
-func changedByRequest(a, b nova.Service) bool {
+// ChangedByRequest reports whether an API request changed a service between two polls.
+func ChangedByRequest(a, b nova.Service) bool {
 	return a.ForcedDown != b.ForcedDown || a.Enabled != b.Enabled || a.DisabledReason != b.DisabledReason
 }

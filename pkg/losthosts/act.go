@@ -38,6 +38,8 @@ type attempt struct {
 	next time.Time
 	// tried is true after the first attempt to fence the host.
 	tried bool
+	// devicesAnswered is true if the last try has reached the host's power devices, and has requested no fencing.
+	devicesAnswered bool
 	// veto is why the last try was not made, if the facts do not show that.
 	veto veto
 }
@@ -61,6 +63,8 @@ const (
 	vetoOnce         veto = "this boot has had a record already"
 	vetoPowerOn      veto = "its power is on"
 	vetoPowerUnknown veto = "its fence devices do not report its power as off"
+	vetoNoDevice     veto = "its power devices are silent"
+	vetoNewDevice    veto = "its power devices may only just have returned"
 	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
 )
 
@@ -87,7 +91,7 @@ func (m *Monitor) act(ctx context.Context) error {
 			}
 		}
 	}
-	if err := m.dropUnlessOff(ctx, due); err != nil {
+	if err := m.askPowerDevices(ctx, due); err != nil {
 		return err
 	}
 	if _, err := m.observe(ctx, fresh); err != nil {
@@ -122,9 +126,12 @@ func (m *Monitor) act(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// dropUnlessOff removes the fencings from due that need a machine to be off, unless its power devices report that.
-func (m *Monitor) dropUnlessOff(ctx context.Context, due map[string]action) error {
-	hosts := slices.DeleteFunc(m.facts.hosts(), func(h host) bool { return due[h.name] != fence || !h.needsPowerOff() })
+// askPowerDevices removes the fencings from due that depend on the power devices, and that their answers do not allow.
+// Each supervisor asks from its own controller, so one that reaches the devices suffices.
+func (m *Monitor) askPowerDevices(ctx context.Context, due map[string]action) error {
+	hosts := slices.DeleteFunc(m.facts.hosts(), func(h host) bool {
+		return due[h.name] != fence || !h.needsPowerOff() && !h.isSpared()
+	})
 	answers := make([]cluster.PowerStatus, len(hosts))
 	var group errgroup.Group
 	group.SetLimit(queryConcurrency)
@@ -135,14 +142,13 @@ func (m *Monitor) dropUnlessOff(ctx context.Context, due map[string]action) erro
 		return err
 	}
 	for n, h := range hosts {
-		if answers[n] == cluster.ReportedOff {
+		v, retry := h.powerVeto(answers[n])
+		h.attempt.devicesAnswered = v == vetoNewDevice || v == vetoPowerOn
+		if v == noVeto {
 			continue
 		}
-		due[h.name], h.attempt.veto, h.attempt.next = nothing, vetoPowerUnknown, m.Now().Add(fenceRetryInterval)
-		if answers[n] == cluster.ReportedOn {
-			h.attempt.veto = vetoPowerOn
-		}
-		if h.absenceTimeout > 0 && h.absenceDeadline().Before(h.attempt.next) {
+		due[h.name], h.attempt.veto, h.attempt.next = nothing, v, m.Now().Add(retry)
+		if h.needsPowerOff() && h.absenceTimeout > 0 && h.absenceDeadline().Before(h.attempt.next) {
 			h.attempt.next = h.absenceDeadline()
 		}
 	}

@@ -86,6 +86,8 @@ type Account struct {
 	PowerCuts map[string]cluster.Fencing
 	// SparedAt has, by node, since when a remote node has been spared without a new connection.
 	SparedAt map[string]time.Time
+	// Heard is true for those of them whose heartbeats show that they run.
+	Heard map[string]bool
 
 	conditions map[string]condition // by node
 }
@@ -127,7 +129,7 @@ func Classify(f Facts) Account {
 			c = silent
 			a.conditions[h.name] = c
 		}
-		if c == pending && !h.isSpared() && h.isDownInNova() && !h.isExcusedByGap(h.doubtedSince) && found[h.judgeSilent()] {
+		if c == pending && !h.isSpared() && !h.isInFirstBoot() && h.isDownInNova() && !h.isExcusedByGap(h.doubtedSince) && found[h.judgeSilent()] {
 			c = h.judgeSilent() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}
@@ -177,7 +179,8 @@ func (a *Account) count(h host, c condition) bool {
 	case inMaintenance:
 		a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
 		if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
-			a.Census.Waiting = append(a.Census.Waiting, status.Waiting{Host: h.novaName(), Node: h.name, Down: down})
+			a.Census.Waiting = append(a.Census.Waiting,
+				status.Waiting{Host: h.novaName(), Node: h.name, Down: down, Spared: h.isSpared()})
 		}
 	case unused:
 		a.Census.Unused = append(a.Census.Unused, h.novaName())

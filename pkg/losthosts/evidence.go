@@ -32,6 +32,10 @@ var evidenceRules = []evidenceRule{
 	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode},
 	{host.wasForgotten, always(unused)},
 
+	// The fence agent spares these hosts, and they are not silent.
+	{host.isHeard, host.judgeHeard},
+	{host.isLateAndUnheard, host.judgeLate},
+
 	// What Nova cannot tell.
 	{host.hasGateThatWaitsInVain, onceOverdue(awaitsBootRecord)},
 	{host.isAbsentWithoutNova, host.judgeSilentAfterGrace},
@@ -176,16 +180,20 @@ func (h host) isGraceOver() bool {
 // connections and pauses heartbeats, just as a reboot does. So the grace period begins when RabbitMQ has recovered,
 // unless something else shows a reboot.
 func (h host) isExcusedByGap(since time.Time) bool {
-	loss := h.controllerLoss
-	isInGap := loss.First.Sub(since) < gracePeriod && h.now.Sub(loss.Last) < timing.BrokerDisconnect+gracePeriod
+	isInGap := h.controllerLoss.First.Sub(since) < gracePeriod && h.isInGap()
 	showsReboot := h.wentOff || h.gateWaits || h.reboots || h.wasOverdue || h.left && !h.node.Remote
 	return isInGap && !h.final && !showsReboot && (h.isConnected() || h.machineIsOn())
 }
 
+func (h host) isInGap() bool {
+	return h.now.Sub(h.controllerLoss.Last) < timing.BrokerDisconnect+gracePeriod
+}
+
 // isStarting reports whether a machine that is on has another grace period. After a maintenance, its gate has held
-// nova-compute until then. After a network failure, nova-compute and the cluster have yet to reconnect.
+// nova-compute until then. After a network failure, nova-compute and the cluster have yet to reconnect. A host that
+// is late at the cluster's start has the time of a normal boot.
 func (h host) isStarting() bool {
-	return h.isOnOrConnected() && h.now.Sub(h.graceRenewedAt) < gracePeriod
+	return h.isOnOrConnected() && h.now.Sub(h.graceRenewedAt) < gracePeriod || h.isInFirstBoot()
 }
 
 // afterGrace returns c if the grace period is over.

@@ -48,6 +48,8 @@ type inspection struct {
 	// interruptedAt is the last poll that began with nothing to inspect or to start, or the last heartbeat before that.
 	interruptedAt time.Time
 
+	// inspectedAt is when the last inspection began.
+	inspectedAt time.Time
 	// inspectedUnder is the start of the cluster's connection to the host at the last inspection; zero if unknown.
 	inspectedUnder time.Time
 
@@ -175,6 +177,8 @@ func (h host) noteRecordChange() {
 func (h host) needsInspection() bool {
 	g := h.guests
 	due := !g.complete || !g.next.IsZero() && !h.now.Before(g.next)
+	// Without a connection, nothing else shows a reset that is over before Nova has the host as down.
+	due = due || h.heard && g.next.IsZero() && h.now.Sub(g.inspectedAt) >= timing.ServiceDownTime
 	return due && h.canBeInspected() && (h.final || !h.lastHeartbeat().Before(g.began.Truncate(time.Second)))
 }
 
@@ -189,6 +193,7 @@ func (h host) awaitsInspection() bool {
 // inspect finds out which guests of a host are off because it has booted.
 func (m *Monitor) inspect(ctx context.Context, h host) error {
 	g := &h.guests
+	g.inspectedAt = h.now
 	if g.boot == nil {
 		o, err := m.outageOf(ctx, h)
 		if err != nil {

@@ -64,6 +64,7 @@ type Memory struct {
 	gateWaits bool
 	absence
 	sparing
+	lateness
 	healthMemory
 	deviceMemory
 	count   instanceCount
@@ -226,7 +227,11 @@ func (h host) noteAbsence() {
 	}
 	h.left = h.left || !h.isConnected()
 	h.reboots = (h.reboots || h.isAwayRebooting()) && !h.node.Unclean && len(h.fencings) == 0
-	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp()
+	h.wentOff = (h.wentOff || h.isOff()) && !h.isUp() && !h.heard
+	if h.heard {
+		h.wasOverdue = h.wasOverdue && !h.hasAllGuests()
+		return
+	}
 	h.wasOverdue = !h.disarmed && !h.isStarting() && (h.wasOverdue || h.seemsAway() && h.isGraceOver())
 }
 

@@ -328,7 +328,7 @@ func (m *Monitor) neededDelay() time.Duration {
 
 func (h host) pollInterval() time.Duration {
 	switch c := h.condition; {
-	case c.pages(), c == pending,
+	case c.pages(), c == pending, c == booting,
 		h.answered && h.series.Failures > 0 && !h.unreachable(),
 		h.judgeFencing() == awaited,
 		h.isUp() && !h.guests.complete && h.left && c != uninspected:
@@ -391,10 +391,10 @@ func (m *Monitor) Survey(ctx context.Context) (Account, error) {
 // classify runs Classify, and remembers the conditions.
 func (m *Monitor) classify(fencings []cluster.Fencing) Account {
 	a := Classify(m.facts)
-	a.SparedAt = map[string]time.Time{}
+	a.SparedAt, a.Heard = map[string]time.Time{}, map[string]bool{}
 	for node, memory := range m.facts.Memory {
 		if !memory.sparedAt.IsZero() {
-			a.SparedAt[node] = memory.sparedAt
+			a.SparedAt[node], a.Heard[node] = memory.sparedAt, memory.heard
 		}
 		if c := a.conditions[node]; c != memory.condition {
 			memory.condition, memory.conditionSince = c, m.facts.Now
@@ -449,7 +449,7 @@ func (m *Monitor) publish(a Account, polledAt time.Time) {
 			}
 		case now.condition == guestsMayBeOff && before.condition.pages(): // it is back, and the next poll knows more
 		case now.condition == confirmedEarly, now.condition == confirmedOff: // an operator can do nothing about these
-		case now.condition == parked: // that is part of each reboot
+		case now.condition == parked, now.condition == booting: // that is part of each boot
 		default:
 			news[h.WaitingFor] = append(news[h.WaitingFor], h)
 		}

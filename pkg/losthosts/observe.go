@@ -88,6 +88,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 		return nil, err
 	}
 	m.readVerdicts(ctx, hosts)
+	m.noteLateHosts(ctx, hosts)
 	for _, h := range hosts {
 		h.settleFencings(m.facts.Began)
 		h.noteSparing()

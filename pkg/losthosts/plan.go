@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -63,7 +64,7 @@ func (h host) mayRecordReboot() bool {
 	waits := h.isUp() && !h.vetoes.Allow(permit.StartGuests)
 	// If the clocks of Nova's APIs differ, the outage ends in the future, and a start would seem to precede the boot.
 	isOver := h.guests.outage.to.Sub(h.clock.Time(h.now)) <= timing.ClockMargin
-	return (h.isHealthy() || waits) && isOver && h.startVeto() == noVeto
+	return (h.isHealthy() || h.heard && h.isUp() || waits) && isOver && h.startVeto() == noVeto
 }
 
 // awaitsTransition reports whether the host is a remote node to which the cluster will connect in its next transition.
@@ -82,14 +83,32 @@ func (h host) isOverdue() bool {
 }
 
 // needsPowerOff reports whether the host may be fenced only if its power is off already. A machine that has left cleanly
-// and is on is in its firmware, in a long fsck, or being recabled.
+// or is late, and is on, is in its firmware, in a long fsck, or being recabled.
 func (h host) needsPowerOff() bool {
-	return h.mayHaveLeft() && (h.absenceTimeout == 0 || h.now.Before(h.absenceDeadline()))
+	return (h.mayHaveLeft() || h.isLate()) && (h.absenceTimeout == 0 || h.now.Before(h.absenceDeadline()))
+}
+
+// powerVeto returns why an answer of its power devices keeps a host that is gone from being fenced, and when to ask
+// again. A cut that begins while they are silent could succeed only when the network is back. They may also return a
+// little before their host, so they have to answer twice.
+func (h host) powerVeto(power cluster.PowerStatus) (v veto, retry time.Duration) {
+	switch {
+	case power == cluster.ReportedOff:
+	case h.needsPowerOff() && power == cluster.ReportedOn:
+		return vetoPowerOn, fenceRetryInterval
+	case h.needsPowerOff():
+		return vetoPowerUnknown, fenceRetryInterval
+	case power == cluster.PowerSilent:
+		return vetoNoDevice, fenceRetryInterval
+	case power == cluster.ReportedOn && !h.attempt.devicesAnswered:
+		return vetoNewDevice, silence.DefaultTimeout
+	}
+	return noVeto, 0
 }
 
 // absenceDeadline returns when absence_timeout expires for a host that is gone.
 func (h host) absenceDeadline() time.Time {
-	return slices.MaxFunc([]time.Time{h.series.First, h.lastHeartbeat()}, time.Time.Compare).Add(h.absenceTimeout)
+	return slices.MaxFunc([]time.Time{h.series.First, h.answersSince, h.lastHeartbeat()}, time.Time.Compare).Add(h.absenceTimeout)
 }
 
 // fencingVeto returns why a host that is gone must not be fenced, if there is a reason.

@@ -38,6 +38,10 @@ type sparing struct {
 	lastSparing time.Time
 	// verdict is the last one that a fence agent has published.
 	verdict silence.Verdict
+	// lastWithDevices is the end of the last sparing at which the power devices were not silent.
+	lastWithDevices time.Time
+	// heard is true while the host is spared, and its heartbeats show that it runs.
+	heard bool
 }
 
 func (h host) isSpared() bool { return !h.sparedAt.IsZero() }
@@ -66,11 +70,41 @@ func (h host) noteSparing() {
 	} else {
 		h.answersSince = time.Time{}
 	}
+	h.heard = h.isSpared() && h.isStillHeard()
+}
+
+// isStillHeard returns the next value of heard. The last one stands while Nova cannot tell.
+func (h host) isStillHeard() bool {
+	if !h.isUp() {
+		return h.heard && (!h.novaAnswered || h.isInGap())
+	}
+	return h.verdict.Outcome == silence.SparedAlive || silence.IsHeardSince(h.nova.Service, h.clock, h.sparedAt)
+}
+
+func (h host) isHeard() bool { return h.heard }
+
+// judgeHeard classifies a spared host of which only Nova hears.
+func (h host) judgeHeard() condition {
+	if h.wasOverdue && !h.guests.complete && !h.count.provesNoneDown() {
+		return guestsMayBeOff
+	}
+	if h.machineIsOn() && h.isStarting() { // the cluster is about to connect
+		return pending
+	}
+	return notMonitored
+}
+
+// awaitsConfirmation reports whether the host's sparings stand for fencings that would have failed. Status then asks for
+// a confirmation for a single host, and one is accepted for any.
+func (h host) awaitsConfirmation() bool {
+	isConfirmed := slices.ContainsFunc(h.fencings, func(f cluster.Fencing) bool { return f.Confirmed })
+	isSingle := h.verdict.Outcome == silence.SparedNoDevice && !h.machineIsOn()
+	return h.isSpared() && !h.heard && h.verdict.Power == cluster.PowerSilent && (isSingle || isConfirmed)
 }
 
 // isSilentAndSpared reports whether the host belongs in the message about a network failure.
 func (h host) isSilentAndSpared() bool {
-	return h.isSpared() && !h.machineIsOn() && !h.disarmed && !h.isUnused()
+	return h.isSpared() && !h.machineIsOn() && !h.heard && !h.isLate() && !h.disarmed && !h.isUnused()
 }
 
 func (h host) judgeSpared() condition {
@@ -85,7 +119,7 @@ func (h host) judgeSpared() condition {
 
 // isJoining reports whether fence_nova_rejoin has just failed the member's fencing in order to spare it.
 func (h host) isJoining() bool {
-	return h.cover.Member && h.verdictSpares() && h.now.Sub(h.failed()) < joinTime
+	return h.cover.Member && h.verdictSpares() && h.verdict.Outcome != silence.SparedNoDevice && h.now.Sub(h.failed()) < joinTime
 }
 
 // wasSparedByLastFailure reports whether a member's last fencing has failed because it was back, and it has had time to
@@ -97,7 +131,7 @@ func (h host) wasSparedByLastFailure() bool {
 }
 
 func (h host) verdictSpares() bool {
-	return h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome == silence.SparedSilent
+	return h.verdict.Outcome == silence.SparedBack || h.verdict.Outcome.LeavesUnreached()
 }
 
 // hasRejoinedBefore reports whether a host's failed fencings precede a time, and it has been back since. Pacemaker would
@@ -140,6 +174,9 @@ func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 		last, fenced := h.fenced()
 		if fenced && h.verdictSpares() { // an agent publishes its verdict before the fencing ends
 			h.lastSparing = last.Completed
+			if v.Power != cluster.PowerSilent {
+				h.lastWithDevices = last.Completed
+			}
 		}
 		if !isNews || v.Outcome != silence.SparedBack || v.Repeated || h.isSpared() {
 			continue
@@ -156,12 +193,15 @@ func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 	}
 }
 
-// silentSince returns when the cluster first wanted to fence one of the hosts.
+// silentSince returns when the cluster first wanted to fence one of the hosts, or its later heartbeats ended.
 func (s subject) silentSince() time.Time {
 	since := s[0].now
 	for _, h := range s {
 		began := h.sparedAt
-		if h.verdict.Outcome == silence.SparedSilent {
+		switch {
+		case h.verdict.Outcome == silence.SparedAlive && h.novaKnows():
+			began = h.lastHeartbeat()
+		case h.verdict.Outcome.LeavesUnreached():
 			began = h.verdict.Since
 		}
 		if began.Before(since) {
@@ -180,7 +220,7 @@ func (s subject) areSilent() record.Message {
 			s.silentSince().UTC().Format(time.TimeOnly), s),
 	}
 	m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
-	withoutBMC := s.withPower(cluster.PowerUnknown)
+	withoutBMC := s.withPower(cluster.PowerSilent)
 	switch {
 	case len(withoutBMC) > 0:
 		which := "BMCs"
@@ -188,17 +228,23 @@ func (s subject) areSilent() record.Message {
 			which = "Some BMCs"
 		}
 		m.Problem += " " + which + " are silent too: this may be a power failure."
-		m.Action = "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + withoutBMC.arguments()
+		m.Action = withoutBMC.howToDeclareOff()
 	case len(s.withPower(cluster.ReportedOn)) == len(s):
 		m.Problem += " The power is on."
 	}
 	return m
 }
 
-// withPower returns the hosts that were spared as silent with this answer of their BMCs.
+const noCutWithoutDevices = "No host is fenced while its power devices are silent."
+
+func (s subject) howToDeclareOff() string {
+	return "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + s.arguments()
+}
+
+// withPower returns the hosts that were spared with this answer of their BMCs.
 func (s subject) withPower(power cluster.PowerStatus) subject {
 	return slices.DeleteFunc(slices.Clone(s), func(h host) bool {
-		return h.verdict.Outcome != silence.SparedSilent || h.verdict.Power != power
+		return !h.verdict.Outcome.LeavesUnreached() || h.verdict.Power != power
 	})
 }
 
@@ -207,6 +253,15 @@ func (s subject) sparedOutlook() string {
 	overdue := slices.DeleteFunc(slices.Clone(s), func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
 	if len(overdue) > 0 {
 		return overdue.outlook()
+	}
+	getsLongWait := func(h host) bool {
+		return h.verdict.Outcome != silence.SparedAlive && h.verdict.Outcome != silence.SparedNoDevice
+	}
+	switch {
+	case len(s.withPower(cluster.PowerSilent)) == len(s):
+		return noCutWithoutDevices
+	case !slices.ContainsFunc(s, getsLongWait):
+		return "A single host that stays silent is normally fenced within five minutes."
 	}
 	return fmt.Sprintf("After %d minutes without a heartbeat a host is fenced, unless too many are down.",
 		int(goneTimeout.Minutes()))

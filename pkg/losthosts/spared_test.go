@@ -26,16 +26,17 @@ func silentHosts(format string, n int, power cluster.PowerStatus) (hosts subject
 }
 
 func TestTheAdviceForSilentHostsFollowsTheirBMCs(t *testing.T) {
-	unknown := silence.Verdict{Outcome: silence.SparedSilent, Since: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
+	noBMC := silence.Verdict{Outcome: silence.SparedSilent, Power: cluster.PowerSilent, Since: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 	for name, c := range map[string]struct {
 		power            cluster.PowerStatus
 		second           *silence.Verdict
 		problem, command string
 	}{
-		"they answer":       {cluster.ReportedOn, nil, "The power is on.", "--fence c1 c2"},
-		"they are silent":   {cluster.PowerUnknown, nil, "a power failure.", "--i-have-powered-it-off c1 c2"},
-		"one is silent":     {cluster.ReportedOn, &unknown, "a power failure.", "--i-have-powered-it-off c2"},
-		"a verdict is lost": {cluster.ReportedOn, &silence.Verdict{}, "may well be running.", "--fence c1 c2"},
+		"they answer":        {cluster.ReportedOn, nil, "The power is on.", "--fence c1 c2"},
+		"they are silent":    {cluster.PowerSilent, nil, "a power failure.", "--i-have-powered-it-off c1 c2"},
+		"they cannot report": {cluster.PowerUnknown, nil, "may well be running.", "--fence c1 c2"},
+		"one is silent":      {cluster.ReportedOn, &noBMC, "a power failure.", "--i-have-powered-it-off c2"},
+		"a verdict is lost":  {cluster.ReportedOn, &silence.Verdict{}, "may well be running.", "--fence c1 c2"},
 	} {
 		hosts := silentHosts("c%d", 2, c.power)
 		if c.second != nil {
@@ -45,7 +46,7 @@ func TestTheAdviceForSilentHostsFollowsTheirBMCs(t *testing.T) {
 		if !strings.HasSuffix(m.Problem, c.problem) || !strings.HasSuffix(m.Action, c.command) {
 			t.Errorf("%s: %s", name, m)
 		}
-		if !strings.Contains(m.Problem, "11:59:55 UTC: c1, c2.") || !strings.Contains(m.Next, "10 minutes") {
+		if !strings.Contains(m.Problem, "11:59:55 UTC: c1, c2.") || strings.Contains(m.Next, "10 minutes") == (c.power == cluster.PowerSilent) {
 			t.Errorf("%s: it does not say who, since when, and what follows: %s", name, m)
 		}
 	}
@@ -54,11 +55,12 @@ func TestTheAdviceForSilentHostsFollowsTheirBMCs(t *testing.T) {
 func TestTheMessageAboutSilentHostsHasRoomForLongNames(t *testing.T) {
 	for _, format := range []string{"compute-%03d.dc1.org", "overcloud-novacompute-%03d.rack12.fra1.example.org"} {
 		for _, n := range []int{1, 2, 3, 200} {
-			for _, power := range []cluster.PowerStatus{cluster.ReportedOn, cluster.PowerUnknown} {
+			for _, power := range []cluster.PowerStatus{cluster.ReportedOn, cluster.PowerSilent} {
 				hosts := silentHosts(format, n, power)
 				hosts[n-1].verdict.Power = cluster.ReportedOn
 				hosts[0].verdict.Power = power
 				wording.CheckMessage(t, hosts.areSilent())
+				wording.CheckMessage(t, hosts.wereNeverReached())
 
 				h := &hosts[0] // it is overdue, with the longest veto
 				h.novaAnswered, h.nova.State, h.nova.Service.Host = true, hostname.Unique, h.name

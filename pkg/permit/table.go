@@ -11,7 +11,7 @@ const (
 	// ColdStart: the cluster has fenced it at its own start, and it was not off before the rest of the site.
 	ColdStart Action = "power a host on at a cold start"
 	// FenceGone: it has running instances, and has given no sign of life for ten minutes. If it has left the cluster
-	// cleanly, its power devices must report it as off, or `absence_timeout` must have expired.
+	// cleanly or is late, its power devices must report it as off, or `absence_timeout` must have expired.
 	FenceGone Action = "fence a host that is gone"
 	// FenceUnhealthy: an attribute of `health_attributes` has been bad on it alone for `fence_unhealthy_after`, which is
 	// off by default, and all its running instances can move. At most one host in an hour.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -20,35 +19,44 @@ const (
 	Overrun = 2 * rejoinTime
 	// answerTime is how long a host may take to answer before it counts as silent.
 	answerTime = cluster.DialTime + time.Second
-	// probeInterval is the pause between two probes of the host. A booting machine refuses connections only briefly.
+	// probeInterval is the pause between two probes of the host.
 	probeInterval = 250 * time.Millisecond
 	// queryInterval is the pause between two queries of the BMC, and between two counts of the silent hosts.
 	queryInterval = 5 * time.Second
+	// listInterval is the pause between two queries of Nova, and listTime limits one.
+	listInterval, listTime = 3 * time.Second, 10 * time.Second
 	// readInterval is the pause between two reads of the cluster. It grows by readIntervalPerHost for each other host,
 	// because each may have an agent of its own that reads the whole CIB.
 	readInterval, readIntervalPerHost = 2 * time.Second, 200 * time.Millisecond
 )
 
-// Cluster provides the evidence. Its methods are called concurrently, and the last two only after Facts has succeeded.
+// Cluster provides the evidence. Its methods are called concurrently, and only after Facts has succeeded.
 type Cluster interface {
 	Facts(ctx context.Context, node string) (Facts, error)
 	// Power asks a node's power devices.
 	Power(ctx context.Context, node string) cluster.PowerStatus
+	// PowerElsewhere is cluster.PowerRelay.Ask.
+	PowerElsewhere(ctx context.Context, node string) cluster.PowerStatus
+	// Services asks Nova.
+	Services(ctx context.Context) Listing
 	// Probe is cluster.ProbeDaemon for a remote node.
 	Probe(ctx context.Context, node string) cluster.ProbeResult
 }
 
 // Await gathers evidence about a node until a rule decides, and returns that rule with its evidence. If the cluster cannot
 // be read within the timeout, the outcome is Cut. Await calls alone once if only the timeout stands between the node and
-// its power devices.
+// its power devices. The timeout is 0 in a member's later levels, which follow the first level's verdict on the devices.
 func Await(ctx context.Context, c Cluster, node string, timeout time.Duration, alone func()) (Rule, Evidence) {
 	ctx, cancel := context.WithTimeout(ctx, timeout+Overrun)
 	defer cancel()
-	q := inquiry{cluster: c, node: node, deadline: time.Now().Add(timeout), news: make(chan func(*Evidence))}
+	q := inquiry{cluster: c, node: node, deadline: time.Now().Add(timeout), news: make(chan func())}
 	for err := q.read(ctx); err != nil; err = q.read(ctx) {
 		if q.TimedOut || !loop.Sleep(ctx, readInterval) {
 			return Rule{Outcome: Cut, Reason: fmt.Sprintf("the cluster cannot be read: %v", err)}, q.Evidence
 		}
+	}
+	if timeout == 0 {
+		q.PowerAsked, q.PowerWasSilent = true, q.Earlier.Outcome == SparedNoDevice
 	}
 	if rule := Decide(q.Evidence); rule.Outcome != Undecided {
 		return rule, q.Evidence
@@ -74,7 +82,11 @@ type inquiry struct {
 	node     string
 	deadline time.Time
 	// news carries the results of the queries in the background.
-	news chan func(*Evidence)
+	news       chan func()
+	heartbeats HeartbeatWatch
+	// unanswered are those of Facts.Others that do not answer. It is valid if counted is true.
+	unanswered []string
+	counted    bool
 	// nextRead is when the Facts are due again. uncleanSince is when UncleanOnline became true.
 	nextRead, uncleanSince time.Time
 }
@@ -104,7 +116,11 @@ func (q *inquiry) read(ctx context.Context) error {
 func (q *inquiry) awaitNews(ctx context.Context) {
 	select {
 	case note := <-q.news:
-		note(&q.Evidence)
+		note()
+		q.Heartbeat = q.heartbeats.Of(q.node, q.Earlier)
+		if q.counted {
+			q.Silent = q.heartbeats.CountSilent(q.Facts, q.unanswered)
+		}
 		if Decide(q.Evidence).Outcome == Undecided {
 			return
 		}
@@ -116,26 +132,37 @@ func (q *inquiry) awaitNews(ctx context.Context) {
 
 // startQueries starts the queries that run side by side until ctx ends, so that a silent BMC delays no probe.
 func (q *inquiry) startQueries(ctx context.Context) {
-	go q.repeat(ctx, 0, queryInterval, func() func(*Evidence) {
-		power := q.cluster.Power(ctx, q.node)
-		return func(e *Evidence) { e.Power, e.PowerAsked = power, true }
+	go q.repeat(ctx, 0, queryInterval, func() func() {
+		ctx, cancel := context.WithDeadline(ctx, q.deadline.Add(Overrun-answerTime))
+		defer cancel()
+		power := askPower(ctx, q.cluster, q.node)
+		return func() {
+			q.Power, q.PowerAsked = power, true
+			q.PowerWasSilent = q.PowerWasSilent || power == cluster.PowerSilent
+		}
 	})
 	if q.Member {
 		return
 	}
-	go q.repeat(ctx, 0, probeInterval, func() func(*Evidence) {
+	go q.repeat(ctx, 0, probeInterval, func() func() {
 		result := q.cluster.Probe(ctx, q.node)
-		return func(e *Evidence) { e.Probe = result }
+		return func() { q.Probe = result }
 	})
 	others := q.Others
-	go q.repeat(ctx, answerTime, queryInterval, func() func(*Evidence) {
-		silent := q.countSilent(ctx, others)
-		return func(e *Evidence) { e.Silent = silent + 1 }
+	go q.repeat(ctx, 0, listInterval, func() func() {
+		ctx, cancel := context.WithTimeout(ctx, listTime)
+		defer cancel()
+		listing := q.cluster.Services(ctx)
+		return func() { q.heartbeats.Observe(listing) }
+	})
+	go q.repeat(ctx, answerTime, queryInterval, func() func() {
+		unanswered := q.probeAll(ctx, others)
+		return func() { q.unanswered, q.counted = unanswered, true }
 	})
 }
 
 // repeat runs a query after a delay, and again after each pause. The query returns a function that notes its result.
-func (q *inquiry) repeat(ctx context.Context, delay, pause time.Duration, query func() func(*Evidence)) {
+func (q *inquiry) repeat(ctx context.Context, delay, pause time.Duration, query func() func()) {
 	for ; loop.Sleep(ctx, delay); delay = pause {
 		select {
 		case q.news <- query():
@@ -144,19 +171,22 @@ func (q *inquiry) repeat(ctx context.Context, delay, pause time.Duration, query 
 	}
 }
 
-// countSilent returns how many of the nodes give no answer within answerTime.
-func (q *inquiry) countSilent(ctx context.Context, nodes []string) int {
+// probeAll returns those of the nodes whose pacemaker_remote gives no answer within answerTime. A closed port is none:
+// a firewall refuses connections just as a booting machine does.
+func (q *inquiry) probeAll(ctx context.Context, nodes []string) (unanswered []string) {
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
 	defer cancel()
-	var silent atomic.Int32
+	var mu sync.Mutex
 	var probes sync.WaitGroup
 	for _, node := range nodes {
 		probes.Go(func() {
-			if q.cluster.Probe(ctx, node) == cluster.Unreachable {
-				silent.Add(1)
+			if q.cluster.Probe(ctx, node) != cluster.Connectable {
+				mu.Lock()
+				defer mu.Unlock()
+				unanswered = append(unanswered, node)
 			}
 		})
 	}
 	probes.Wait()
-	return int(silent.Load())
+	return unanswered
 }

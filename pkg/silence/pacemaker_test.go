@@ -3,8 +3,10 @@ package silence
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
@@ -52,6 +54,9 @@ func TestFactsOfARemoteNode(t *testing.T) {
 	verdict := func(o Outcome) func(*state) {
 		return func(s *state) { s.verdicts = map[string]Verdict{"n1": {Outcome: o}} }
 	}
+	wasFenced := func(node string, ago time.Duration) func(*state) {
+		return func(s *state) { s.fencings = []cluster.Fencing{{Target: node, Completed: s.now.Add(-ago)}} }
+	}
 	recorded := func(host string, phase record.Phase) func(*state) {
 		return func(s *state) { s.records = []cib.Stored{{Record: record.Record{Host: host, Phase: phase}}} }
 	}
@@ -60,8 +65,10 @@ func TestFactsOfARemoteNode(t *testing.T) {
 		change func(*state)
 		want   Facts
 	}{
-		"no quorum":        {site{}, func(s *state) { s.membership.Quorum = false }, Facts{NoQuorum: true, Others: n2}},
-		"never reached":    {site{}, unlisted, Facts{NeverReached: true, Others: n2}},
+		"no quorum":     {site{}, func(s *state) { s.membership.Quorum = false }, Facts{NoQuorum: true, Others: n2}},
+		"never reached": {site{}, unlisted, Facts{NeverReached: true, RunsSingleton: true, Others: n2}},
+		"and no singleton is allowed there": {site{constraints: `<rsc_location rsc="vip" node="n1" score="-INFINITY"/>`},
+			unlisted, Facts{NeverReached: true, Others: n2}},
 		"connected":        {site{status: result("ctl1", "n1", "start", 0)}, unlisted, Facts{Connected: true, Others: n2}},
 		"dropped":          {site{status: result("ctl1", "n1", "monitor", 1)}, unlisted, Facts{Others: n2}},
 		"banned":           {site{constraints: cluster.BanConstraint("n1")}, nil, Facts{MustStayOff: true, Others: n2}},
@@ -72,10 +79,15 @@ func TestFactsOfARemoteNode(t *testing.T) {
 		"on-fail=fence":    {site{status: result("n1", "probe", "start", 1)}, nil, Facts{StopFailed: true, Others: n2}},
 		"a failed monitor": {site{status: result("n1", "probe", "monitor", 1)}, nil, Facts{Others: n2}},
 
-		"spared as silent":        {fenced, verdict(SparedSilent), Facts{SparedBefore: true, Others: n2}},
+		"spared as silent":        {fenced, verdict(SparedSilent), Facts{Earlier: Verdict{Outcome: SparedSilent}, Others: n2}},
 		"and connected since":     {site{}, verdict(SparedSilent), Facts{Others: n2}},
 		"spared as back":          {fenced, verdict(SparedBack), Facts{Others: n2}},
-		"the attributes are lost": {fenced, unlisted, Facts{SparedBefore: true, Others: n2}},
+		"the attributes are lost": {fenced, unlisted, Facts{NeverReached: true, Earlier: Verdict{Outcome: SparedSilent}, Others: n2}},
+
+		"a controller is lost":     {site{status: `<node_state id="1" uname="ctl1" expected="member"/>`}, nil, Facts{InGap: true, Others: n2}},
+		"it was fenced lately":     {site{}, wasFenced("ctl1", 4*time.Minute), Facts{InGap: true, Others: n2}},
+		"long ago":                 {site{}, wasFenced("ctl1", 6*time.Minute), Facts{Others: n2}},
+		"a remote node was fenced": {site{}, wasFenced("n2", time.Minute), Facts{Others: n2}},
 
 		"the other is recorded": {site{}, recorded("n2", record.Fenced), Facts{}},
 		"the other is banned":   {site{constraints: cluster.BanConstraint("n2")}, nil, Facts{}},
@@ -89,7 +101,7 @@ func TestFactsOfARemoteNode(t *testing.T) {
 		if c.change != nil {
 			c.change(&s)
 		}
-		if diff := cmp.Diff(c.want, s.factsOf("n1")); diff != "" {
+		if diff := cmp.Diff(c.want, s.factsOf("n1"), cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}

@@ -32,21 +32,25 @@ func TestTheRulesForARemoteNode(t *testing.T) {
 		{func(e *Evidence) { e.Requested = true }, Cut},
 		{func(e *Evidence) { e.MustStayOff = true }, Cut},
 		{func(e *Evidence) { e.RunsSingleton = true }, Cut},
-		{func(e *Evidence) { e.NeverReached = true }, Cut},
 		{func(e *Evidence) { e.NoQuorum = true }, SparedSilent},
 		{func(e *Evidence) { e.Power = cluster.ReportedOff }, Cut},
-		{func(e *Evidence) { e.Probe = cluster.Reachable }, Cut},
 		{func(e *Evidence) { e.Connected = true }, Cut},
 		{func(e *Evidence) { e.Probe, e.StopFailed = cluster.Connectable, true }, SparedBack},
-		{func(e *Evidence) { e.PowerAsked, e.TimedOut = false, false }, Undecided},
-		{func(e *Evidence) { e.SparedBefore = true }, SparedSilent},
+		{func(e *Evidence) { e.PowerAsked = false }, Undecided},
+		{func(e *Evidence) { e.Heartbeat = Advancing }, SparedAlive},
+		{func(e *Evidence) { e.TimedOut = false }, Undecided},
+		{func(e *Evidence) { e.Earlier.Outcome = SparedAlive }, SparedAlive},
+		{func(e *Evidence) { e.NeverReached = true }, SparedSilent},
+		{func(e *Evidence) { e.Earlier.Outcome = SparedSilent }, SparedSilent},
 		{func(e *Evidence) { e.Silent = 3 }, SparedSilent},
+		{func(e *Evidence) { e.Earlier.Outcome = SparedNoDevice }, SparedNoDevice},
+		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
 
 func TestTheRulesForAFullMember(t *testing.T) {
-	checkOrder(t, Evidence{Facts: Facts{Member: true}}, memberRules, []row{
+	checkOrder(t, Evidence{Facts: Facts{Member: true}, PowerAsked: true}, memberRules, []row{
 		{func(e *Evidence) { e.NoLevels = true }, SparedSilent},
 		{func(e *Evidence) { e.Requested = true }, Cut},
 		{func(e *Evidence) { e.NoQuorum = true }, SparedSilent},
@@ -54,6 +58,7 @@ func TestTheRulesForAFullMember(t *testing.T) {
 		{func(e *Evidence) { e.StopFailed = true }, Cut},
 		{func(e *Evidence) { e.InCorosync, e.UncleanOnline = true, true }, Undecided},
 		{func(e *Evidence) { e.Power = cluster.ReportedOff }, Cut},
+		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
@@ -63,7 +68,7 @@ func TestHowManySilentHostsAreSpared(t *testing.T) {
 		silent, hosts int
 		want          Outcome
 	}{{1, 1, Cut}, {1, 2, Cut}, {2, 2, SparedSilent}, {2, 3, SparedSilent}, {2, 4, Cut}, {3, 100, SparedSilent}} {
-		e := Evidence{Facts: Facts{Others: make([]string, c.hosts-1)}, Silent: c.silent, TimedOut: true}
+		e := Evidence{Facts: Facts{Others: make([]string, c.hosts-1)}, Silent: c.silent, PowerAsked: true, TimedOut: true}
 		if got := Decide(e).Outcome; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -71,7 +76,8 @@ func TestHowManySilentHostsAreSpared(t *testing.T) {
 }
 
 func TestTheManualHasTheRules(t *testing.T) {
-	results := map[Outcome]string{Cut: "cut", SparedBack: "spare", SparedSilent: "spare", Undecided: "keep asking"}
+	results := map[Outcome]string{Cut: "cut", SparedBack: "spare", SparedSilent: "spare as silent", Undecided: "keep asking",
+		SparedAlive: "spare for its heartbeats", SparedNoDevice: "spare for its power devices"}
 	for name, rules := range map[string][]Rule{"remote": remoteRules, "member": memberRules} {
 		rows := [][]string{{"evidence about the host", "result"}}
 		for _, rule := range rules {

@@ -1,8 +1,10 @@
 package silence
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -17,11 +19,33 @@ type Verdict struct {
 	Outcome Outcome
 	// Power is what the host's power devices have reported.
 	Power cluster.PowerStatus
-	// Repeated is true if the host had already been spared as silent in this outage.
+	// Repeated is true if the host had already been spared without an answer in this outage.
 	Repeated bool
 	// Since is when the first fencing of this outage began, and At is when this one was decided. Both are whole seconds,
 	// by a controller's clock.
 	Since, At time.Time
+}
+
+// Verdict returns the verdict of a fencing that began and was decided at two times.
+func (e Evidence) Verdict(outcome Outcome, began, now time.Time) Verdict {
+	v := Verdict{Outcome: outcome, Power: e.Power, Since: began, At: now}
+	// A host with heartbeats may be spared for weeks. Its outage begins when they end.
+	hasStopped := e.Earlier.Outcome == SparedAlive && outcome != SparedAlive
+	v.Repeated = e.Earlier.Outcome.LeavesUnreached()
+	if !hasStopped {
+		v.Since = cmp.Or(e.Earlier.Since, began)
+	}
+	return v
+}
+
+// Lasting returns Facts.Earlier for a remote node whose last verdict is v. Pacemaker marks a spared host as fenced until
+// it connects again. If the verdict is lost, that mark has to do.
+func (v Verdict) Lasting(c cluster.Connection) Verdict {
+	v.Outcome = cmp.Or(v.Outcome, SparedSilent)
+	if !c.Fenced || !v.Outcome.LeavesUnreached() {
+		return Verdict{}
+	}
+	return v
 }
 
 // maxCutTime is how long after a verdict the host may be recorded: the fencing levels that follow take minutes at most.
@@ -34,9 +58,14 @@ func (v Verdict) WaitedBefore(recorded time.Time) bool {
 
 const verdictFormat = "%s %d %t %d %d"
 
-// String encodes v as a value of VerdictAttribute.
+// String encodes v as a value of VerdictAttribute. Release 0.6.0 would not take a newer outcome for a sparing, so the
+// exact one follows in a field that it ignores.
 func (v Verdict) String() string {
-	return fmt.Sprintf(verdictFormat, v.Outcome, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix())
+	older := v.Outcome
+	if older.LeavesUnreached() {
+		older = SparedSilent
+	}
+	return fmt.Sprintf(verdictFormat+" %s", older, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix(), v.Outcome)
 }
 
 // ParseVerdicts decodes the values of VerdictAttribute, and returns them by node. It omits malformed ones.
@@ -45,7 +74,9 @@ func ParseVerdicts(values map[string]string) map[string]Verdict {
 	for key, value := range values {
 		var v Verdict
 		var since, at int64
-		if _, err := fmt.Sscanf(value, verdictFormat, &v.Outcome, &v.Power, &v.Repeated, &since, &at); err == nil {
+		fields := strings.NewReader(value)
+		if _, err := fmt.Fscanf(fields, verdictFormat, &v.Outcome, &v.Power, &v.Repeated, &since, &at); err == nil {
+			_, _ = fmt.Fscan(fields, &v.Outcome) // 0.6.0 does not write it
 			v.Since, v.At = time.Unix(since, 0).UTC(), time.Unix(at, 0).UTC()
 			verdicts[cluster.NodeOfKey(key)] = v
 		}

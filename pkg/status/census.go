@@ -42,6 +42,8 @@ type Waiting struct {
 	Node string `json:"node"`
 	// Down is the number of those instances.
 	Down int `json:"down"`
+	// Spared is true if the host is only silent, so that they may be running.
+	Spared bool `json:"spared,omitempty"`
 }
 
 // isComplete reports whether the census proves that no host without an entry has instances that are down. A nil census

@@ -212,6 +212,6 @@ func (h Host) downWithHost() (n int, counted bool) {
 
 // mayRun reports whether the instances may be running: the host has not been powered off, or is powered on again.
 func (h Host) mayRun() bool {
-	return h.Phase == Asked || h.Phase == Unfenced && h.Cause != Rebooted && h.Cause != ShutDown ||
+	return h.Phase == Asked || h.Cause == Silent || h.Phase == Unfenced && h.Cause != Rebooted && h.Cause != ShutDown ||
 		h.Phase == Held && (h.Power == "on" || h.Power == "running")
 }

@@ -122,8 +122,8 @@ func withDraining(hosts []Host, census *Census) []Host {
 }
 
 // withWaiting adds the instances that are down during a maintenance window to the window's entry: that of their host, or
-// else that of the whole cloud.
-func withWaiting(hosts []Host, census *Census) []Host {
+// else that of the whole cloud. Those of a spared host may be running, and get an entry of their own.
+func withWaiting(hosts []Host, census *Census, disarmed []record.Disarmed) []Host {
 	if census == nil {
 		return hosts
 	}
@@ -132,11 +132,43 @@ func withWaiting(hosts []Host, census *Census) []Host {
 		if n < 0 {
 			n = slices.IndexFunc(hosts, func(h Host) bool { return h.Host == record.AllHosts })
 		}
-		if n >= 0 && hosts[n].Phase == Disarmed {
+		switch {
+		case n < 0 || hosts[n].Phase != Disarmed:
+		case !w.Spared || hosts[n].InMaintenance:
 			hosts[n].Total += w.Down
+		case hosts[n].Host == record.AllHosts:
+			hosts = append(hosts, w.silentIn(windowOf(disarmed, record.AllHosts)))
+		default:
+			hosts[n] = w.silentIn(windowOf(disarmed, hosts[n].Host))
 		}
 	}
 	return hosts
+}
+
+// windowOf returns the window from which WithDisarmed has made the entry for a host.
+func windowOf(disarmed []record.Disarmed, host string) record.Disarmed {
+	for _, d := range disarmed {
+		if d.Host == host {
+			return d
+		}
+	}
+	return record.Disarmed{Host: host}
+}
+
+// silentIn returns the entry of a spared host during a window.
+func (w Waiting) silentIn(d record.Disarmed) Host {
+	m := d.Message()
+	m.Problem += " " + w.Host + " is silent, and its guests may well be running."
+	m.Next = "It is not evacuated until an operator arms it."
+	if !d.Until.IsZero() {
+		m.Next = "It is not evacuated until " + record.FormatTime(d.Until) + "."
+	}
+	entry := Host{Host: w.Host, Phase: Disarmed, Cause: Silent, Since: d.At, Updated: d.At}
+	entry.Total = w.Down
+	if w.Node != w.Host {
+		entry.Node = w.Node
+	}
+	return entry.WithStatus(record.Join(m))
 }
 
 // Unrecorded has the sources of the entries of status that are neither recorded nor unfenced.
@@ -152,7 +184,7 @@ type Unrecorded struct {
 
 // AddTo adds the entries to the recorded and unfenced hosts. Of several entries for a host, the most urgent one wins.
 func (u Unrecorded) AddTo(hosts []Host) []Host {
-	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census)
+	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census, u.Disarmed)
 	hosts = withDraining(WithUnprotected(WithGuests(hosts, u.Known), u.Known), u.Census)
 	return WithNewestVerifications(hosts, u.Verifications, u.Known)
 }

@@ -80,7 +80,8 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	}
 	view, account := s.cluster.last(), s.account()
 	for node, since := range s.cluster.lostNodes() {
-		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) { // each attempt to connect looks like a new loss
+		// Each attempt to connect to a spared host looks like a new loss.
+		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) || account.Heard[node] {
 			continue
 		}
 		m := cloud().Named(cmp.Or(account.Plugs[node], node))

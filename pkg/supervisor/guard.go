@@ -178,7 +178,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 	// Only remote nodes are probed: the death of a full member is detected immediately.
 	off, nodes := now.keptOff(), map[string]string{}
 	for name, n := range now.view.Nodes {
-		if n.Remote && (n.Live() || n.Unclean) && !off[name] {
+		if n.Remote && (n.Live() || n.Unclean) && !off[name] && !now.heard[name] {
 			nodes[name] = ""
 		}
 	}

@@ -105,10 +105,11 @@ func (s *sparingSite) bringBack(hosts ...string) {
 	}
 }
 
-// expectFencedAfter fails unless compute-1 keeps its power for a time, and loses it within the next minute.
+// expectFencedAfter fails unless compute-1 keeps its power for a time and until its BMC's second answer, and loses it
+// within the next minute.
 func (s *sparingSite) expectFencedAfter(wait time.Duration) {
 	s.Helper()
-	time.Sleep(wait - time.Second)
+	time.Sleep(wait + silence.DefaultTimeout - time.Second)
 	s.expectPower(nil, nil)
 	time.Sleep(time.Minute)
 	if _, offs, _ := s.fakePower.calls(); !slices.Equal(offs, []string{"compute-1"}) {
@@ -187,7 +188,7 @@ func TestSparedHostIsLeftAlone(t *testing.T) {
 		meanwhile func(s *sparingSite)
 		want      string
 	}{
-		"it sends heartbeats":       {beats, "unfenced silent"},
+		"it sends heartbeats":       {beats, "unprotected not_monitored"},
 		"it also answers":           {func(s *sparingSite) { beats(s); s.answer("compute-1") }, "unprotected not_monitored"},
 		"an operator disables it":   {func(s *sparingSite) { s.disable("compute-1") }, "unfenced silent"},
 		"its connection is stopped": {func(s *sparingSite) { stopConnection(s.recoveringSite) }, "unfenced silent"},

@@ -100,7 +100,7 @@ func (n snapshot) census(alive map[string]bool) census {
 	off, hosts := n.keptOff(), n.hostsOfNodes()
 	for name, node := range n.view.Nodes {
 		host, is := hosts[name]
-		switch live := node.Live() && !off[name]; {
+		switch live := (node.Live() || n.heard[name]) && !off[name]; {
 		case is:
 			c.known[host], c.on[host] = true, live
 		case node.Remote && !live:

@@ -39,21 +39,36 @@ var errSilentBMC = errors.New("the BMC does not answer")
 type siteNetwork struct {
 	// spares is true if the rules of package silence decide each fencing. Only then does the network fail.
 	spares bool
+	// devicesCannotReport is true if the power devices can only cut the power.
+	devicesCannotReport bool
 	// lastReturn is when a running host that had been spared for a while last got its network back.
 	lastReturn time.Time
+	// controllerLostAt is when a controller last took a part of RabbitMQ with it.
+	controllerLostAt time.Time
 	// Guards that are off: see TestNetworkFailuresFindTheViolation.
+	noSilentDevices                                       bool
 	mislead                                               func(*silence.Evidence)
 	noFollowing, noFencedMark, noReturns, noEnd, hookRuns bool
 }
 
 // lines are the connections of a host that a failure has cut.
-type lines struct{ cluster, heartbeats, bmc bool }
+type lines struct {
+	cluster, heartbeats, bmc bool
+	// refuses is true if a firewall rejects the cluster's connections.
+	refuses bool
+}
 
 // siteLine is a host's part in network failures. The site's mutex guards it.
 type siteLine struct {
 	// cut lasts from cutAt until backAt.
 	cut           lines
 	cutAt, backAt time.Time
+	// bmcSilentAt is the last second in which its BMC had been silent for bmcTimeout.
+	bmcSilentAt time.Time
+	// lastBeatAt is the last second in which it was spared, and sent heartbeats.
+	lastBeatAt time.Time
+	// diskCheck is added to its boot after the next blackout.
+	diskCheck time.Duration
 	// hangs is true while the power is on, and nothing runs.
 	hangs bool
 	agentState
@@ -62,6 +77,11 @@ type siteLine struct {
 // agentState is what the cluster has made of a silent host since its own start.
 type agentState struct {
 	verdict silence.Verdict
+	agentRun
+	// unreached is true from the cluster's start until it connects to the host.
+	unreached bool
+	// heardAt is when it was last spared although its heartbeats had gone on; zero once it is connected or off.
+	heardAt time.Time
 	// passedOn is the revision of the link whose fencing has been left to the BMC, at passedAt.
 	passedOn int
 	passedAt time.Time
@@ -115,6 +135,11 @@ var networkFaults = []siteFault{
 	{"all hosts are cut off for long", cutsOff(100, 22*time.Minute)},
 	{"a host hangs", hang(1)},
 	{"three hosts hang", hang(3)},
+	{"a firewall rejects the cluster", (*site).rejectConnections},
+	{"only Nova hears from a host", (*site).loseClusterNetwork},
+	{"a plug is pulled", (*site).pullPlug},
+	{"the cluster restarts beside a silent rack", (*site).restartBesideRack},
+	{"a blackout with a very slow host", (*site).blackoutWithSlowHost},
 }
 
 // networkFaultOr returns a site's nth fault. If its network can fail, the first is of this file, and a third of the others.
@@ -138,15 +163,23 @@ func (s *site) rackOf(first *siteHost, n int) (rack []*siteHost) {
 	return rack
 }
 
+func (s *site) hang(about string, h *siteHost) {
+	runs := false
+	if s.locked(func() { runs = h.computeStarted }); !runs {
+		return
+	}
+	s.log("%s hangs", h.name)
+	s.crash(about, h)
+	s.locked(func() {
+		s.setPower(h, true, 1000*time.Hour)
+		h.hangs = true
+	})
+}
+
 func hang(hosts int) func(*site, string, *siteHost) {
 	return func(s *site, about string, first *siteHost) {
 		for _, h := range s.rackOf(first, hosts) {
-			s.log("%s hangs", h.name)
-			s.crash(about, h)
-			s.locked(func() {
-				s.setPower(h, true, 1000*time.Hour)
-				h.hangs = true
-			})
+			s.hang(about, h)
 		}
 		s.mayRestartSupervisors(about, timing.GoneTime)
 	}
@@ -166,6 +199,10 @@ func cutsOff(hosts int, longest time.Duration) func(*site, string, *siteHost) {
 			s.cutOff(h, cut)
 			all.Go(func() {
 				s.pause("back "+about+h.name, lasts+late, lasts+late+3*time.Second)
+				if cut.bmc { // its port may be up first
+					s.locked(func() { h.cut.bmc = false })
+					s.pause("after its BMC "+about+h.name, time.Millisecond, portDelay)
+				}
 				s.reconnect(h)
 			})
 		}
@@ -239,6 +276,12 @@ func (s *site) runAgent(h *siteHost, records []cib.Stored) (holds bool) {
 	if h.isSpared() && h.isSilent() {
 		h.lastSilentAt = time.Now()
 	}
+	if h.isSpared() && s.sendsHeartbeats(h) {
+		h.lastBeatAt = time.Now()
+	}
+	if h.cut.bmc && time.Since(h.cutAt) >= bmcTimeout {
+		h.bmcSilentAt = time.Now()
+	}
 	if !h.retryAt.IsZero() && time.Now().After(h.retryAt) {
 		h.retryAt, h.droppedAt = time.Time{}, time.Time{}
 		s.transition()
@@ -262,18 +305,19 @@ func (s *site) runAgent(h *siteHost, records []cib.Stored) (holds bool) {
 	}
 	s.log("the verdict on %s is %q: %s", h.name, rule.Outcome, rule.Reason)
 	s.faults["a verdict: "+rule.Reason]++
-	since := s.stamp("ctl3", h.linkSince)
-	if e.SparedBefore {
-		since = cmp.Or(h.verdict.Since, since)
-	}
-	h.verdict = silence.Verdict{Outcome: rule.Outcome, Power: e.Power, Repeated: e.SparedBefore, Since: since, At: s.clock("ctl3")()}
+	earlier := h.verdict.Outcome
+	h.verdict = e.Verdict(rule.Outcome, s.stamp("ctl3", h.linkSince), s.clock("ctl3")())
 	if rule.Outcome == silence.Cut {
 		h.passedOn, h.passedAt = h.revision, time.Now()
-		s.checkVerdict(h, records)
+		s.checkVerdict(h, earlier, records)
+		s.checkCutOfLivingHost(h, records)
 		return true
 	}
-	if rule.Outcome == silence.SparedSilent {
+	if rule.Outcome.LeavesUnreached() && !h.member {
 		h.sparedAt = cmp.Or(h.sparedAt, time.Now())
+	}
+	if rule.Outcome == silence.SparedAlive {
+		h.heardAt = time.Now()
 	}
 	if s.hookRuns {
 		_, _, _ = cib.NoteFenced(context.Background(), s.records, h.name, "", record.Stamp{At: time.Now()})
@@ -308,46 +352,6 @@ func (s *site) expectedToAnswer(records []cib.Stored) []*siteHost {
 	})
 }
 
-// evidence is what an agent has gathered by now. The caller has locked the site.
-func (s *site) evidence(h *siteHost, records []cib.Stored) (e silence.Evidence) {
-	waited := time.Since(h.linkSince)
-	e.Member, e.InCorosync = h.member, h.daemonRuns() && !h.cut.cluster
-	e.MustStayOff = mustStayOff(h, records)
-	isEstablished := s.coverage().Nodes[h.name].Connection.WasEstablished()
-	e.NeverReached = !isEstablished && !h.fenced && !cluster.IsListed(s.nodeLists[cluster.ReachedNodes], h.name)
-	e.SparedBefore = h.fenced && h.verdict.Outcome != silence.Cut && h.verdict.Outcome != silence.SparedBack
-	e.PowerAsked, e.TimedOut = !h.cut.bmc || waited >= bmcTimeout, waited >= silence.DefaultTimeout
-	switch {
-	case h.cut.bmc:
-	case h.power:
-		e.Power = cluster.ReportedOn
-	default:
-		e.Power = cluster.ReportedOff
-	}
-	switch {
-	case h.isSilent():
-		e.Probe = cluster.Unreachable
-	case h.daemonRuns():
-		e.Probe = cluster.Connectable
-	default:
-		e.Probe = cluster.Reachable
-	}
-	silent := 1
-	for _, other := range s.expectedToAnswer(records) {
-		if other == h {
-			continue
-		}
-		e.Others = append(e.Others, other.name)
-		if other.isSilent() {
-			silent++
-		}
-	}
-	if waited >= countTime {
-		e.Silent = silent
-	}
-	return e
-}
-
 // verdicts returns the values of silence.VerdictAttribute.
 func (p *siteProcess) verdicts() (map[string]string, error) {
 	verdicts := map[string]string{}
@@ -363,12 +367,14 @@ func (p *siteProcess) verdicts() (map[string]string, error) {
 // ---- the checks. They state the manual's promises, and do not ask the table
 
 // checkVerdict judges the decision to cut a host's power. The caller has locked the site.
-func (s *site) checkVerdict(h *siteHost, records []cib.Stored) {
+func (s *site) checkVerdict(h *siteHost, earlier silence.Outcome, records []cib.Stored) {
 	isThisFailure := h.wasCutOffWithin(5*time.Minute) && h.cutAt.After(s.startedAt)
 	if !h.hasOnlyBeenCutOff() || !isThisFailure || mustStayOff(h, records) {
 		return
 	}
-	silent := slices.DeleteFunc(s.expectedToAnswer(records), func(other *siteHost) bool { return !other.isSilent() })
+	silent := slices.DeleteFunc(s.expectedToAnswer(records), func(other *siteHost) bool {
+		return !other.isSilent() || other != h && (s.sendsHeartbeats(other) || !other.heardAt.IsZero())
+	})
 	switch {
 	case !h.cut.cluster:
 		s.violateLocked("the cluster powers %s off, which is back", h.name)
@@ -376,7 +382,7 @@ func (s *site) checkVerdict(h *siteHost, records []cib.Stored) {
 		s.violateLocked("the cluster powers %s off, which was cut off less than a minute ago", h.name)
 	case len(silent) >= 3 && !h.member:
 		s.violateLocked("the cluster powers %s off, which is one of many silent hosts", h.name)
-	case h.isSpared() && h.requestedAt.Before(h.cutAt):
+	case h.isSpared() && earlier == silence.SparedSilent && h.requestedAt.Before(h.cutAt):
 		s.violateLocked("the cluster powers %s off, which it has spared before", h.name)
 	}
 }
@@ -391,6 +397,10 @@ func (p *siteProcess) checkRequest(node string) {
 		case !h.cut.cluster, !h.hasOnlyBeenCutOff(), r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
 		case time.Since(h.cutAt) < timing.GoneTime-fenceRace:
 			s.violateLocked("%s has %s fenced before it is gone for ten minutes", p.node, node)
+		case time.Since(h.bmcSilentAt) < portDelay && !s.devicesCannotReport:
+			s.violateLocked("%s has %s fenced, whose BMC is silent or has just returned", p.node, node)
+		case h.isLate():
+			s.violateLocked("%s has %s fenced, which the cluster has never reached", p.node, node)
 		case s.cloud.Host(node).Up:
 			s.violateLocked("%s has %s fenced, which sends heartbeats", p.node, node)
 		case h.isSpared() && sinceReturn > fenceRace && sinceReturn < stragglerTime-time.Second:
@@ -404,13 +414,14 @@ func (s *site) noteCut(name string, cause record.Cause) {
 	s.locked(func() {
 		h := s.compute(name)
 		isOutByIntent := h.parked != cluster.NotParked || h.away || s.has(stoppedConnection, name) || !h.leftAt.IsZero()
-		if h.isSpared() && !isOutByIntent && (cause == record.HadLeft || cause == record.WasLate) {
+		if h.isSpared() && !isOutByIntent && !h.isLate() && (cause == record.HadLeft || cause == record.WasLate) {
 			s.violateLocked("%s was spared, and counts as shut down", name)
 		}
-		if h.cutAt.After(h.connectedAt) {
+		if h.cutAt.After(h.connectedAt) && !h.isLate() {
 			s.noteFailure(name)
 		}
 		h.sparedAt, h.retryAt, h.verdict.Outcome = time.Time{}, time.Time{}, silence.Cut
+		h.heardAt = time.Time{}
 	})
 }
 
@@ -448,6 +459,10 @@ func (s *site) checkSilentHosts() {
 				s.violateLocked("%s is spared, and status has it as shut down", h.name)
 			case pages(status.Unknown) && s.hasOnlyHadABlip(h):
 				s.violateLocked("%s pages, although it was back within its wait", h.name)
+			case pages(status.Silent) && s.hasLongBeenHeard(h):
+				s.violateLocked("%s pages as silent, although Nova hears from it", h.name)
+			case s.isInFirstBoot(h) && (pages(status.Silent) || pages(status.Lost)):
+				s.violateLocked("%s pages during a normal boot", h.name)
 			case s.isPageDue(h) && !pages(status.Silent) && !pages(status.FencingFailed):
 				s.violateLocked("%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
 			case pages(status.Silent) && h.power && time.Since(h.kernelAt) > time.Minute && !h.wasCutOffWithin(time.Minute):
@@ -468,6 +483,9 @@ func (s *site) hasOnlyHadABlip(h *siteHost) bool {
 // has locked the site.
 func (s *site) isPageDue(h *siteHost) bool {
 	if !h.isSpared() || !h.isSilent() || s.has(disarming, h.name) {
+		return false
+	}
+	if h.isLate() || h.cut.refuses || s.mayCountAsHeard(h) { // checkListed requires the page if their guests are down
 		return false
 	}
 	// Pacemaker may have noticed the loss late, for example in maintenance mode.
@@ -501,7 +519,8 @@ func (s *site) checkNoHostHangs() {
 func runDay(t *testing.T, failure, weaken func(*site)) (violations string) {
 	synctest.Test(t, func(t *testing.T) {
 		const large = 90
-		s := newSite(t, large, sparingSite, false)
+		s := newSite(t, large, sparingSite, *seed != 0)
+		s.devicesCannotReport = false
 		s.gated, s.packaged, s.noUptime, s.computes[0].member = false, false, false, false
 		weaken(s)
 		s.boots.Go(s.runCluster)
@@ -513,9 +532,7 @@ func runDay(t *testing.T, failure, weaken func(*site)) (violations string) {
 		s.checkNoHostHangs()
 		s.ended.Store(true)
 		s.locked(func() { violations = strings.Join(s.siteViolations, "\n") })
-		s.kill("ctl1")
-		s.boots.Wait()
-		time.Sleep(2 * apiTime)
+		s.end()
 	})
 	return violations
 }
@@ -535,7 +552,6 @@ func cutFor(cut lines, seconds ...time.Duration) func(*site) {
 }
 
 func TestNetworkFailuresFindTheViolation(t *testing.T) {
-	misled := func(change func(*silence.Evidence)) func(*site) { return func(s *site) { s.mislead = change } }
 	both := lines{cluster: true, heartbeats: true}
 	link, rack := cutFor(both, 45), cutFor(both, 150, 150, 300)
 	hangs := func(s *site) { hang(3)(s, "panic", s.computes[0]); time.Sleep(timing.GoneTime + namingTime) }
@@ -547,38 +563,42 @@ func TestNetworkFailuresFindTheViolation(t *testing.T) {
 		time.Sleep(time.Minute)
 		s.checkNoOperatorIsMissed()
 	}
-	hidesBoots := func(s *site) {
-		s.configure = func(_ *siteProcess, o *supervisor.Options) {
-			o.Nova = neverRebooted{o.Nova}
-		}
-	}
 	for _, c := range []struct {
 		name            string
 		failure, weaken func(*site)
 		want            string
 	}{
 		{"the wait", link, misled(func(e *silence.Evidence) { e.TimedOut = true }), "less than a minute ago"},
-		{"the probe", link, misled(func(e *silence.Evidence) { e.Probe = cluster.Unreachable }), "which is back"},
+		{"the probe", link, misled(func(e *silence.Evidence) { e.Probe, e.Heartbeat = cluster.Unreachable, silence.Unproven }), "which is back"},
 		{"the count", rack, misled(func(e *silence.Evidence) { e.Silent = min(e.Silent, 1) }), "one of many"},
-		{"the memory of a sparing", rack, misled(func(e *silence.Evidence) { e.SparedBefore = false }), "spared before"},
+		{"the memory of a sparing", rack, misled(func(e *silence.Evidence) { e.Earlier = silence.Verdict{} }), "spared before"},
 		{"no record of a sparing", rack, func(s *site) { s.hookRuns = true }, "which is spared"},
 		{"the marks of a failure", rack, func(s *site) { s.noFencedMark, s.noDrops = true, true }, "or is spared"},
 		{"the page", rack, func(s *site) { s.noFollowing = true }, "without its page"},
-		{"its end", rack, func(s *site) { s.noEnd = true }, "still pages"},
+		{"its end", rack, func(s *site) { s.noEnd, s.novaDownUntil = true, time.Now().Add(time.Hour) }, "still pages"},
 		{"a sparing is no veto", hangs, func(s *site) { s.noFollowing = true }, "still hangs"},
 		{"the wait for stragglers", cutFor(both, 570, 570, 680), func(s *site) { s.noReturns = true }, "have just returned"},
 		{"the uptime", reboots, hidesBoots, "which has booted"},
 	} {
-		t.Run(c.name, func(t *testing.T) {
-			if got := runDay(t, c.failure, c.weaken); !strings.Contains(got, c.want) {
-				t.Errorf("without the guard, the violations are: %s", got)
-			}
-			if got := runDay(t, c.failure, func(*site) {}); got != "" {
-				t.Errorf("with the guard: %s", got)
-			}
-		})
+		t.Run(c.name, func(t *testing.T) { expectGuardMatters(t, c.failure, c.weaken, c.want) })
 	}
 }
+
+// expectGuardMatters requires a violation on a day on which a guard is off, and none on the same day with the guard.
+func expectGuardMatters(t *testing.T, failure, weaken func(*site), want string) {
+	if got := runDay(t, failure, weaken); !strings.Contains(got, want) {
+		t.Errorf("without the guard, the violations are: %s", got)
+	}
+	if got := runDay(t, failure, func(*site) {}); got != "" {
+		t.Errorf("with the guard: %s", got)
+	}
+}
+
+func hidesBoots(s *site) {
+	s.configure = func(_ *siteProcess, o *supervisor.Options) { o.Nova = neverRebooted{o.Nova} }
+}
+
+func misled(change func(*silence.Evidence)) func(*site) { return func(s *site) { s.mislead = change } }
 
 // The poll that notices the loss is the first since the hosts' guests were last inspected.
 func TestABlipAfterAQuietTimeIsNoPage(t *testing.T) {

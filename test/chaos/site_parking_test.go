@@ -254,13 +254,7 @@ func (p *siteProcess) SetAway(_ context.Context, node string, away bool) error {
 
 func (p *siteProcess) PowerStatus(_ context.Context, node string) (status cluster.PowerStatus, err error) {
 	err = p.inCluster("power status "+node, func(s *site) {
-		switch {
-		case s.noPowerStatus:
-			status = cluster.ReportedOff
-		case s.chance("no status") < 0.1, s.compute(node).cut.bmc:
-		case s.compute(node).power:
-			status = cluster.ReportedOn
-		default:
+		if status = s.powerOf(s.compute(node)); s.noPowerStatus {
 			status = cluster.ReportedOff
 		}
 	})

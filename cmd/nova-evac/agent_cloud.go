@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// agentCloud is how fence_nova_patience reads Nova's heartbeats. It logs in as the commands do, with the parameters of
+// the supervisors' resource, so the device needs no credentials of its own.
+type agentCloud struct {
+	client    *nova.Client
+	domain    string
+	hasWarned bool
+}
+
+// list implements silence.Cloud. It warns of the first error.
+func (a *agentCloud) list(ctx context.Context, c cibconfig.Config) hostname.Directory {
+	services, err := a.services(ctx, c)
+	if err == nil {
+		return hostname.NewDirectory(services, a.domain, history.ClockOf(a.client.Skew()))
+	}
+	if !a.hasWarned && ctx.Err() != context.Canceled {
+		a.hasWarned = true
+		fmt.Fprintf(sanitizer{os.Stderr}, "WARNING: read the heartbeats in Nova: %v\n", err)
+	}
+	return hostname.Directory{}
+}
+
+func (a *agentCloud) services(ctx context.Context, c cibconfig.Config) ([]nova.Service, error) {
+	if a.client == nil {
+		resource := func() config.Resource { return config.FromResource(c, config.SecretsDir) }
+		cfg, err := loadFrom(config.Sources{Resource: resource}, io.Discard)
+		if err != nil {
+			return nil, err
+		}
+		cfg.Nova.UserAgent, a.domain = userAgent("fence"), cfg.Supervisor.Domain
+		if a.client, err = nova.Connect(cfg.Nova); err != nil {
+			return nil, err
+		}
+	}
+	return a.client.Services(ctx)
+}
