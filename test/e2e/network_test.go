@@ -104,8 +104,9 @@ func TestSilentHostsThatAreDead(t *testing.T) {
 			c.Errorf("the report lacks the wait:\n%s", report)
 		}
 	})
-	c.run("a frozen pacemaker_remote", func(c networkLab) {
+	c.run("only the kernel answers", func(c networkLab) {
 		c.must(c.Kill(c.Context(), host, "freeze"))
+		c.setHeartbeats("kill", []string{host})
 		c.awaitRecovery(2*time.Minute, host)
 		c.requireUnharmed(host)
 	})

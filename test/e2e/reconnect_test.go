@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // TestControllerDiesMidMonitor has five controllers die, one after another, while a compute host has got half
@@ -60,6 +61,7 @@ func TestHostHangsWithItsController(t *testing.T) {
 	c.must(c.KillMidMonitor(c.Context(), controller, host))
 	died := time.Now()
 	c.must(c.Kill(c.Context(), host, "freeze"))
+	c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{Compute: "kill"}))
 	c.must(lab.Wait(c.Context(), 30*time.Second, "the pause", func(context.Context) error { return c.checkPaused(host, true) }))
 	c.awaitPowerCut(host)
 	c.awaitEvacuated(host)

@@ -5,7 +5,7 @@
 #   power  power cut: cable first, then the same, then the addresses are gone
 #   unplug / replug  the cable only: the node runs on, isolated
 #   freeze / thaw    SIGSTOP / SIGCONT every process of the node
-#   hang   unplug and freeze: it is silent with its power on, as after a kernel panic
+#   hang   unplug and freeze: it is silent with its power on, as after a kernel panic. novasim ends its heartbeats
 #   panic  a real kernel panic, only of an emulated machine
 . "$(dirname "$0")/cluster/lib.sh"
 n=${1:?usage: kill-node.sh NODE [mode]}
@@ -29,7 +29,8 @@ panic)  is_emulated "$n" || die "$n has no kernel of its own: kernel/emulate.sh"
         wait_for 60 panics_exceed "$before" || die "the kernel of $n has not panicked"
         cloud_power off "$n";;
 freeze) pids=$(all) || exit 1; for p in $pids; do kill -STOP "$p" 2>/dev/null; done; true;;
-hang)   link_set "$n" down && exec "$0" "$n" freeze;;
+hang)   if [[ $n = compute-* && $(cloud) = novasim ]]; then novasim_host "$n" '{"compute":"kill"}' || exit; fi
+        link_set "$n" down && exec "$0" "$n" freeze;;
 thaw)   pids=$(all) || exit 1; for p in $pids; do kill -CONT "$p" 2>/dev/null; done; true;;
 *) die "unknown mode $2";;
 esac

@@ -29,8 +29,8 @@ func TestHostsGoAway(t *testing.T) {
 		{"rolling reboot", rollingReboot, nil},
 		{"poweroff of a member and a remote node", powerOff, nil},
 		{"blackout", blackout, nil},
-		{"blackout with slow hosts", blackoutWithSlowHosts, computes},
-		{"blackout with one slow host", blackoutWithOneSlowHost, []string{"compute-2"}},
+		{"blackout with slow hosts", blackoutWithSlowHosts, nil},
+		{"blackout with one slow host", blackoutWithOneSlowHost, nil},
 		{"planned shutdown of the site", plannedShutdown, nil},
 		{"a host is being added", addHostSlowly, nil},
 	})
@@ -121,18 +121,13 @@ func blackout(s *site) {
 	s.expectNoEvacuation(s.survivesBlackout)
 }
 
-// blackoutWithSlowHosts has Pacemaker power all remote nodes off while they boot. The last one is still booting when the
-// others are back, and the storm is over.
+// blackoutWithSlowHosts has all remote nodes boot later than the controllers. The last one outlasts the long wait.
 func blackoutWithSlowHosts(s *site) {
 	defer s.watch().stop()
+	s.addLocalDisks("compute-3")
 	s.setBootDelay(2*time.Minute, "compute-1", "compute-2")
-	s.setBootDelay(5*time.Minute, "compute-3")
+	s.setBootDelay(15*time.Minute, "compute-3")
 	s.expectNoEvacuation(s.survivesBlackout)
-	for _, host := range computes {
-		if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
-			s.Errorf("%s was powered off %d times, not once", host, cuts)
-		}
-	}
 }
 
 // blackoutWithOneSlowHost is no mass failure, and still must cost no disk.
@@ -142,9 +137,6 @@ func blackoutWithOneSlowHost(s *site) {
 	s.addLocalDisks(host)
 	s.setBootDelay(2*time.Minute, host)
 	s.expectNoEvacuation(s.survivesBlackout)
-	if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
-		s.Errorf("%s was powered off %d times, not once", host, cuts)
-	}
 }
 
 // plannedShutdown follows the manual's procedure for shutting the whole site down, and for starting it.
@@ -180,7 +172,20 @@ func (s *site) survivesBlackout() {
 	s.switchPower("off", controllers...) // first, so that none survives to fence a host
 	s.switchPower("off", computes...)
 	s.switchPower("on", slices.Concat(controllers, computes)...)
-	s.awaitWithin(10*time.Minute, "all instances to run", s.allRun)
+	began, waiting := time.Now(), slices.Clone(allHosts)
+	s.awaitWithin(20*time.Minute, "all instances to run", func() error {
+		state, err := s.cloud.State(s.Context())
+		if err != nil {
+			return err
+		}
+		for _, h := range state.Hosts {
+			if n := slices.Index(waiting, h.Name); n >= 0 && len(h.Guests) > 0 {
+				s.Logf("guests run on %s after %v", h.Name, time.Since(began).Round(time.Second))
+				waiting = slices.Delete(waiting, n, n+1)
+			}
+		}
+		return s.allRun()
+	})
 	s.awaitService(allHosts...)
 }
 

@@ -9,7 +9,17 @@ import (
 // CutOff drops all traffic of the nodes, except that with the BMCs. Only with real guests does that include nova-compute's.
 func (l *Lab) CutOff(ctx context.Context, nodes ...string) error { return l.network(ctx, "cut", nodes) }
 
-// Reconnect ends what CutOff has begun. It fails for a node that is powered off.
+// Reject has a firewall on the nodes reject the port of pacemaker_remote.
+func (l *Lab) Reject(ctx context.Context, nodes ...string) error {
+	return l.network(ctx, "reject", nodes)
+}
+
+// LoseBMCs drops the answers of all BMCs to the nodes.
+func (l *Lab) LoseBMCs(ctx context.Context, nodes ...string) error {
+	return l.network(ctx, "lose-bmcs", nodes)
+}
+
+// Reconnect ends what CutOff, Reject or LoseBMCs has begun. It fails for a node that is powered off.
 func (l *Lab) Reconnect(ctx context.Context, nodes ...string) error {
 	return l.network(ctx, "mend", nodes)
 }
