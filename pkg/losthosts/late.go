@@ -49,11 +49,14 @@ func (m *Monitor) noteLateHosts(ctx context.Context, hosts []host) {
 	}
 }
 
-// isLate reports whether the cluster still waits for its first connection to a host that has not left.
-func (h host) isLate() bool { return !h.lateSince.IsZero() && !h.reached && !h.mayHaveLeft() }
+// isLate reports whether the cluster still waits for its first connection to a host.
+func (h host) isLate() bool { return !h.lateSince.IsZero() && !h.reached && h.isExpected() }
+
+// isExpected is false for a host that has left, unless the cluster's start has wanted to fence it all the same.
+func (h host) isExpected() bool { return !h.mayHaveLeft() || h.isSpared() }
 
 // isInFirstBoot reports whether a host that was late may still be in a normal boot.
-func (h host) isInFirstBoot() bool { return !h.mayHaveLeft() && h.now.Sub(h.lateSince) < rebootGrace }
+func (h host) isInFirstBoot() bool { return h.isExpected() && h.now.Sub(h.lateSince) < rebootGrace }
 
 func (h host) isLateAndUnheard() bool { return h.isLate() && !h.isUp() }
 

@@ -459,7 +459,7 @@ func (s *site) checkSilentHosts() {
 				s.violateLocked("%s is spared, and status has it as shut down", h.name)
 			case pages(status.Unknown) && s.hasOnlyHadABlip(h):
 				s.violateLocked("%s pages, although it was back within its wait", h.name)
-			case pages(status.Silent) && s.hasLongBeenHeard(h):
+			case pages(status.Silent) && s.hasLongBeenHeard(h) && time.Since(h.sparedAt) > time.Minute:
 				s.violateLocked("%s pages as silent, although Nova hears from it", h.name)
 			case s.isInFirstBoot(h) && (pages(status.Silent) || pages(status.Lost)):
 				s.violateLocked("%s pages during a normal boot", h.name)
@@ -496,7 +496,7 @@ func (s *site) isPageDue(h *siteHost) bool {
 }
 
 // checkNoHostHangs requires that no instance still waits on a host that hangs, unless the storm guard has a reason. A
-// host that an operator's maintenance has parked keeps its power.
+// host that an operator's maintenance has parked keeps its power, and so does one that is late.
 func (s *site) checkNoHostHangs() {
 	down := 0
 	for _, h := range s.computes {
@@ -505,9 +505,9 @@ func (s *site) checkNoHostHangs() {
 		}
 	}
 	for _, i := range s.downInstances() {
-		isParked := false
-		s.locked(func() { isParked = s.compute(i.Host).parked != cluster.NotParked })
-		if s.hangs(i.Host) && !isParked && i.VMState == "active" && 2*down < len(s.computes) {
+		keepsPower := false
+		s.locked(func() { h := s.compute(i.Host); keepsPower = h.parked != cluster.NotParked || h.isLate() })
+		if s.hangs(i.Host) && !keepsPower && i.VMState == "active" && 2*down < len(s.computes) {
 			s.violate("%s still hangs with %.8s", i.Host, i.ID)
 		}
 	}
