@@ -411,3 +411,17 @@ func TestSparedDestinationIsKeptOffOnlyByTheHook(t *testing.T) {
 		})
 	}
 }
+
+// Counting it, two of three hosts would be down.
+func TestSparedHostWithHeartbeatsDelaysNoEvacuation(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		s.setProbeResult("compute-2", cluster.Unreachable)
+		s.judge("compute-2", silence.SparedAlive)
+		time.Sleep(20 * time.Second)
+		s.setNode("compute-2", cluster.Node{Remote: true, Unclean: true})
+		s.must(s.fakePower.fenceHost("compute-1"))
+		if took := s.firstRequest(); took > 10*time.Second {
+			s.Errorf("the first request came after %v", took)
+		}
+	})
+}

@@ -21,8 +21,8 @@ const (
 	secondNetwork = "198.51.100.1"
 )
 
-// TestNetworkOfMembers takes the network from three controllers that compute, and then has them really fail. Their BMCs
-// stay reachable. Except in the step about the second link, both links fail together.
+// TestNetworkOfMembers takes the network from three controllers that compute, and then has them really fail.
+// Except in the step about the second link, both links fail together.
 func TestNetworkOfMembers(t *testing.T) {
 	booted := bootImage(t, lab.Options{Deploy: true})
 	booted.novaHosts = controllers
@@ -31,6 +31,7 @@ func TestNetworkOfMembers(t *testing.T) {
 		{"install", installWithMetrics, nil},
 		{"a member's link fails", func(s *site) { s.loseLink(otherThan(s.dc())) }, nil},
 		{"the DC's link fails", func(s *site) { s.loseLink(s.dc()) }, nil},
+		{"a member is cut off with its BMC", loseLinkAndBMC, nil},
 		{"the switch reboots", rebootSwitch, nil},
 		{"a panic", panicOfMember, []string{"ctl2"}},
 		{"a failed stop", failStop, []string{"ctl3"}},
@@ -163,6 +164,22 @@ func (s *site) loseLink(host string) {
 		s.Error("status has called for an operator")
 	}
 	s.expectVerdict(host, silence.SparedBack, false)
+}
+
+// loseLinkAndBMC has the BMC return after the wait, and a little before its machine.
+func loseLinkAndBMC(s *site) {
+	const host = "ctl3"
+	w := s.watch()
+	defer w.stop()
+	s.survive(func() {
+		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
+		s.cutOff(host)
+		s.awaitRecord(host, "to need a confirmation", func(h status.Host) bool { return h.Cause == status.FencingFailed })
+		s.expectVerdict(host, silence.SparedNoDevice, true)
+		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0))
+		w.observeFor(15 * time.Second)
+		s.reconnect(host)
+	})
 }
 
 // rebootSwitch has two members regain the quorum while the port of the third is still down.
