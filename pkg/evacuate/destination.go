@@ -1,7 +1,6 @@
 package evacuate
 
 import (
-	"hash/crc32"
 	"slices"
 	"time"
 
@@ -83,9 +82,9 @@ func (r *router) destination(i Verdict, inst history.Instance, candidates []stri
 	return ""
 }
 
-// maxRejections is how many hosts in a row may reject an instance before a host is repeated. Nova does not show which
+// MaxRejections is how many hosts in a row may reject an instance before a host is repeated. Nova does not show which
 // hosts can take an instance, and asking each of a large cloud would keep one that few can take down for many minutes.
-const maxRejections = 16
+const MaxRejections = 16
 
 // alternatives returns the candidates that may be named for an instance after a failed rebuild: those that have not
 // rejected it since. If many have, only the hosts remain that have accepted it before.
@@ -93,7 +92,7 @@ func (r *router) alternatives(inst history.Instance, candidates []string) []stri
 	a, accepted := r.s.Attempts[inst.Server.ID], inst.FailedRebuilds()
 	return slices.DeleteFunc(slices.Clone(candidates), func(host string) bool {
 		return slices.Contains(a.Named, host) || slices.Contains(a.RejectedHosts, host) ||
-			len(a.Named) >= maxRejections && !accepted[host]
+			len(a.Named) >= MaxRejections && !accepted[host]
 	})
 }
 
@@ -111,39 +110,16 @@ func (r *router) previousHosts(inst history.Instance, candidates []string) []str
 	return r.s.untried(inst, candidates)
 }
 
-// failureWeight is the weight of a failed request, relative to an arrival, when instances are spread over hosts. A host
-// on which a request failed may be full.
-const failureWeight = 4
-
-// best returns the host to try next for an instance, or "" if there are no hosts. Every host is tried once before any
-// is retried, and those that the scheduler is expected to refuse come last. Those in the dead host's zone come first,
-// because they most likely reach its volumes and networks. Then the instance's server group decides, and the free room,
-// as they would in the scheduler. The hash keeps the evacuations of small hosts from all filling the same destinations.
+// best returns the host to try next for an instance, or "" if there are no hosts.
 func (r *router) best(inst history.Instance, hosts []string) string {
-	if len(hosts) == 0 {
-		return ""
-	}
 	tries := r.s.tries(inst, time.Time{})
-	ranks := map[string][]int{}
+	var candidates []Candidate
 	for _, host := range hosts {
 		service, _ := r.s.History.ServiceOf(host)
-		var fit Fit
-		failed := 0
-		if r.outlook != nil { // a host on which all rebuilds fail stays the emptiest
-			fit, failed = r.outlook.Fit(inst.Server.ID, host), r.failed[host]
-		}
-		ranks[host] = []int{tries[host], lastIf(fit.Refused), lastIf(service.Zone != r.s.History.Service.Zone),
-			fit.Crowding, failed, -int(fit.Free * 100), r.sent[host] + failureWeight*r.failed[host],
-			int(crc32.ChecksumIEEE([]byte(inst.Server.ID+host)) >> 1)}
+		candidates = append(candidates, Candidate{Host: host, IsInOtherZone: service.Zone != r.s.History.Service.Zone,
+			Tries: tries[host], Sent: r.sent[host], Failed: r.failed[host]})
 	}
-	return slices.MinFunc(hosts, func(a, b string) int { return slices.Compare(ranks[a], ranks[b]) })
-}
-
-func lastIf(condition bool) int {
-	if condition {
-		return 1
-	}
-	return 0
+	return BestHost(inst.Server.ID, candidates, r.outlook)
 }
 
 // needsPeer reports whether an instance has a shared disk, and Nova has a host that does not share it. A host counts in
@@ -153,8 +129,8 @@ func (s Situation) needsPeer(server nova.Server) bool {
 	return shared && !s.AllShareDisks
 }
 
-// allShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.
-func allShareDisks(facts rules.HostFacts, services []nova.Service) bool {
+// AllShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.
+func AllShareDisks(facts rules.HostFacts, services []nova.Service) bool {
 	peers := facts.Peers()
 	return !slices.ContainsFunc(services, func(s nova.Service) bool { return !peers[s.Host] })
 }

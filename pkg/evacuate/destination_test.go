@@ -132,7 +132,7 @@ func TestRetriesInALargeCloud(t *testing.T) {
 	}
 	t.Run("the only host is soon repeated", func(t *testing.T) {
 		results := map[string]string{"a1": "libvirtError"}
-		tried, _ := retries(t, hosts, func(host string) string { return cmp.Or(results[host], rejects) }, maxRejections+2)
+		tried, _ := retries(t, hosts, func(host string) string { return cmp.Or(results[host], rejects) }, MaxRejections+2)
 		if tried[len(tried)-1] != "a1" {
 			t.Errorf("tried %v", tried)
 		}

@@ -65,7 +65,7 @@ func (e *Engine) fetchHostFacts(ctx context.Context, services []nova.Service, se
 // addHostFacts adds the facts about the host and its instances to the situation of a snapshot.
 func (e *Engine) addHostFacts(snapshot history.Snapshot, s *Situation) {
 	s.Facts, s.Unhealthy, s.Gap = e.cloud.Of(s.History.Service), e.unhealthy, snapshot.Gap
-	s.AllShareDisks = allShareDisks(s.Facts, snapshot.Services)
+	s.AllShareDisks = AllShareDisks(s.Facts, snapshot.Services)
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type
 	}
