@@ -32,10 +32,10 @@ func maintenanceCommand() *cli.Command {
 			"Shut a full member\nof the cluster down cleanly.\n\n" +
 			"With --migrate, it says what will move, disables the hosts, and live-migrates their running instances. " +
 			"The\nhosts stay protected until all are empty. If a guest remains, it names the cause, and no maintenance " +
-			"begins.\nRepeat the command to continue.\n\n" +
+			"begins.\nIt stops when its migrations do harm. Repeat the command to continue.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
 			"connected to each host whose pacemaker_remote runs.",
-		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records"), []cli.Flag{
+		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records", "state_dir"), []cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"},
 			&cli.BoolFlag{Name: "end", Usage: "end the maintenance, or the drain", DisableDefaultText: true},
 			&cli.BoolFlag{Name: "migrate", Usage: "first empty the hosts; the options below need this", DisableDefaultText: true},

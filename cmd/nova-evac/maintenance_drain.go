@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
@@ -17,7 +15,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/rules"
-	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 // This file is 'nova-evac maintenance --migrate'.
@@ -26,8 +23,7 @@ var drainFormats = formats{"table", "json"}
 
 // drainFlags returns the options that need --migrate.
 func drainFlags() []cli.Flag {
-	timeout := durationFlag("migration-timeout", "abort a migration that has run for this `TIME`")
-	timeout.Value = new(durationValue(30 * time.Minute))
+	timeout := durationFlag("migration-timeout", "abort a migration that has run for this `TIME` (default: Nova's own limit)")
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only say what would move", DisableDefaultText: true},
 		&cli.StringSliceFlag{Name: "allow-down", Usage: "instances that may go down with the host if they cannot move: " +
@@ -53,7 +49,7 @@ func checkDrainFlags(c *cli.Context) error {
 		return misuse("maintenance: with --records there is no cluster to park a host in: use --migrate --drain-only")
 	case c.Int("parallel") < 1:
 		return misuse("maintenance: --parallel must be at least 1")
-	case durationOf(c, "migration-timeout") <= 0:
+	case c.IsSet("migration-timeout") && durationOf(c, "migration-timeout") <= 0:
 		return misuse("maintenance: --migration-timeout must be more than 0")
 	}
 	return nil
@@ -104,7 +100,7 @@ func drainHosts(c *cli.Context, m parking.Maintenance, names []string) error {
 	if format == "json" {
 		out = c.App.ErrWriter
 	}
-	view := drainView{out: out, display: newDisplay(out), printed: map[string]string{}}
+	view := &drainView{out: out, display: newDisplay(out), printed: map[string]string{}, now: time.Now}
 	view.print(d.Report().PlanText)
 	err = view.follow(c.Context, d)
 	if err == nil && !onlyDrains(c) {
@@ -124,9 +120,9 @@ func drainHosts(c *cli.Context, m parking.Maintenance, names []string) error {
 
 // beginAfterDrain begins the maintenance of empty hosts. That takes seconds, in which a user may start an instance. The
 // hosts are then protected again.
-func beginAfterDrain(c *cli.Context, m parking.Maintenance, r maintenanceRequest, d *drain.Drain, view drainView) error {
+func beginAfterDrain(c *cli.Context, m parking.Maintenance, r maintenanceRequest, d *drain.Drain, view *drainView) error {
 	inNova, err := m.BeginIf(c.Context, r.window(), r.nodes, d.Confirm)
-	if errors.Is(err, drain.ErrNotEmpty) {
+	if errors.Is(err, drain.ErrNotEmpty) || errors.Is(err, drain.ErrHarm) {
 		view.print(d.Report().ResultText)
 	}
 	if err != nil {
@@ -149,7 +145,7 @@ func (conn connections) drainOptions(c *cli.Context, m parking.Maintenance, name
 		}
 		o.MayGoDown = append(o.MayGoDown, selectors...)
 	}
-	o.Nova = conn.nova
+	o.Nova, o.Records, o.Settings = conn.nova, conn.records.All, conn.cfg.Supervisor
 	services, err := m.ServicesOf(c.Context, names)
 	if err != nil {
 		return o, fmt.Errorf("maintenance: %w", err)
@@ -159,6 +155,7 @@ func (conn connections) drainOptions(c *cli.Context, m parking.Maintenance, name
 	}
 	slices.Sort(o.Hosts)
 	o.Hosts = slices.Compact(o.Hosts)
+	o.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))
 	if conn.cfg.Supervisor.InstanceMonitor {
 		o.Monitors, err = conn.monitors(c.Context, m)
 	}
@@ -183,63 +180,4 @@ func (conn connections) monitors(ctx context.Context, m parking.Maintenance) (ma
 		}
 	}
 	return monitors, nil
-}
-
-// drainView shows a drain: a line for each change and, on a terminal, the migrations in progress below those.
-type drainView struct {
-	out     io.Writer
-	display *display // nil without a terminal
-	// printed has the last line about each instance, by its ID.
-	printed map[string]string
-}
-
-func (v drainView) print(text func(screen.Terminal) string) {
-	t, out := terminalOf(v.out)
-	fmt.Fprint(out, text(t))
-}
-
-func (v drainView) show(r drain.Report) {
-	lines, states := v.out, []drain.State{drain.Moved, drain.Deleted, drain.Blocks, drain.GoesDown}
-	if v.display == nil {
-		states = append(states, drain.Migrating, drain.Busy)
-	} else {
-		t, _ := terminalOf(v.out)
-		v.display.draw(r.ProgressText(t) + screen.Note("Ctrl-C ends the drain; migrations in progress continue", t))
-		lines = v.display
-	}
-	for _, e := range r.In(states...) {
-		if line := e.String(); line != v.printed[e.ID] {
-			v.printed[e.ID] = line
-			fmt.Fprintln(lines, line)
-		}
-	}
-}
-
-// follow runs a drain, and prints its result. Its error says how to go on.
-func (v drainView) follow(ctx context.Context, d *drain.Drain) error {
-	for _, e := range d.Report().Instances { // the plan has said so
-		v.printed[e.ID] = e.String()
-	}
-	err := d.Run(ctx, v.show)
-	if v.display != nil {
-		v.display.draw("")
-	}
-	fmt.Fprintln(v.out)
-	v.print(d.Report().ResultText)
-	const unchanged = "Do not switch a machine off: no maintenance has begun, and the protection is unchanged."
-	switch {
-	case err == nil:
-		return nil
-	case ctx.Err() != nil:
-		err = errInterrupted
-	case errors.Is(err, drain.ErrEnabled):
-		return fmt.Errorf("maintenance: %w, which ends the drain. %s", err, unchanged)
-	case errors.Is(err, drain.ErrHostDown):
-		err = fmt.Errorf("%w. The usual recovery takes over: see 'nova-evac status'", err)
-	}
-	return fmt.Errorf("maintenance: %w.\n%s\nRepeat this command to continue. %s", err, unchanged, endAdvice(d.Hosts))
-}
-
-func endAdvice(hosts []string) string {
-	return "To end the drain: nova-evac maintenance --end " + strings.Join(hosts, " ")
 }

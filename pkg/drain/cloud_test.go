@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -27,6 +30,8 @@ type site struct {
 	*novasim.Cloud
 	api     *api.Server
 	options Options
+	fenced  []cib.Stored
+	windows []record.Disarmed
 	// onRequest is called before the cloud gets a request.
 	onRequest func(*http.Request)
 	last      *Drain
@@ -51,6 +56,7 @@ func simulate(t *testing.T, test func(s *site)) {
 		s.must(err)
 		s.options = Options{Limits: Limits{Parallel: 1, Timeout: 20 * time.Second}, Nova: client, Hosts: []string{"a"},
 			Now: time.Now}
+		s.options.Records = func(context.Context) ([]cib.Stored, []record.Disarmed, error) { return s.fenced, s.windows, nil }
 		test(s)
 	})
 }
@@ -104,7 +110,7 @@ func (s *site) addFault(f api.Fault) error {
 // states returns the state and the cause of each instance, in the order of their names.
 func (s *site) states() string {
 	var all []string
-	for _, e := range s.last.Report().Instances {
+	for _, e := range slices.Concat(s.last.Report().Instances, s.last.Report().VolumeUsers) {
 		all = append(all, strings.TrimSuffix(string(e.State)+":"+string(e.Cause), ":"))
 	}
 	return strings.Join(all, " ")
@@ -156,4 +162,23 @@ func (s *site) actions(id string) (names []string) {
 		names = append(names, a.Name)
 	}
 	return names
+}
+
+// share gives hosts one storage.
+func (s *site) share(hosts ...string) {
+	for _, host := range hosts {
+		s.must(s.ChangeHost(host, novasim.HostChange{Storage: "nfs"}))
+	}
+}
+
+func (s *site) declare(hosts ...string) {
+	s.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts, Metadata: map[string]string{rules.SharedDisks: "true"}})
+}
+
+// routes returns the destination and the status of each migration, oldest first.
+func (s *site) routes() (all []string) {
+	for _, m := range s.Migrations("") {
+		all = append(all, m.Dest+":"+string(m.Status))
+	}
+	return all
 }

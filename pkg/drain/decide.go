@@ -1,11 +1,12 @@
 // Package drain empties compute hosts by live migration, for 'nova-evac maintenance --migrate'.
 //
 // The decision is pure: it gives each instance a State, and selects the migrations to request and to abort. A Drain polls
-// Nova and the instance monitors, and sends those requests. It stores nothing, so another run continues where one has
-// ended.
+// Nova and the instance monitors, sends those requests, and watches the guests that have moved. It stores nothing, so
+// another run continues where one has ended.
 package drain
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -47,15 +48,12 @@ const (
 	Aborted        Cause = "aborted"          // Nova has aborted the migration
 	StuckMigration Cause = "stuck_migration"  // the migration does not end
 	StuckTask      Cause = "stuck_task"       // another task does not end
-	NotTried       Cause = "not_tried"        // other migrations from its host are stuck
+	NotTried       Cause = "not_tried"        // other migrations are stuck, or have done harm
 	ArrivedInError Cause = "arrived_in_error" // the migration has left it in error on its destination
+	GuestDown      Cause = "guest_down"       // its guest is off or paused after the migration
+	NoSharedHost   Cause = "no_shared_host"   // no usable host shares its disk
+	VolumeOnHost   Cause = "volume_on_host"   // a source stores one of its volumes
 )
-
-// mayBeAccepted reports whether an operator's permission to go down covers the cause. In the others, it is unknown
-// where the guest runs, so its start after the boot could be the second one.
-func (c Cause) mayBeAccepted() bool {
-	return !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, ArrivedInError}, c)
-}
 
 const (
 	// maxRequests is how often a request is sent that has no effect. A conflict with a user's request passes.
@@ -65,15 +63,23 @@ const (
 	maxStuck = 2
 	// abortTime is how long the rollback of a migration may take. It calls the destination, which may be dead.
 	abortTime = 2 * timing.RPCResponseTimeout
+	// defaultPatience is how long a task or a migration may show no change, unless the operator has set a timeout.
+	defaultPatience = 30 * time.Minute
+	// leftoverAge is after how long without a change of its instance a task is not worth waiting for.
+	leftoverAge = 6 * time.Hour
 )
 
 // Limits are the operator's limits of a drain.
 type Limits struct {
 	// Parallel is the number of migrations at a time from each host.
 	Parallel int
-	// Timeout is how long a migration may run. Its time in Nova's queue does not count.
+	// Timeout is how long a migration may run. Its time in Nova's queue does not count. Zero leaves the limit to Nova,
+	// whose own grows with the guest.
 	Timeout time.Duration
 }
+
+// patience is how long a task or a migration may show no change.
+func (l Limits) patience() time.Duration { return cmp.Or(l.Timeout, defaultPatience) }
 
 // instance is all that is known of an instance that is or was on a source, or is arriving there.
 type instance struct {
@@ -82,6 +88,11 @@ type instance struct {
 	mayGoDown bool
 	group     string             // its server group
 	obstacle  *forecast.Obstacle // from the forecast
+	size      float64            // from the forecast
+	// hasLocalDisk is true if it has a disk on its host that is not declared as shared.
+	hasLocalDisk bool
+	choice       choice
+	watch
 
 	// wasOnSource is true once Nova has had it on the source. isGone is true if Nova has no such instance.
 	wasOnSource, isGone bool
@@ -100,11 +111,20 @@ type instance struct {
 	// changedAt is when its task or its migration was last seen to advance, and unchanged the time since then.
 	changedAt time.Time
 	unchanged time.Duration
-	limit     time.Duration // Limits.Timeout
+	// statusAt is when its migration was first seen in its status.
+	statusAt time.Time
+	// untouched is the time since Nova has last modified it.
+	untouched time.Duration
+	limits    Limits
 
+	// requests counts the requests for its current migration. named is the host in the last one, if any.
 	requests   int
 	requestErr error
-	failure    string // Nova's message about a failed migration
+	named      string
+	// setbacks are this run's requests that have failed, oldest first.
+	setbacks []setback
+	// mayBeOff is true if the source has not confirmed that its guest has survived a failed copy.
+	mayBeOff bool
 	// aborts counts the requests to abort its migration. abortErr is the result of the last one.
 	aborts   int
 	abortErr error
@@ -128,16 +148,19 @@ var table = []row{
 	{Blocks, StuckMigration, when(instance.isMigrating, instance.isStuck)},
 	{Migrating, "", when(instance.isMigrating)},
 	{Blocks, SecondGuest, when(instance.hasGuestOnAnySource, instance.mayHaveSecondGuest)},
+	{Blocks, SecondGuest, when(instance.hasGoneDown, instance.mayRunElsewhere)},
+	{Blocks, ArrivedInError, when(instance.isElsewhere, instance.isInErrorByMigration)},
+	{Blocks, GuestDown, when(instance.hasGoneDown)},
 	{Blocks, StuckTask, when(instance.isBusy, instance.isStuck)},
 	{Busy, "", when(instance.isBusy)},
-	{Blocks, ArrivedInError, when(instance.isElsewhere, instance.hasMigration, instance.isInError)},
 	{Moved, "", when(instance.isElsewhere)},
-	{Blocks, Failed, when(instance.hasMigration, instance.isInError)},
+	{Blocks, Failed, when(instance.isInErrorByMigration)},
 	{Stays, "", when(instance.isOff)},
 	{Blocks, Paused, when(instance.isPaused)},
 	{Blocks, WrongState, when(instance.isNotActive)},
 	{Blocks, Aborted, when(instance.wasAborted)},
-	{Blocks, Failed, when(instance.hasMigration)},
+	{Blocks, Failed, when(instance.hasFailedForGood)},
+	{Blocks, NoSharedHost, when(instance.hasNoChoice)},
 	{Blocks, Refused, when(instance.wasRefused)},
 	{Waiting, "", when()},
 }
@@ -154,7 +177,7 @@ func (i instance) wasRefused() bool   { return i.requests >= maxRequests }
 // wasAborted allows for a job that has vanished before nova-compute sees how it ended, and then counts as failed
 // (nova/virt/libvirt/migration.py, find_job_type).
 func (i instance) wasAborted() bool {
-	wasAsked := i.aborts > 0 && i.abortErr == nil
+	wasAsked := i.aborts > 0 && i.abortErr == nil || i.lastSetback().WasCancelled
 	return i.migration.Status == nova.StatusCancelled || i.migration.Status == nova.StatusFailed && wasAsked
 }
 
@@ -205,14 +228,15 @@ func (i instance) mayHaveSecondGuest() bool {
 
 func (i instance) isStuck() bool {
 	if i.migration.Copying() {
-		return i.unchanged > i.limit+abortTime
+		return i.unchanged > i.limits.patience()+abortTime
 	}
-	return i.unchanged > max(i.limit, timing.VIFPluggingTimeout)
+	isLeftover := i.Busy() && !i.Migrating() && i.untouched > leftoverAge
+	return isLeftover || i.unchanged > max(i.limits.patience(), timing.VIFPluggingTimeout)
 }
 
 // needsAbort is false in post-copy, where each host has only a part of the guest's memory.
 func (i instance) needsAbort() bool {
-	isOverdue := i.migration.Status == nova.StatusRunning && i.unchanged > i.limit
+	isOverdue := i.migration.Status == nova.StatusRunning && i.limits.Timeout > 0 && i.unchanged > i.limits.Timeout
 	hasAnswer := i.aborts > 0 && (i.abortErr == nil || nova.IsRefusal(i.abortErr))
 	return isOverdue && i.Migrating() && !i.isElsewhere() && !hasAnswer
 }
@@ -237,19 +261,28 @@ func (i instance) judge() verdict {
 }
 
 func (i instance) with(state State, cause Cause) verdict {
-	if state == Blocks && i.mayGoDown && cause.mayBeAccepted() {
+	if state == Blocks && i.mayGoDown && i.mayBeAccepted(cause) {
 		state = GoesDown
 	}
 	return verdict{i, state, cause}
 }
 
-// decision has the state of each instance, and the IDs of those for which a request is due.
-type decision struct {
-	verdicts       []verdict
-	migrate, abort []string
+// mayBeAccepted reports whether an operator's permission to go down covers a cause. It covers no harm that the drain has
+// done. In the other exceptions it is unknown where the guest runs, so its start after the boot could be the second one.
+func (i instance) mayBeAccepted(c Cause) bool {
+	return !i.isInErrorByMigration() && !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, GuestDown}, c)
 }
 
-// decide returns the next step. Earlier instances migrate first.
+// decision has the state of each instance, those to migrate now, and the IDs of those whose migration to abort.
+type decision struct {
+	verdicts []verdict
+	migrate  []instance
+	abort    []string
+	// hasDoneHarm is true if no further migration may begin.
+	hasDoneHarm bool
+}
+
+// decide returns the next step. The largest instances migrate first, and the earlier ones among equals.
 func decide(instances []instance, parallel int) (d decision) {
 	slots, stuck, movingGroups := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, i := range instances {
@@ -267,19 +300,25 @@ func decide(instances []instance, parallel int) (d decision) {
 			stuck[i.source]++
 		}
 	}
+	d.hasDoneHarm = hasDoneHarm(instances)
 	needsRoom := false // an instance that must not go down has yet to get its destination
 	for n, v := range d.verdicts {
-		if v.state == Waiting && stuck[v.source] >= maxStuck {
+		switch {
+		case v.state != Waiting:
+		case d.hasDoneHarm:
+			d.verdicts[n] = verdict{v.instance, Blocks, NotTried}
+		case stuck[v.source] >= maxStuck:
 			d.verdicts[n] = v.with(Blocks, NotTried)
 		}
 		needsRoom = needsRoom || !v.mayGoDown && d.verdicts[n].awaitsScheduler()
 	}
-	for _, v := range d.verdicts {
+	largestFirst := func(a, b verdict) int { return cmp.Compare(b.size, a.size) }
+	for _, v := range slices.SortedStableFunc(slices.Values(d.verdicts), largestFirst) {
 		// The scheduler's filters do not see a member of the group that is on its way.
 		awaitsGroup := v.group != "" && movingGroups[v.group]
 		yieldsRoom := v.mayGoDown && needsRoom
 		if v.state == Waiting && slots[v.source] < parallel && !awaitsGroup && !yieldsRoom {
-			d.migrate = append(d.migrate, v.ID)
+			d.migrate = append(d.migrate, v.instance)
 			slots[v.source]++
 			movingGroups[v.group] = true
 		}
@@ -295,16 +334,18 @@ func (d decision) isFinal() bool {
 	return !slices.ContainsFunc(d.verdicts, func(v verdict) bool { return !v.state.isFinal() })
 }
 
-// failedHost returns a host whose failure ends the drain, or "". before and now are Nova's services. Any fencing
-// counts, because its evacuation needs the room.
-func failedHost(before map[string]nova.Service, now []nova.Service, sources []string, instances []instance) string {
+// failedHost returns the service of a host whose failure ends the drain. before and now are Nova's services. Any
+// fencing counts, because its evacuation needs the room.
+func failedHost(
+	before map[string]nova.Service, now []nova.Service, sources []string, instances []instance,
+) (failed nova.Service, found bool) {
 	for _, s := range now {
 		isDestination := slices.ContainsFunc(instances, func(i instance) bool { return i.migration.Dest == s.Host })
 		isInvolved := isDestination || slices.Contains(sources, s.Host)
 		wentDown := before[s.Host].Up && !s.Up && !s.Partial
 		if isInvolved && wentDown || s.ForcedDown && !before[s.Host].ForcedDown {
-			return s.Host
+			return s, true
 		}
 	}
-	return ""
+	return failed, false
 }

@@ -11,7 +11,7 @@ import (
 
 func running(changes ...func(*instance)) instance {
 	i := instance{Server: nova.Server{ID: "vm", Host: "a", VMState: "active", PowerState: nova.PowerRunning},
-		source: "a", wasOnSource: true, limit: time.Minute}
+		source: "a", wasOnSource: true, limits: Limits{Timeout: time.Minute}}
 	for _, change := range changes {
 		change(&i)
 	}
@@ -30,6 +30,7 @@ func forLong(i *instance)   { i.unchanged = time.Hour }
 func TestTheTable(t *testing.T) {
 	gone := func(i *instance) { i.isGone = true }
 	inError := func(i *instance) { i.VMState = "error" }
+	putInError := func(i *instance) { i.VMState, i.wasPutInError = "error", true }
 	uploading := func(i *instance) { i.TaskState = "image_uploading" }
 	examples := []instance{
 		running(func(i *instance) { i.Server = nova.Server{Partial: true} }),
@@ -39,16 +40,19 @@ func TestTheTable(t *testing.T) {
 		running(migrating, forLong),
 		running(hasLeft, withRecord(nova.StatusRunning)), // the source still cleans up
 		running(uploading, forLong, func(i *instance) { i.activeOn = []string{"b"} }),
+		running(func(i *instance) { i.wentDown, i.PowerState, i.doubt.ID = true, nova.PowerShutDown, 1 }),
+		running(hasLeft, putInError, withRecord(nova.StatusCompleted)),
+		running(hasLeft, func(i *instance) { i.wentDown = true }),
 		running(uploading, forLong),
 		running(uploading),
-		running(hasLeft, inError, withRecord(nova.StatusCompleted)),
 		running(hasLeft, uploading, withRecord(nova.StatusCompleted)),
-		running(inError, withRecord(nova.StatusError), func(i *instance) { i.PowerState = nova.PowerShutDown }),
+		running(putInError, withRecord(nova.StatusError), func(i *instance) { i.PowerState = nova.PowerShutDown }),
 		running(inError, func(i *instance) { i.PowerState = nova.PowerShutDown }),
 		running(func(i *instance) { i.PowerState = nova.PowerPaused }),
 		running(inError),
 		running(withRecord(nova.StatusCancelled)),
 		running(withRecord(nova.StatusFailed)),
+		running(func(i *instance) { i.choice.mustName = true }),
 		running(func(i *instance) { i.requests = maxRequests }),
 		running(),
 	}
@@ -59,7 +63,7 @@ func TestTheTable(t *testing.T) {
 		if got := slices.IndexFunc(table, i.matches); got != n {
 			t.Errorf("example %d matches row %d", n, got)
 		}
-		if e := i.judge().entry(); e.State == Blocks && (e.Why == "" || e.Choices == "") {
+		if e := i.judge().entry(time.Time{}); e.State == Blocks && (e.Why == "" || e.Choices == "") {
 			t.Errorf("example %d is not explained: %+v", n, e)
 		}
 		if isRequested := len(decide([]instance{i}, 1).migrate) > 0; isRequested != (n == len(table)-1) {
@@ -79,7 +83,39 @@ func TestOnlyARunningMigrationIsAborted(t *testing.T) {
 func TestMembersOfAGroupMigrateInTurn(t *testing.T) {
 	member := func(id, group string) instance { return running(func(i *instance) { i.ID, i.group = id, group }) }
 	got := decide([]instance{member("1", "g"), member("2", "g"), member("3", ""), member("4", "")}, 4).migrate
-	if !slices.Equal(got, []string{"1", "3", "4"}) {
+	if !slices.EqualFunc(got, []string{"1", "3", "4"}, hasID) {
 		t.Errorf("got %v", got)
+	}
+}
+
+func hasID(i instance, id string) bool { return i.ID == id }
+
+func TestTheLargestInstanceMigratesFirst(t *testing.T) {
+	sized := func(id string, size float64) instance { return running(func(i *instance) { i.ID, i.size = id, size }) }
+	got := decide([]instance{sized("app1", 0.1), sized("app2", 0.1), sized("db", 0.4)}, 2).migrate
+	if !slices.EqualFunc(got, []string{"db", "app1"}, hasID) {
+		t.Errorf("got %v", got)
+	}
+}
+
+func TestOnlyACopyThatWasRolledBackIsRepeated(t *testing.T) {
+	for name, c := range map[string]struct {
+		status       nova.Status
+		wasCancelled bool
+		aborts       int
+		want         State
+	}{
+		"rolled back":                  {status: nova.StatusFailed, want: Waiting},
+		"without a rollback":           {status: nova.StatusError, want: Blocks},
+		"aborted by Nova":              {status: nova.StatusCancelled, want: Blocks},
+		"aborted by an operator":       {status: nova.StatusFailed, wasCancelled: true, want: Blocks},
+		"an abort has got no response": {status: nova.StatusFailed, aborts: 1, want: Blocks},
+	} {
+		i := running(withRecord(c.status))
+		i.aborts, i.abortErr = c.aborts, nova.ErrUnknownOutcome
+		i.setbacks = []setback{{record: i.migration, MigrationFailure: nova.MigrationFailure{WasCancelled: c.wasCancelled}}}
+		if got := i.judge().state; got != c.want {
+			t.Errorf("%s: %s", name, got)
+		}
 	}
 }

@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
+	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -29,6 +32,10 @@ const (
 var (
 	// ErrNotEmpty means that the Report has instances or hosts that need an operator.
 	ErrNotEmpty = errors.New("the drain is incomplete")
+	// ErrHarm means that migrations have left a guest down, or instances in error.
+	ErrHarm = errors.New("the drain has stopped, because its migrations do harm")
+	// ErrEvacuating means that the drain has not begun, and has changed nothing.
+	ErrEvacuating = errors.New("an evacuation needs the room")
 	// ErrHostDown means that a source or a destination is down, or that any host was fenced.
 	ErrHostDown = errors.New("a host is down")
 	// ErrEnabled means that somebody has enabled a source, as 'nova-evac maintenance --end' does.
@@ -45,17 +52,24 @@ type Options struct {
 	MayGoDown rules.Selectors
 	// Monitors has, by Nova's name, the means to ask each host that has an instance monitor.
 	Monitors map[string]Monitor
-	Now      func() time.Time
+	// Records reads the records of the fenced hosts, and the maintenance windows.
+	Records func(ctx context.Context) ([]cib.Stored, []record.Disarmed, error)
+	// Settings are the supervisors', and Unhealthy are the hosts that their evacuations avoid.
+	Settings  settings.Settings
+	Unhealthy []string
+	Now       func() time.Time
 }
 
 // Monitor asks the instance monitor of one host.
 type Monitor func(ctx context.Context) (instancemonitor.Report, error)
 
-// Drain is one run of the command. It tries the migration of each instance once.
+// Drain is one run of the command.
 type Drain struct {
 	Options
 	// requestedAt is when the last migration was requested, or else when the run began.
 	began, requestedAt time.Time
+	// observedAt is when the last poll began that has succeeded.
+	observedAt time.Time
 	// before has each host's service from when it was last up, or else from the start. services are from the last poll.
 	before   map[string]nova.Service
 	services []nova.Service
@@ -64,53 +78,16 @@ type Drain struct {
 	// monitorErrs has the hosts whose monitors have not listed the domains in the last poll.
 	monitorErrs        map[string]error
 	wereEnabled, notes []string // as in Report
-}
 
-// Plan returns a Drain whose Report says what is expected. It changes nothing.
-func Plan(ctx context.Context, o Options) (*Drain, error) {
-	d := &Drain{Options: o, began: o.Now(), requestedAt: o.Now(),
-		before: map[string]nova.Service{}, known: map[string]*instance{}}
-	if err := d.observe(ctx, true); err != nil {
-		return nil, err
-	}
-	for _, i := range d.instances() {
-		if !d.before[i.source].Up && i.HasGuest() {
-			return nil, fmt.Errorf("%w: no instance can migrate without the nova-compute of %s", ErrHostDown, i.source)
-		}
-	}
-	d.wereEnabled = slices.DeleteFunc(slices.Clone(d.Hosts), func(host string) bool { return !d.before[host].Enabled })
-	d.notes = append(d.notes, d.MayGoDown.Dangling(ctx, d.Nova)...)
-	if len(d.Report().In(Waiting, Migrating, Busy, Blocks)) > 0 {
-		d.predict(ctx)
-	}
-	return d, ctx.Err()
-}
-
-// predict reads the whole cloud, and gives each instance its obstacle.
-func (d *Drain) predict(ctx context.Context) {
-	d.cloud.Services.Value = d.services
-	d.cloud.QueryInventory(ctx, d.Nova, rules.Set{})
-	var first, last []nova.Server
-	factsOf := d.cloud.HostFacts()
-	for _, server := range d.cloud.ListedInstances() { // only this list has the pins
-		switch i := d.known[server.ID]; {
-		case i == nil || i.judge().state.isFinal() || i.isMigrating() || i.isElsewhere():
-		case d.MayGoDown.Select(server, factsOf(i.source)):
-			last = append(last, server)
-		default:
-			first = append(first, server)
-		}
-	}
-	obstacles, knowsRoom := forecast.Drain(&d.cloud, d.Hosts, first, last)
-	for id, o := range obstacles {
-		d.known[id].obstacle = o
-	}
-	if !knowsRoom {
-		d.note("placement does not answer, so it is unknown where the instances fit")
-	}
-	if err := d.cloud.Groups.Err; err != nil {
-		d.note("the server groups are unknown: " + err.Error())
-	}
+	forecast forecast.Drained
+	// isForecastStale is true if a migration was requested since the forecast.
+	isForecastStale bool
+	windows         []record.Disarmed
+	// evacuating are the hosts whose evacuations keep the drain from beginning.
+	evacuating []string
+	// localPools has the source that stores each of Cinder's pools, by the pool's name.
+	localPools  map[string]string
+	volumeUsers []volumeUser
 }
 
 func (d *Drain) note(text string) {
@@ -121,6 +98,9 @@ func (d *Drain) note(text string) {
 
 // Run disables the hosts, and returns nil when they are empty. It calls show after each poll.
 func (d *Drain) Run(ctx context.Context, show func(Report)) error {
+	if len(d.evacuating) > 0 {
+		return fmt.Errorf("%w: that of %s", ErrEvacuating, strings.Join(d.evacuating, ", "))
+	}
 	if err := d.disable(ctx); err != nil {
 		return err
 	}
@@ -144,11 +124,20 @@ func (d *Drain) Run(ctx context.Context, show func(Report)) error {
 		next := decide(d.instances(), d.Parallel)
 		d.send(ctx, next)
 		show(d.Report())
-		if wasFinal && next.isFinal() {
+		if !next.isFinal() {
+			wasFinal = false
+			d.wait(ctx, show)
+			continue
+		}
+		if wasFinal && d.watchLeft() == 0 {
 			return d.result()
 		}
-		wasFinal = next.isFinal()
-		d.wait(ctx, show)
+		if d.isForecastStale { // Nova may have chosen other hosts, and others have taken room too
+			d.queryCloud(ctx)
+			d.predict()
+		}
+		loop.Sleep(ctx, min(max(d.watchLeft(), PollInterval), pollsPerListing*PollInterval))
+		wasFinal = d.watchLeft() == 0
 	}
 	return ctx.Err()
 }
@@ -164,7 +153,18 @@ func (d *Drain) Confirm(ctx context.Context) error {
 	return d.result()
 }
 
+// watchLeft returns for how long the end of a migrated guest could still be unseen.
+func (d *Drain) watchLeft() (left time.Duration) {
+	for _, i := range d.known {
+		left = max(left, i.watchedUntil().Sub(d.Now()))
+	}
+	return left
+}
+
 func (d *Drain) result() error {
+	if hasDoneHarm(d.instances()) {
+		return ErrHarm
+	}
 	if !d.Report().IsEmpty {
 		return ErrNotEmpty
 	}
@@ -192,8 +192,11 @@ func (d *Drain) disable(ctx context.Context) error {
 
 // interruption returns why the drain must not go on, or nil.
 func (d *Drain) interruption() error {
-	if host := failedHost(d.before, d.services, d.Hosts, d.instances()); host != "" {
-		return fmt.Errorf("%w: %s has failed during the drain", ErrHostDown, host)
+	switch s, hasFailed := failedHost(d.before, d.services, d.Hosts, d.instances()); {
+	case hasFailed && s.ForcedDown:
+		return fmt.Errorf("%w: %s was fenced during the drain", ErrHostDown, s.Host)
+	case hasFailed:
+		return fmt.Errorf("%w: the nova-compute of %s sends no heartbeats", ErrHostDown, s.Host)
 	}
 	for _, s := range d.services {
 		if s.Enabled && !s.ForcedDown && slices.Contains(d.Hosts, s.Host) {
@@ -201,43 +204,6 @@ func (d *Drain) interruption() error {
 		}
 	}
 	return nil
-}
-
-// send sends the requests of a decision. The next poll shows their effects.
-func (d *Drain) send(ctx context.Context, next decision) {
-	var requests sync.WaitGroup
-	for _, id := range next.abort {
-		i := d.known[id]
-		if i.aborts == 0 { // after an outage of Nova, the rollback still gets all its time
-			i.changedAt = d.Now().Add(-d.Timeout)
-		}
-		i.aborts++
-		requests.Go(func() { i.abortErr = d.Nova.AbortMigration(ctx, i.migration) })
-	}
-	for _, id := range next.migrate {
-		requests.Go(func() { d.migrate(ctx, d.known[id]) })
-	}
-	requests.Wait()
-	if len(next.migrate) > 0 {
-		d.requestedAt = d.Now()
-	}
-}
-
-// migrate requests a migration, unless the instance has changed since it was listed: Nova would migrate one that its user
-// has just paused.
-func (d *Drain) migrate(ctx context.Context, i *instance) {
-	current, err := d.Nova.Server(ctx, i.ID)
-	if err == nil && !hasSameState(current, i.Server) {
-		return
-	}
-	if err == nil {
-		err = d.Nova.LiveMigrate(ctx, i.ID)
-	}
-	i.requests++
-	i.requestErr = err
-	if err == nil {
-		i.TaskState, i.changedAt = "migrating", d.Now()
-	}
 }
 
 func hasSameState(a, b nova.Server) bool {
@@ -256,8 +222,8 @@ func (d *Drain) wait(ctx context.Context, show func(Report)) {
 		case !i.Migrating(), i.aborts > 0:
 		case !i.migration.Copying(): // its time counts from when it is seen to run
 			polls = min(polls, max(2, int(i.unchanged/PollInterval)))
-		case i.unchanged <= i.limit:
-			polls = min(polls, 1+int((i.limit-i.unchanged)/PollInterval))
+		case d.Timeout > 0 && i.unchanged <= d.Timeout:
+			polls = min(polls, 1+int((d.Timeout-i.unchanged)/PollInterval))
 		}
 	}
 	// The polls keep their pace, however long a listing has taken.

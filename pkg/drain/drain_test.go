@@ -29,7 +29,7 @@ func TestAHostIsEmptied(t *testing.T) {
 		s.after(5*time.Second, func() error { s.is("at a time", s.records(), "[running]"); return nil })
 		began := time.Now()
 		s.drain(nil, "moved moved moved stays")
-		s.is("it loses a poll for each at most", time.Since(began) <= 3*(moveTime+landTime+PollInterval)+PollInterval, true)
+		s.is("it loses a poll for each at most", time.Since(began) <= 3*(moveTime+landTime+PollInterval)+arrivalTime+PollInterval, true)
 		s.is("reason", s.Host("a").DisabledReason, nova.DrainReason)
 		s.is("actions", s.actions(id), "[live-migration]")
 		s.is("breaches", s.Report().Breaches, "[]")
@@ -302,5 +302,52 @@ func TestAGuestThatStartsAfterTheDrainIsNoticed(t *testing.T) {
 		s.must(s.last.Confirm(s.Context()))
 		s.must(s.Start(id, "req-user"))
 		s.is("the confirmation", s.last.Confirm(s.Context()), ErrNotEmpty)
+	})
+}
+
+func TestWithoutATimeoutNothingIsAborted(t *testing.T) {
+	for fault, c := range map[novasim.MigrationFault]struct {
+		err  error
+		want string
+	}{
+		novasim.MigrationStalls: {nil, "moved"},
+		novasim.MigrationHangs:  {ErrNotEmpty, "blocks:stuck_migration"},
+	} {
+		simulate(t, func(s *site) {
+			const speed = 60 // of the drain's clock, which saves thousands of polls
+			began := time.Now()
+			s.options.Timeout, s.options.Now = 0, func() time.Time { return began.Add(speed * time.Since(began)) }
+			id := s.add(batch{MigrationFault: fault})
+			s.after(3*defaultPatience/speed, func() error { return s.SetMigrationFault(id, "") })
+			s.drain(c.err, c.want)
+			s.is("actions", s.actions(id), "[live-migration]")
+		})
+	}
+}
+
+func TestAnOldTaskIsStuckAtOnce(t *testing.T) {
+	for age, want := range map[time.Duration]Cause{5 * time.Hour: "", 7 * time.Hour: StuckTask} {
+		simulate(t, func(s *site) {
+			s.plan()
+			s.last.update("a", nova.Server{ID: "vm", Host: "a", VMState: "active", TaskState: "deleting",
+				Updated: time.Now().Add(-age)})
+			s.is("cause", s.last.Report().Instances[0].Cause, want)
+		})
+	}
+}
+
+func TestAMigrationGetsAFreshToken(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.add(batch{})
+		s.plan()
+		time.Sleep(40 * time.Minute) // of the token's hour
+		logins := 0
+		s.onRequest = func(r *http.Request) {
+			if strings.HasSuffix(r.URL.Path, "/auth/tokens") && len(s.records()) == 0 {
+				logins++
+			}
+		}
+		s.drain(nil, "moved")
+		s.is("logins before the migration", logins, 1)
 	})
 }

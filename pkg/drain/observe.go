@@ -5,17 +5,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"sync"
+	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/forecast"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/prefetch"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
-// instances returns the input of a decision, in the order of the migrations.
+// instances returns the input of a decision, by host and name.
 func (d *Drain) instances() []instance {
 	var all []instance
 	factsOf, groups := d.cloud.HostFacts(), map[string]string{}
@@ -24,10 +25,15 @@ func (d *Drain) instances() []instance {
 			groups[id] = g.ID
 		}
 	}
+	hosts := d.destinations()
 	for _, known := range d.known {
 		i := *known
 		i.mayGoDown, i.group = d.MayGoDown.Select(i.Server, factsOf(i.source)), groups[i.ID]
-		i.unchanged, i.limit = d.Now().Sub(i.changedAt), d.Timeout
+		i.unchanged, i.limits = d.Now().Sub(i.changedAt), d.Limits
+		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
+		i.choice = hosts.choiceFor(i, factsOf(i.source))
+		hasDisk, _ := factsOf(i.source).HasDiskOf(i.Server)
+		i.hasLocalDisk = hasDisk && !i.choice.keepsDisks
 		all = append(all, i)
 	}
 	slices.SortFunc(all, func(a, b instance) int {
@@ -37,9 +43,12 @@ func (d *Drain) instances() []instance {
 }
 
 // observe polls Nova, and then the monitors, so that a guest is seen which starts in between. A thorough poll also finds
-// the instances that are arriving.
+// the instances that are arriving. A poll fails without the aggregates, which declare the disks that must not be copied.
 func (d *Drain) observe(ctx context.Context, isThorough bool) error {
+	began := d.Now()
 	services, stop := prefetch.Start(ctx, d.Nova.Services)
+	defer stop()
+	listAggregates, stop := prefetch.Start(ctx, d.Nova.Aggregates)
 	defer stop()
 	for _, host := range d.Hosts {
 		if err := d.observeHost(ctx, host, isThorough); err != nil {
@@ -60,12 +69,38 @@ func (d *Drain) observe(ctx context.Context, isThorough bool) error {
 		return err
 	}
 	for _, i := range d.known {
-		// The conductor writes its message last, so a thorough poll reads it again.
-		if i.judge().cause == Failed && (i.failure == "" || isThorough) {
-			message, _ := d.Nova.MigrationFailure(ctx, i.ID) // the failure is reported all the same
-			i.failure = cmp.Or(message, i.FaultCause(), i.failure, "only the log of nova-compute has the cause")
+		if err := cmp.Or(d.observeHarm(ctx, i), d.observeFailure(ctx, i, isThorough)); err != nil {
+			return err
 		}
 	}
+	aggregates, err := listAggregates()
+	if err != nil {
+		return fmt.Errorf("it is unknown which hosts share their disks: %w", err)
+	}
+	d.cloud.Aggregates.Value, d.observedAt = aggregates, began
+	if isThorough {
+		return d.observeVolumeUsers(ctx)
+	}
+	return nil
+}
+
+// observeFailure reads why an instance's migration has failed. The conductor writes its message last, so a thorough poll
+// reads it again.
+func (d *Drain) observeFailure(ctx context.Context, i *instance, isThorough bool) error {
+	m, last := i.migration, i.lastSetback().record
+	hasFailed := m.Status == nova.StatusError || m.Status == nova.StatusFailed || i.hasMigration() && i.wasPutInError
+	isKnown := last.ID == m.ID && last.Status == m.Status
+	if !hasFailed || i.isGone || isKnown && !isThorough {
+		return nil
+	}
+	failure, err := d.Nova.MigrationFailure(ctx, m)
+	if err != nil {
+		return err
+	}
+	if last.ID == m.ID {
+		i.setbacks = i.setbacks[:len(i.setbacks)-1]
+	}
+	i.setbacks = append(i.setbacks, setback{i.named, m, failure})
 	return nil
 }
 
@@ -90,7 +125,7 @@ func (d *Drain) observeHost(ctx context.Context, host string, isThorough bool) e
 		return d.Nova.Migrations(ctx, host, d.began.Add(-nova.MaxLiveMigrationAge))
 	})
 	defer stop()
-	othersErr := d.observeUnlisted(ctx, host, listed, allocated)
+	othersErr := d.observeUnlisted(ctx, host, listed, allocated, isThorough)
 	records, recordsErr := listRecords()
 	doubts, doubtsErr := findDoubts()
 	if err := cmp.Or(othersErr, recordsErr, doubtsErr); err != nil {
@@ -103,38 +138,68 @@ func (d *Drain) observeHost(ctx context.Context, host string, isThorough bool) e
 	return nil
 }
 
-// observeUnlisted fetches the instances that have left a host, and those that have an allocation there.
-func (d *Drain) observeUnlisted(ctx context.Context, host string, listed []nova.Server, allocated []string) error {
+// observeUnlisted fetches the instances that have left a host, and those that have an allocation there. Unless the poll
+// is thorough, one list of Nova's changes covers all that have moved earlier.
+func (d *Drain) observeUnlisted(
+	ctx context.Context, host string, listed []nova.Server, allocated []string, isThorough bool,
+) error {
 	ids := slices.DeleteFunc(slices.Clone(allocated), func(id string) bool { return d.known[id] != nil })
+	moved := map[string]bool{}
 	for id, i := range d.known {
-		state := i.judge().state
-		if i.source == host && (state != Moved && state != Deleted || slices.Contains(allocated, id)) {
+		switch state := i.judge().state; {
+		case i.source != host:
+		case state != Moved && state != Deleted, slices.Contains(allocated, id), i.isWatched() && isThorough:
 			ids = append(ids, id)
+		case i.latest.ID != 0:
+			moved[id] = true
 		}
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool {
 		return slices.ContainsFunc(listed, func(s nova.Server) bool { return s.ID == id })
 	})
-	return d.fetch(ctx, host, ids)
+	listChanged, stop := prefetch.Start(ctx, func(ctx context.Context) ([]nova.Server, error) {
+		if len(moved) == 0 {
+			return nil, nil
+		}
+		// Nova itself fails if its clocks differ by more than this.
+		return d.Nova.ServersChangedSince(ctx, d.novaTime(d.observedAt).Add(-timing.ServiceDownTime))
+	})
+	defer stop()
+	fetchErr := d.fetch(ctx, host, ids)
+	changed, err := listChanged()
+	for _, server := range changed {
+		if moved[server.ID] && !server.Partial && server.Host != host {
+			d.update(host, server)
+		}
+	}
+	return cmp.Or(fetchErr, err)
 }
 
 // fetch updates instances by their IDs. One that Nova does not know is named by its ID.
 func (d *Drain) fetch(ctx context.Context, host string, ids []string) error {
-	for _, id := range ids {
-		server, err := d.Nova.Server(ctx, id)
-		switch {
-		case errors.Is(err, nova.ErrNotFound) && d.known[id] == nil:
-			d.known[id] = &instance{Server: nova.Server{ID: id, Name: id}, source: host, isGone: true}
-		case errors.Is(err, nova.ErrNotFound):
-			i := d.known[id]
-			i.isGone, i.Partial, i.TaskState = true, false, ""
-		case err != nil:
-			return err
-		default:
+	servers, err := d.showEach(ctx, ids)
+	for id, server := range servers {
+		switch i := d.known[id]; {
+		case server.ID != "":
 			d.update(host, server)
+		case i == nil:
+			d.known[id] = &instance{Server: nova.Server{ID: id, Name: id}, source: host, isGone: true}
+		default:
+			i.isGone, i.Partial, i.TaskState = true, false, ""
 		}
 	}
-	return nil
+	return err
+}
+
+// showEach returns instances by their IDs. One that Nova does not know is zero.
+func (d *Drain) showEach(ctx context.Context, ids []string) (map[string]nova.Server, error) {
+	return forecast.QueryEach(ctx, ids, func(ctx context.Context, id string) (nova.Server, error) {
+		server, err := d.Nova.Server(ctx, id)
+		if errors.Is(err, nova.ErrNotFound) {
+			return nova.Server{}, nil
+		}
+		return server, err
+	})
 }
 
 // update takes Nova's view of an instance that concerns a host.
@@ -148,7 +213,15 @@ func (d *Drain) update(host string, server nova.Server) {
 		i.changedAt = d.Now()
 	}
 	i.Server, i.isGone = server, false
+	if !server.Updated.IsZero() {
+		i.untouched = d.novaTime(d.Now()).Sub(server.Updated)
+	}
 	i.wasOnSource = i.wasOnSource || server.Host == host
+}
+
+// novaTime returns the earliest time that a local one can be on Nova's clock.
+func (d *Drain) novaTime(local time.Time) time.Time {
+	return history.ClockOf(d.Nova.Skew()).Time(local).Timestamp()
 }
 
 func (i instance) wasLastOn(host string) bool {
@@ -169,17 +242,15 @@ func (d *Drain) updateMigrations(host string, records []nova.Migration, doubts m
 		isRequested := i.requests > 0 && m.ID > i.newestRecord && m.Live
 		isFound := i.requests == 0 && i.Migrating() && m.UnderWay()
 		if m.ID != 0 && (m.ID == i.migration.ID || isRequested || isFound) {
-			if m.ID != i.migration.ID || m.Status != i.migration.Status {
-				i.changedAt = d.Now()
-			}
-			i.migration = m
+			i.ranBefore = i.ranBefore || isFound && i.VMState == "active"
+			d.follow(i, m)
 		} else if m.ID > i.migration.ID { // another move has followed
 			i.migration = nova.Migration{}
 		}
 		i.newestRecord, i.doubt = m.ID, doubts[id]
 		if i.migration.Status == nova.StatusQueued {
 			queued = append(queued, i)
-		} else if i.migration.UnderWay() && d.Now().Sub(i.changedAt) <= d.Timeout {
+		} else if i.migration.UnderWay() && d.Now().Sub(i.changedAt) <= d.patience() {
 			queueAdvances = true
 		}
 	}
@@ -190,59 +261,19 @@ func (d *Drain) updateMigrations(host string, records []nova.Migration, doubts m
 	}
 }
 
-// observeDomains notes where each instance has a guest, and adds the guests that only libvirt has on a source.
-func (d *Drain) observeDomains(ctx context.Context) error {
-	domains, errs := d.askMonitors(ctx)
-	if ctx.Err() != nil {
-		return ctx.Err()
+// follow takes the current record of an instance's migration. The source saves the bytes of memory and disk that it has
+// copied every five seconds (nova/virt/libvirt/migration.py, save_stats). An operator's timeout runs regardless.
+func (d *Drain) follow(i *instance, m nova.Migration) {
+	hasNewStatus := m.ID != i.migration.ID || m.Status != i.migration.Status
+	isAdvancing := d.Timeout == 0 && !m.Updated.Equal(i.migration.Updated)
+	if hasNewStatus || isAdvancing {
+		i.changedAt = d.Now()
 	}
-	d.monitorErrs = errs
-	for _, host := range d.Hosts {
-		unlisted := slices.DeleteFunc(slices.Collect(maps.Keys(domains[host])), func(id string) bool {
-			return d.known[id] != nil || !domains[host].isActive(id)
-		})
-		if err := d.fetch(ctx, host, unlisted); err != nil {
-			return err
-		}
+	if hasNewStatus {
+		i.statusAt = d.Now()
 	}
-	hosts := slices.Sorted(maps.Keys(domains))
-	for id, i := range d.known {
-		i.activeOn = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-			return host == i.source || !domains[host].isActive(id)
-		})
-		i.isOnOtherSource = slices.ContainsFunc(d.Hosts, func(host string) bool { return slices.Contains(i.activeOn, host) })
-		i.domain = domains[i.source][id]
+	if hasNewStatus && m.Dest != "" && !m.UnderWay() {
+		i.copyEndedAt = d.Now()
 	}
-	return nil
-}
-
-type domainsByID map[string]*instancemonitor.Domain
-
-func (d domainsByID) isActive(id string) bool { return d[id] != nil && d[id].IsActive() }
-
-// askMonitors returns the domains of each host whose monitor has listed them, and the other hosts' errors.
-func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, map[string]error) {
-	domains, errs := map[string]domainsByID{}, map[string]error{}
-	var mu sync.Mutex
-	var requests sync.WaitGroup
-	for host, ask := range d.Monitors {
-		requests.Go(func() {
-			report, err := ask(ctx)
-			if err == nil && report.LibvirtError != "" {
-				err = fmt.Errorf("libvirt: %s", report.LibvirtError)
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if err != nil {
-				errs[host] = err
-				return
-			}
-			domains[host] = domainsByID{}
-			for _, domain := range report.Domains {
-				domains[host][domain.ID] = &domain
-			}
-		})
-	}
-	requests.Wait()
-	return domains, errs
+	i.migration, i.latest = m, m
 }

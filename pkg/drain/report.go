@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/forecast"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -17,13 +18,44 @@ type Report struct {
 	Hosts []string `json:"hosts"`
 	// WereEnabled are those of the hosts that were not disabled before this run.
 	WereEnabled []string `json:"were_enabled"`
-	// IsEmpty is true if no guest runs on the hosts or is about to, except those that may go down.
+	// IsEmpty is true if no guest needs the hosts or is about to, except those that may go down.
 	IsEmpty   bool    `json:"empty"`
 	Instances []Entry `json:"instances"`
-	// Notes name the facts that are missing.
+	// VolumeUsers are the guests, on any host, whose volumes the hosts store. Host is the one that stores the volume.
+	VolumeUsers []Entry `json:"volume_users"`
+	// HasDoneHarm is true if the drain has stopped because of what its migrations did.
+	HasDoneHarm bool `json:"harm"`
+	// FailingHosts are those on which migrations have failed or done harm.
+	FailingHosts []string `json:"failing_hosts"`
+	// Spare is nil if the room or the instances of a host are unknown.
+	Spare *Spare `json:"spare,omitempty"`
+	// Notes are warnings, such as of facts that are missing.
 	Notes []string `json:"notes"`
 	// PollErr is set if the last poll has failed.
 	PollErr error `json:"-"`
+}
+
+// Spare says whether the remaining hosts could absorb the failure of one of them after the drain.
+type Spare struct {
+	AbsorbsFailure bool `json:"absorbs_failure"`
+	// Text says so, and names what is missing. Its wording may change.
+	Text string `json:"text"`
+}
+
+func (d *Drain) spare() *Spare {
+	f := d.forecast
+	if f.Room == nil || len(d.unlistedHosts()) > 0 {
+		return nil
+	}
+	if len(f.Losses) == 0 {
+		return &Spare{true, "After the drain, the remaining hosts can absorb the failure of any one of them"}
+	}
+	var losses []string
+	for _, l := range f.Losses {
+		losses = append(losses, fmt.Sprintf("%d of %s", l.Unplaced, l.Host))
+	}
+	return &Spare{false, fmt.Sprintf("after the drain, the failure of another host would leave instances down: %s. Missing: %s",
+		hostname.Abridged(losses, hostname.MaxNamed), forecast.JoinShortages(f.Losses[0].Shortages))}
 }
 
 // Entry is the state of one instance.
@@ -40,19 +72,39 @@ type Entry struct {
 	Why     string `json:"why,omitempty"`
 	Choices string `json:"choices,omitempty"`
 
-	progress string // changes at each poll
+	progress      string // changes at each poll
+	mayBeAccepted bool   // a permission to go down would end its blocking
 }
 
 // Report returns the state as of the last poll.
 func (d *Drain) Report() Report {
-	r := Report{Hosts: d.Hosts, WereEnabled: d.wereEnabled, IsEmpty: true, Instances: []Entry{},
-		Notes: append([]string{}, d.notes...)}
-	for _, v := range decide(d.instances(), d.Parallel).verdicts {
+	next := decide(d.instances(), d.Parallel)
+	r := Report{Hosts: d.Hosts, WereEnabled: d.wereEnabled, IsEmpty: !next.hasDoneHarm, HasDoneHarm: next.hasDoneHarm,
+		Instances: []Entry{}, VolumeUsers: []Entry{}, FailingHosts: blamedHosts(next.verdicts),
+		Spare: d.spare(), Notes: append([]string{}, d.notes...)}
+	var withDisks []string
+	for _, v := range next.verdicts {
+		r.Notes = append(r.Notes, without(v.mountWarnings(), r.Notes)...)
+		if v.state == Stays && v.hasLocalDisk {
+			withDisks = append(withDisks, v.QuotedName())
+		}
 		if v.wasOnSource || v.state != Moved && v.state != Deleted { // not a stale allocation, nor a migration's
-			r.Instances = append(r.Instances, v.entry())
+			r.Instances = append(r.Instances, v.entry(d.Now()))
 		}
 		isAccepted := v.state.isFinal() && v.state != Blocks || v.state == Waiting && v.mayGoDown
 		r.IsEmpty = r.IsEmpty && isAccepted
+	}
+	factsOf := d.cloud.HostFacts()
+	for _, u := range d.volumeUsers {
+		mayGoDown := d.MayGoDown.Select(u.Server, factsOf(u.Host))
+		r.VolumeUsers, r.IsEmpty = append(r.VolumeUsers, u.entry(mayGoDown)), r.IsEmpty && mayGoDown
+	}
+	if len(withDisks) > 0 {
+		r.Notes = append(r.Notes, "the local disks of these stopped instances stay behind, and a reinstallation would "+
+			"erase them: "+strings.Join(withDisks, ", "))
+	}
+	for _, host := range r.FailingHosts {
+		r.Notes = append(r.Notes, failingHostAdvice(host, slices.Contains(d.Hosts, host)))
 	}
 	for _, host := range d.Hosts {
 		if err := d.monitorErrs[host]; err != nil {
@@ -64,7 +116,7 @@ func (d *Drain) Report() Report {
 	return r
 }
 
-func (v verdict) entry() Entry {
+func (v verdict) entry(now time.Time) Entry {
 	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause}
 	switch v.state {
 	case Waiting:
@@ -74,7 +126,7 @@ func (v verdict) entry() Entry {
 	case Migrating:
 		e.To, e.Why = v.migration.Dest, v.describeMigration()
 		if v.migration.Copying() && !v.isElsewhere() {
-			e.progress = fmt.Sprintf(" (%d%% of its memory, %v)", v.Progress, v.unchanged.Round(time.Second))
+			e.progress = fmt.Sprintf(" (%d%% of its memory, %v)", v.Progress, now.Sub(v.statusAt).Round(time.Second))
 		}
 	case Busy:
 		e.Why = v.describeTask()
@@ -87,97 +139,14 @@ func (v verdict) entry() Entry {
 		e.Why = "it has no guest (" + v.VMState + ")"
 	case GoesDown:
 		e.Why, _ = v.explain()
+		if !v.isStartedAfterBoot() {
+			e.Why += ". It is not started again after the boot"
+		}
 	case Blocks:
 		e.Why, e.Choices = v.explain()
+		e.mayBeAccepted = v.mayBeAccepted(v.cause)
 	}
 	return e
-}
-
-func (v verdict) describeMigration() string {
-	text := string(cmp.Or(v.migration.Status, "requested"))
-	if v.migration.Dest != "" {
-		text = "to " + v.migration.Dest + ", " + text
-	}
-	switch {
-	case v.abortErr != nil:
-		text += "; the request to abort it has failed (" + nova.MessageOf(v.abortErr) + ")"
-	case v.aborts > 0:
-		text += "; Nova was asked to abort it"
-	}
-	return text
-}
-
-func (v verdict) describeTask() string {
-	switch {
-	case v.isElsewhere():
-		return "it is arriving"
-	case v.Busy():
-		return "it has the task " + cmp.Or(v.TaskState, v.VMState)
-	}
-	return "its guest is off, and Nova has it as active"
-}
-
-// stateChoices make an instance active. Each is followed by its ID.
-var stateChoices = map[string]string{
-	"error":   "If its guest works, run: openstack server set --state active ",
-	"rescued": "Have its user end the rescue: openstack server unrescue ",
-	"resized": "Have its user confirm the resize: openstack server resize confirm ",
-}
-
-// explain returns the cause as a clause, and the choices as sentences.
-func (v verdict) explain() (why, choices string) {
-	events := "To see what Nova has done: openstack server event list " + v.ID
-	byState := cmp.Or(stateChoices[v.VMState], "Find out why: openstack server event list ") + v.ID
-	switch v.cause {
-	case SecondGuest:
-		other := cmp.Or(strings.Join(v.activeOn, ", "), v.doubt.Dest, v.Host, "another host")
-		return "it may have a guest on " + other, "Start and move nothing until you know which guest serves its users: " +
-			"see 'Live migrations' in the manual. On each host, run: virsh domstate " + v.ID
-	case UnknownToNova:
-		return "libvirt runs this guest, and Nova does not know it", "To stop it on its host: virsh shutdown " + v.ID
-	case Unreadable:
-		return "Nova does not show it (" + record.Foreign(v.Fault) + ")", "Check the database of its cell."
-	case Paused:
-		if v.VMState != "paused" {
-			return "libvirt has paused its guest", "To see why, on its host: virsh domstate --reason " + v.ID
-		}
-		return "it is paused, and repeated migrations can kill such a guest",
-			"Have its user unpause it: openstack server unpause " + v.ID
-	case WrongState:
-		return "its guest runs, and Nova migrates no instance in the state " + v.VMState, byState
-	case Refused:
-		return "Nova has not begun its migration (" + nova.MessageOf(cmp.Or(v.requestErr, nova.ErrAnswered)) + ")", events
-	case Failed:
-		return v.explainFailure(byState)
-	case Aborted:
-		if v.aborts == 0 {
-			return "Nova or an operator has aborted its migration", "Check Nova's live_migration_completion_timeout."
-		}
-		return fmt.Sprintf("its migration took longer than %v, and Nova has aborted it", v.limit),
-			"Raise --migration-timeout, or wait until its guest is less busy."
-	case StuckMigration:
-		return "its migration does not end: " + v.describeMigration(),
-			"Check nova-conductor, and nova-compute on both hosts. " + events
-	case StuckTask:
-		return v.describeTask() + ", and that does not end", events
-	case NotTried:
-		return "it was not tried, because other migrations from its host do not end", ""
-	}
-	return "its migration has left it in error on " + v.Host + " (" + record.Foreign(v.FaultCause()) + ")", byState
-}
-
-func (v verdict) explainFailure(byState string) (why, choices string) {
-	why = "its migration has failed (" + record.Foreign(v.failure) + ")"
-	if v.obstacle != nil {
-		why += ", probably because " + v.obstacle.Explanation()
-	}
-	if v.isInError() {
-		return why + ". It is in error now", byState
-	}
-	if v.migration.Dest == "" {
-		return why, "Make room, or enable a host that suits it. The logs of nova-scheduler and nova-conductor say more."
-	}
-	return why, "Remove the cause, or move it with a reboot of its guest: openstack server migrate " + v.ID
 }
 
 // In returns the entries that have one of the states.
@@ -226,14 +195,30 @@ func (r Report) PlanText(t screen.Terminal) string {
 	if len(r.Instances) > 0 {
 		text += "\n" + screen.Grid(rows, t, styles...) + "\n"
 	}
-	return text + r.notesText(t)
+	return text + entriesText(r.VolumeUsers, t) + r.notesText(t)
+}
+
+// ProgressLine is the progress on one line, for a log.
+func (r Report) ProgressLine() string {
+	return screen.OneLine(strings.Join(append([]string{r.counts()}, r.activities()...), " "))
+}
+
+// activities says what the drain is waiting for.
+func (r Report) activities() (lines []string) {
+	for _, e := range r.In(Migrating, Busy) {
+		lines = append(lines, record.QuoteName(e.Name)+": "+e.Why+e.progress+".")
+	}
+	if len(r.In(Waiting, Migrating, Busy)) == 0 && len(r.In(Moved)) > 0 {
+		lines = append(lines, "Watching whether they keep running.")
+	}
+	return lines
 }
 
 // ProgressText is the frame of the live view.
 func (r Report) ProgressText(t screen.Terminal) string {
 	text := screen.Heading(r.counts(), t)
-	for _, e := range r.In(Migrating, Busy) {
-		text += screen.Indented(record.QuoteName(e.Name)+": "+e.Why+e.progress, screen.Cyan, t)
+	for _, line := range r.activities() {
+		text += screen.Indented(line, screen.Cyan, t)
 	}
 	if r.PollErr != nil {
 		text += screen.Note("cannot refresh: "+r.PollErr.Error(), t)
@@ -246,20 +231,34 @@ func (r Report) counts() string {
 	return fmt.Sprintf("%s: %d of %d guests have moved.", strings.Join(r.Hosts, ", "), len(r.In(Moved)), all)
 }
 
-// ResultText names each guest that has not moved, with the cause and the choices.
+// ResultText names each guest that has not moved or was harmed, with the cause and the choices.
 func (r Report) ResultText(t screen.Terminal) string {
-	text := screen.Heading(r.counts(), t)
-	for _, e := range slices.Concat(r.In(Waiting, Migrating, Busy, GoesDown), r.In(Blocks)) {
+	entries := slices.Concat(r.In(Waiting, Migrating, Busy, GoesDown), r.In(Blocks), r.VolumeUsers)
+	var last string
+	if r.HasDoneHarm { // the guests that are down must stand out
+		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Cause == NotTried })
+	} else if slices.ContainsFunc(entries, func(e Entry) bool { return e.mayBeAccepted }) {
+		last = screen.Note("Instead you may stop an instance, or let it go down with its host: --allow-down name:NAME", t)
+	}
+	return screen.Heading(r.counts(), t) + entriesText(entries, t) + last + r.notesText(t)
+}
+
+func entriesText(entries []Entry, t screen.Terminal) (text string) {
+	for _, e := range entries {
 		text += screen.Note(e.headline(), t) + screen.Indented(e.Why, screen.Yellow, t) +
 			screen.Indented(e.Choices, screen.Plain, t)
 	}
-	if slices.ContainsFunc(r.In(Blocks), func(e Entry) bool { return e.Cause.mayBeAccepted() }) {
-		text += screen.Note("Instead you may stop an instance, or let it go down with its host: --allow-down name:NAME", t)
-	}
-	return text + r.notesText(t)
+	return text
 }
 
 func (r Report) notesText(t screen.Terminal) (text string) {
+	switch {
+	case r.Spare == nil:
+	case r.Spare.AbsorbsFailure:
+		text = screen.Note(r.Spare.Text+".", t)
+	default:
+		text = screen.Note("WARNING: "+r.Spare.Text+".", t)
+	}
 	for _, note := range r.Notes {
 		text += screen.Note("WARNING: "+note+".", t)
 	}

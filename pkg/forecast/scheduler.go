@@ -19,6 +19,8 @@ type hostCapacity struct {
 	host, zone string
 	index      int  // its position in inventory.hosts
 	usable     bool // it can accept instances
+	isReserve  bool // it accepts instances only after a failure
+	version    int  // of its hypervisor
 	// traits are those of all its providers, and ownTraits those of the hypervisor's.
 	traits, ownTraits map[string]bool
 	aggregates        restrictions
@@ -50,6 +52,7 @@ type instance struct {
 	softGroup           nova.Group        // set if the group only prefers some hosts
 	pin                 nova.Pin
 	peers               map[string]bool // the hosts that can reach its disk; nil if unrestricted
+	minVersion          int             // the oldest hypervisor that accepts its live migration
 	// shape is equal for instances that fit on the same hosts.
 	shape string
 }
@@ -150,6 +153,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		isOffered := reserve || service.Enabled && !dest.traits[disabledTrait]
 		_, inPlacement := p.Usage[h.ID]
 		dest.usable = service.Up && !service.ForcedDown && isOffered && inPlacement && !slices.Contains(avoided, h.Host)
+		dest.isReserve, dest.version = reserve, h.Version
 		inv.hosts = append(inv.hosts, dest)
 		inv.byName[h.Host] = append(inv.byName[h.Host], dest)
 		aggregates := keyOf(facts.Aggregates)
@@ -240,6 +244,9 @@ func newInstance(d Demand, needs map[string]int64, group nova.Group, home *hostC
 func (h *hostCapacity) shortage(inst instance) string {
 	if inst.peers != nil && !inst.peers[h.host] {
 		return "hosts that share its disk"
+	}
+	if h.version < inst.minVersion { // nova/conductor/tasks/live_migrate.py, _check_compatible_with_source_hypervisor
+		return "hosts whose QEMU is as new as that of its host"
 	}
 	if inst.pin.Zone != "" && inst.pin.Zone != h.zone {
 		return pinShortage(inst.pin.Zone)

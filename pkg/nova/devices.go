@@ -8,7 +8,7 @@ import (
 )
 
 // The queries in this file find the devices that restrict the evacuation of an instance: special ports, volumes and
-// shares. Only check, plan and rehearse need them.
+// shares. Only check, plan, rehearse and a drain need them.
 
 // vnicPort is a port in Neutron's JSON.
 type vnicPort struct {
@@ -115,6 +115,39 @@ func (c *Client) VolumeBackends(ctx context.Context) ([]VolumeBackend, error) {
 		backends = append(backends, VolumeBackend{Name: s.Host, Cluster: s.Cluster, Up: s.State == "up"})
 	}
 	return backends, err
+}
+
+// VolumePool is the storage of a VolumeBackend, as its driver describes it.
+type VolumePool struct {
+	// LVMHost is the machine whose disks hold the volumes. It is empty unless the driver is LVM.
+	LVMHost string
+	IsCeph  bool
+}
+
+// VolumePools returns the pools by their names, as in VolumeSummary.Pool. Cinder omits those whose service is down or
+// disabled (cinder/scheduler/host_manager.py, _update_backend_state_map).
+func (c *Client) VolumePools(ctx context.Context) (map[string]VolumePool, error) {
+	type pool struct {
+		Name         string
+		Capabilities struct {
+			// Each driver chooses the types of its values.
+			Protocol any `json:"storage_protocol"`
+			Location any `json:"location_info"`
+		}
+	}
+	r := request{op: "list Cinder's pools", service: blockStorage, path: "scheduler-stats/get_pools",
+		query: url.Values{"detail": {"true"}}}
+	all, err := get[[]pool](ctx, c, r, "pools")
+	pools := map[string]VolumePool{}
+	for _, p := range all {
+		found := VolumePool{IsCeph: p.Capabilities.Protocol == "ceph"}
+		location, _ := p.Capabilities.Location.(string)
+		if rest, isLVM := strings.CutPrefix(location, "LVMVolumeDriver:"); isLVM { // cinder/volume/drivers/lvm.py
+			found.LVMHost, _, _ = strings.Cut(rest, ":")
+		}
+		pools[p.Name] = found
+	}
+	return pools, err
 }
 
 // sharesVersion is the first microversion that attaches Manila shares to instances. It came with Nova 31.0 (2025.1).

@@ -105,11 +105,14 @@ func CertificateError(err error) error {
 // errNoEndpoint is the cause of a request to a service that the catalogue lacks.
 var errNoEndpoint = errors.New("no endpoint")
 
+// LacksService reports whether a request has failed because the catalogue has no such service.
+func LacksService(err error) bool { return details(err).cause == errNoEndpoint }
+
 // IsDenied reports whether a read has failed for a lasting reason: the cloud lacks the service or the feature, or a
 // policy forbids it.
 func IsDenied(err error) bool {
 	e := details(err)
-	return e.Kind == ErrRefused || e.Code == http.StatusNotImplemented || e.cause == errNoEndpoint
+	return e.Kind == ErrRefused || e.Code == http.StatusNotImplemented || LacksService(err)
 }
 
 // details returns the *Error in err's chain, or an empty one if there is none.

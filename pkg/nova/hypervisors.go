@@ -23,6 +23,8 @@ type Hypervisor struct {
 	Type string
 	// Address is the host's IP address: my_ip in its nova.conf.
 	Address string
+	// Version is that of QEMU, such as 7002015 for 7.2.15.
+	Version int
 }
 
 // HasOwnAddress reports whether Address leads to this host from another machine. A loopback address would lead to the
@@ -50,6 +52,7 @@ type hypervisor struct {
 	ID      string `json:"id"`
 	Type    string `json:"hypervisor_type"`
 	Address string `json:"host_ip"`
+	Version int    `json:"hypervisor_version"`
 	Service struct{ Host string }
 	Servers []struct {
 		ID string `json:"uuid"`
@@ -64,7 +67,7 @@ func (h hypervisor) id() string {
 }
 
 func (h hypervisor) hypervisor() Hypervisor {
-	return Hypervisor{ID: h.ID, Host: h.Service.Host, Type: h.Type, Address: h.Address}
+	return Hypervisor{ID: h.ID, Host: h.Service.Host, Type: h.Type, Address: h.Address, Version: h.Version}
 }
 
 // noUptime is the highest microversion at which Nova does not query hosts for their uptime. Above it, Nova responds

@@ -37,7 +37,8 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	cloud := newCloud(t, answers(map[string]string{"GET /compute/v2.1/servers/detail": `{"servers": [
 		{"id": "a", "name": "vm-a", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "error",
 			"OS-EXT-STS:task_state": "rebuilding", "OS-EXT-STS:power_state": 1, "progress": 40,
-			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk"},
+			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk",
+				"created": "2026-03-01T03:00:15Z"},
 			"created": "2026-03-01T03:00:00Z",
 			"updated": "2026-03-01T03:00:20Z", "OS-SRV-USG:launched_at": "2026-03-01T03:00:10.000000",
 			"pinned_availability_zone": "az1",
@@ -56,6 +57,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 			Fault: "libvirtError", FaultDetail: "no disk", Created: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC),
 			Updated: time.Date(2026, 3, 1, 3, 0, 20, 0, time.UTC), Launched: time.Date(2026, 3, 1, 3, 0, 10, 0, time.UTC),
 			Project: "p", Metadata: map[string]string{"role": "web"}, Tags: []string{"ha"}, FromImage: true, Image: "i",
+			FaultAt:  time.Date(2026, 3, 1, 3, 0, 15, 0, time.UTC),
 			Progress: 40, Flavor: "big", ExtraSpecs: map[string]string{"trait:HW_GPU": "required"},
 			Ephemeral: true, Volumes: []string{"v"}, RootDevice: "/dev/vda", Pin: Pin{Known: true, Zone: "az1"}},
 		{ID: "b", Name: "vm-b", Host: "one", VMState: "active", Flavor: "tiny", Pin: Pin{Known: true}},

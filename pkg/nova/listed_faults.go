@@ -50,6 +50,7 @@ func (f *Faults) Complete(
 		known := before[listed.ID]
 		if listed.IsUnchangedSince(known.server) && known.at.Sub(known.since) >= faultSettling {
 			servers[n].Fault, servers[n].FaultDetail, results[n] = known.server.Fault, known.server.FaultDetail, known
+			servers[n].FaultAt = known.server.FaultAt
 			continue
 		}
 		group.Go(func() error {

@@ -193,10 +193,7 @@ func (m Migration) InterruptedAt(died time.Time) bool {
 // failedBeforeCopy reports whether the events show that the conductor gave a live migration up, or that the destination
 // could not prepare for it (nova/conductor/manager.py, _live_migrate; nova/compute/manager.py, pre_live_migration).
 func (a ActionLog) failedBeforeCopy(m Migration) bool {
-	// The action begins a moment before the record is created. Both times are in whole seconds.
-	n := slices.IndexFunc(a.Actions, func(one Action) bool {
-		return one.Name == "live-migration" && !one.Started.After(m.Created.Add(time.Second))
-	})
+	n := a.indexOf(m)
 	if n < 0 || m.Status != StatusError {
 		return false
 	}

@@ -101,7 +101,7 @@ func (c *Client) doNova(ctx context.Context, r request) (*session, []byte, error
 }
 
 // Ready logs in and negotiates the microversion if necessary, so that the next request is sent immediately. It
-// replaces a token that could expire during an evacuation. Its errors are of kind ErrNotSent.
+// replaces a token that could expire during an evacuation or a migration. Its errors are of kind ErrNotSent.
 func (c *Client) Ready(ctx context.Context) error {
 	c.refreshToken(ctx)
 	_, _, err := c.ready(ctx, "prepare a request")

@@ -2,6 +2,8 @@ package rules
 
 import (
 	"context"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -26,10 +28,20 @@ func (s Selectors) Select(server nova.Server, hostFacts HostFacts) bool {
 	return false
 }
 
-// Dangling returns a warning for each selector that names what the cloud does not have.
-func (s Selectors) Dangling(ctx context.Context, cloud Cloud) (warnings []string) {
-	for _, d := range (Set{Instances: List(s)}).Dangling(ctx, cloud) {
-		warnings = append(warnings, strings.Replace(d.Warning, Leave+" ", "", 1))
+// Warnings returns a line for each selector that selects none of the servers, with the likely mistake if there is one.
+func (s Selectors) Warnings(
+	ctx context.Context, cloud Cloud, servers []nova.Server, factsOf func(host string) HostFacts,
+) (warnings []string) {
+	for _, r := range s {
+		if slices.ContainsFunc(servers, func(i nova.Server) bool { return Selectors{r}.Select(i, factsOf(i.Host)) }) {
+			continue
+		}
+		found := List{r}.Warnings()
+		for _, d := range (Set{Instances: List{r}}).Dangling(ctx, cloud) {
+			found = append(found, d.Warning)
+		}
+		found = append(found, fmt.Sprintf("%q matches no instance", r))
+		warnings = append(warnings, strings.Replace(found[0], Leave+" ", "", 1))
 	}
 	return warnings
 }

@@ -24,12 +24,12 @@ func (s *suite) liveMigrations() {
 	const atRest = "ACTIVE active - " + spare
 
 	s.must(s.Knob(spare, "migrate_fault", "stall"))
-	s.must(s.client.LiveMigrate(ctx, stays))
+	s.must(s.client.LiveMigrate(ctx, stays, nova.Route{}))
 	s.is("at once", s.looks(stays), "MIGRATING active migrating "+spare)
-	s.is("a second request is a conflict", nova.IsConflict(s.client.LiveMigrate(ctx, stays)), true)
+	s.is("a second request is a conflict", nova.IsConflict(s.client.LiveMigrate(ctx, stays, nova.Route{})), true)
 	s.is("so is a user's stop", nova.IsConflict(s.client.Stop(ctx, stays)), true)
 	running := s.awaitMigration(stays, "running "+other)
-	s.must(s.client.LiveMigrate(ctx, moves))
+	s.must(s.client.LiveMigrate(ctx, moves, nova.Route{}))
 	s.awaitMigration(moves, "queued "+other)
 	allocated, err := s.client.AllocationsOn(ctx, other)
 	s.must(err)
@@ -46,12 +46,12 @@ func (s *suite) liveMigrations() {
 	s.is("its guest", s.on(moves), other)
 
 	s.must(s.Knob(spare, "migrate_fault", "fail"))
-	s.must(s.client.LiveMigrate(ctx, stays))
+	s.must(s.client.LiveMigrate(ctx, stays, nova.Route{}))
 	s.awaitMigration(stays, "failed "+other)
 	s.is("after the rollback", s.looks(stays), atRest)
 
 	s.must(s.Knob(spare, "migrate_fault", "error"))
-	s.must(s.client.LiveMigrate(ctx, stays))
+	s.must(s.client.LiveMigrate(ctx, stays, nova.Route{}))
 	s.awaitMigration(stays, "error ")
 	s.must(s.Knob(spare, "migrate_fault", ""))
 	server, err := s.client.Server(ctx, stays)
@@ -59,18 +59,18 @@ func (s *suite) liveMigrations() {
 	s.is("after an unexpected exception", s.looks(stays), "ERROR error - "+spare)
 	s.is("its power state", server.PowerState, nova.PowerRunning)
 	s.is("its guest", s.on(stays), spare)
-	s.is("an instance in error is refused", nova.IsConflict(s.client.LiveMigrate(ctx, stays)), true)
+	s.is("an instance in error is refused", nova.IsConflict(s.client.LiveMigrate(ctx, stays, nova.Route{})), true)
 	doubts, err := s.client.LiveMigrations(ctx, spare, []nova.Server{server}, time.Now())
 	s.must(err)
 	s.is("migrations that may have left a second guest", len(doubts), 0)
 
-	s.must(s.client.LiveMigrate(ctx, moves)) // all other hosts are disabled
-	s.awaitMigration(moves, "error ")
+	s.must(s.client.LiveMigrate(ctx, moves, nova.Route{})) // all other hosts are disabled
+	refused := s.awaitMigration(moves, "error ")
 	s.is("without a valid host", s.looks(moves), "ACTIVE active - "+other)
 	s.until("the conductor's event has the cause", "true", func() string {
-		message, err := s.client.MigrationFailure(ctx, moves)
+		failure, err := s.client.MigrationFailure(ctx, refused)
 		s.must(err)
-		return fmt.Sprint(strings.Contains(message, "No valid host"))
+		return fmt.Sprint(strings.Contains(failure.Message, "No valid host"))
 	})
 	for _, host := range []string{source, dest, spare} {
 		s.must(s.client.Enable(ctx, s.service(host)))

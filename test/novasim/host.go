@@ -58,6 +58,7 @@ type host struct {
 	burnt, noLibvirt        bool
 	capacity                int
 	syncDelay               time.Duration
+	arrivalFault            ArrivalFault
 	storage, address        string
 }
 

@@ -23,9 +23,26 @@ const (
 	MigrationFails MigrationFault = "fail"
 	// MigrationStalls: the guest changes its memory faster than that is copied.
 	MigrationStalls MigrationFault = "stall"
-	// MigrationHangs is MigrationStalls with a libvirt that does not abort the job.
+	// MigrationHangs is MigrationStalls with a libvirt that neither reports on the job nor aborts it.
 	MigrationHangs MigrationFault = "hang"
 )
+
+// ArrivalFault is what goes wrong in each live migration to a host.
+type ArrivalFault string
+
+// The faults of a destination.
+const (
+	// ArrivalErrs: its directory of instances is read-only, so its check fails with an unexpected exception.
+	ArrivalErrs ArrivalFault = "error"
+	// ArrivalFails: the copy fails, and Nova rolls the migration back.
+	ArrivalFails ArrivalFault = "fail"
+)
+
+// SetArrivalFault replaces a host's fault.
+func (c *Cloud) SetArrivalFault(host string, fault ArrivalFault) {
+	defer c.lock()()
+	c.host(host).arrivalFault = fault
+}
 
 // jobPoll is how often a migration that waits checks whether it can go on.
 const jobPoll = 100 * time.Millisecond
@@ -46,29 +63,63 @@ func (c *Cloud) SetMigrationFault(id string, fault MigrationFault) error {
 	return c.ask(id, "", "", func(i *instance) error { i.migrationFault = fault; return nil })
 }
 
-// conductorFailure returns why the conductor gives up a live migration before it has a destination, or "".
-func (c *Cloud) conductorFailure(i *instance, target string) string {
+// RequestMigration is os-migrateLive. Unlike in LiveMigrate, the scheduler validates a host that the request names.
+func (c *Cloud) RequestMigration(id string, route nova.Route, request string) error {
+	return c.liveMigrate(id, migrationRequest{Route: route, isScheduled: true}, request)
+}
+
+type migrationRequest struct {
+	nova.Route
+	isScheduled bool
+	loses       nova.Status // see LiveMigrateAndLose
+}
+
+// rejection is why the conductor gives up a live migration before it has a destination.
+type rejection struct {
+	message string
+	// isUnexpected is true for an exception that puts the instance in error.
+	isUnexpected bool
+	// checks are the events of the hosts' checks that have failed.
+	checks []nova.ActionEvent
+}
+
+// rejectionOf returns nil if the conductor finds a destination, or if nova-api refuses the host.
+func (c *Cloud) rejectionOf(i *instance, r migrationRequest) *rejection {
+	const onDestination, onSource = "compute_check_can_live_migrate_destination", "compute_check_can_live_migrate_source"
+	to := c.choose(i, r.Host)
 	switch {
-	case target == "" && c.choose(i, "") == nil:
-		return "No valid host was found. "
+	case to == nil && (r.Host == "" || r.isScheduled && c.host(r.Host) != nil):
+		return &rejection{message: "No valid host was found. "}
 	case i.migrationFault == MigrationErrs:
-		return "Migration error: Remote error: libvirtError"
+		return &rejection{message: "Migration error: Remote error: libvirtError", isUnexpected: true}
+	case to == nil:
+	case to.arrivalFault == ArrivalErrs:
+		return &rejection{message: "Migration error: [Errno 30] Read-only file system", isUnexpected: true,
+			checks: []nova.ActionEvent{{Name: onDestination, Host: to.name, Details: "OSError"}}}
+	case r.KeepsDisks && i.hasHostDisk() && !to.sharesWith(c.host(i.host)):
+		why := i.host + " is not on shared storage"
+		return &rejection{message: why, checks: []nova.ActionEvent{
+			{Name: onDestination, Host: to.name, Details: why}, {Name: onSource, Host: i.host, Details: why}}}
 	}
-	return ""
+	return nil
 }
 
 // giveUp accepts a live migration that the conductor then gives up (nova/conductor/manager.py, _live_migrate).
-func (c *Cloud) giveUp(i *instance, why string) {
+func (c *Cloud) giveUp(i *instance, why *rejection) {
 	asked := i.asked
 	i.taskState, i.updated = "migrating", c.now
 	c.conductor.through(func() {
 		c.set(c.record(LiveMigration, i, "", nova.StatusAccepted), nova.StatusError)
 		i.taskState, i.updated = "", c.now
-		if i.migrationFault == MigrationErrs {
-			i.err(c, "", why)
+		if why.isUnexpected {
+			i.err(c, "", why.message)
 		}
-		if asked != nil {
-			c.finish(asked, c.begin(asked, "conductor_live_migrate_instance", ""), why)
+		if asked == nil {
+			return
+		}
+		c.finish(asked, c.begin(asked, "conductor_live_migrate_instance", ""), why.message)
+		for _, e := range why.checks {
+			c.finish(asked, c.begin(asked, e.Name, e.Host), e.Details)
 		}
 	})
 }

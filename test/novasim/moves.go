@@ -105,18 +105,22 @@ func (c *Cloud) LiveMigrate(id, target, request string) error {
 //   - error: _post_live_migration fails, before the fix of bug 1628606. The instance is in error;
 //   - empty: nothing fails.
 func (c *Cloud) LiveMigrateAndLose(id, target, request string, loses nova.Status) error {
+	return c.liveMigrate(id, migrationRequest{Route: nova.Route{Host: target}, loses: loses}, request)
+}
+
+func (c *Cloud) liveMigrate(id string, r migrationRequest, request string) error {
 	return c.ask(id, request, "live-migration", func(i *instance) error {
 		if i.migrationFault == MigrationRefused {
 			return Refuse(409, "Operation 'live-migration' not supported for vTPM-enabled instance (%s).", id)
 		}
-		if why := c.conductorFailure(i, target); why != "" {
+		if why := c.rejectionOf(i, r); why != nil {
 			err := wrongState(i, "os-migrateLive", []string{"active", "paused"}, true)
 			if err == nil {
 				c.giveUp(i, why)
 			}
 			return err
 		}
-		to, err := c.destination(i, "os-migrateLive", target, "active", "paused")
+		to, err := c.destination(i, "os-migrateLive", r.Host, "active", "paused")
 		if err != nil {
 			return err
 		}
@@ -136,7 +140,7 @@ func (c *Cloud) LiveMigrateAndLose(id, target, request string, loses nova.Status
 			if refused {
 				return
 			}
-			m.loses = loses
+			m.loses = r.loses
 			m.from.cast(func() { c.enqueue(m) }, nil)
 		})
 		return nil
@@ -164,9 +168,14 @@ func (c *Cloud) copyMemory(m *move) {
 	end = func() {
 		switch { // the hypervisors copy, even if no nova-compute runs
 		case i.deleted, m.Status != "running", !m.from.guests[i.id]:
-		case !m.to.power, m.to.cuts != to, i.migrationFault == MigrationFails:
+		case !m.to.power, m.to.cuts != to, i.migrationFault == MigrationFails, m.to.arrivalFault == ArrivalFails:
 			c.next(m.from, 0, func() { c.rollBack(m, "failed") })
-		case i.migrationFault == MigrationStalls, i.migrationFault == MigrationHangs:
+		case i.migrationFault == MigrationStalls:
+			if m.from.compute {
+				m.Updated = seconds(c.now) // with the bytes that it has copied
+			}
+			c.after(jobPoll, end)
+		case i.migrationFault == MigrationHangs:
 			c.after(jobPoll, end)
 		default:
 			// From here on the guest runs on its new host, and Nova still has the instance on the old one.

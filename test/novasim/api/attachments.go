@@ -76,5 +76,23 @@ func (s *Server) volume(id string) (object, error) {
 		status = "in-use"
 		list = append(list, object{"volume_id": id, "server_id": a.Instance, "host_name": a.Host, "device": a.Device})
 	}
-	return object{"id": id, "status": cmp.Or(s.cloud.VolumeStatus(id), status), "attachments": list}, err
+	return object{"id": id, "status": cmp.Or(s.cloud.VolumeStatus(id), status), "attachments": list,
+		"os-vol-host-attr:host": s.cloud.VolumePool().Name()}, err
+}
+
+// listVolumeServices is Cinder's GET /os-services.
+func (s *Server) listVolumeServices(*request) (any, error) {
+	return object{"services": []any{object{"binary": "cinder-volume", "host": s.cloud.VolumePool().Backend(),
+		"cluster": nil, "status": "enabled", "state": "up"}}}, nil
+}
+
+// listPools is Cinder's GET /scheduler-stats/get_pools, with details.
+func (s *Server) listPools(*request) (any, error) {
+	p := s.cloud.VolumePool()
+	capabilities := map[string]object{
+		"rbd": {"storage_protocol": "ceph", "location_info": "ceph:/etc/ceph/ceph.conf:fsid:cinder:volumes"},
+		"lvm": {"storage_protocol": "iSCSI", "location_info": "LVMVolumeDriver:" + p.Host + ":cinder-volumes:thin:0"},
+		"nfs": {"storage_protocol": "NFS"},
+	}
+	return object{"pools": []any{object{"name": p.Name(), "capabilities": capabilities[p.Driver]}}}, nil
 }

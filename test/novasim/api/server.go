@@ -128,6 +128,8 @@ func (s *Server) routes() {
 		"GET /v2.1/servers/{id}/os-volume_attachments":            {"volumes", s.nova(s.listVolumes)},
 		"GET /volume/v3/{project}/volumes/{id}":                   {"volumes", s.dependency(nova.Cinder, s.showVolume)},
 		"GET /volume/v3/{project}/volumes/detail":                 {"volumes", s.dependency(nova.Cinder, s.listVolumeDetails)},
+		"GET /volume/v3/{project}/os-services":                    {"volumes", s.dependency(nova.Cinder, s.listVolumeServices)},
+		"GET /volume/v3/{project}/scheduler-stats/get_pools":      {"volumes", s.dependency(nova.Cinder, s.listPools)},
 		"GET /network/v2.0/ports":                                 {"ports", s.dependency(nova.Neutron, s.listPorts)},
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},

@@ -1,0 +1,92 @@
+package drain
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
+)
+
+// The scheduler and the forecast both prefer b, which lacks the storage.
+func TestASharedDiskIsNeverCopied(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared, mounted string
+		err               error
+		want, routes      string
+	}{
+		"b is not declared":       {"a c", "a c", nil, "moved", "[c:completed]"},
+		"b is named, and refuses": {"a b c", "a c", nil, "moved", "[:error c:completed]"},
+		"the scheduler chooses b": {"a b c d", "a c", nil, "moved", "[:error c:completed]"},
+		"all refuse":              {"a b c", "a", ErrNotEmpty, "blocks:failed", "[:error :error]"},
+		"its peer is disabled":    {"a d", "a d", ErrNotEmpty, "blocks:no_shared_host", "[]"},
+		"nothing is declared":     {"", "a c", nil, "moved", "[b:completed]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(s *site) {
+				s.must(s.AddHost("d"))
+				s.must(s.SetService("d", nova.Disabled("a fan")))
+				s.must(s.ChangeHost("c", novasim.HostChange{Capacity: new(4)}))
+				s.share(strings.Fields(c.mounted)...)
+				s.declare(strings.Fields(c.declared)...)
+				s.add(batch{FromImage: true})
+				s.add(batch{Host: "c", Count: 2})
+				s.drain(c.err, c.want)
+				s.is("migrations", s.routes(), c.routes)
+				s.is("warnings of mounts", len(s.last.Report().Notes), strings.Count(c.routes, "error"))
+			})
+		})
+	}
+}
+
+func TestNoMigrationBeginsWithoutTheDeclarations(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.add(batch{Count: 2, FromImage: true})
+		s.after(3*time.Second, func() error {
+			return s.addFault(api.Fault{Match: api.Match{Kind: "aggregates"}, Status: http.StatusInternalServerError})
+		})
+		s.drain(nova.ErrAnswered, "moved waiting")
+		_, err := Plan(s.Context(), s.options)
+		s.is("another drain is refused", err != nil, true)
+	})
+}
+
+func TestOtherHostsArePreferredAfterAFailedCopy(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.SetArrivalFault("b", novasim.ArrivalFails)
+		s.add(batch{Count: 2})
+		s.drain(nil, "moved moved")
+		s.is("migrations", s.routes(), "[b:failed c:completed c:completed]")
+		s.is("failing hosts", s.last.Report().FailingHosts, "[b]")
+	})
+}
+
+func TestACopyIsRepeatedOnce(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.add(batch{Count: 2, MigrationFault: novasim.MigrationFails})
+		s.drain(ErrNotEmpty, "blocks:failed blocks:failed")
+		s.is("migrations", s.routes(), "[b:failed c:failed b:failed c:failed]")
+	})
+}
+
+func TestTheCopyOfAGuestThatHasEndedIsNotRepeated(t *testing.T) {
+	simulate(t, func(s *site) {
+		id := s.add(batch{FromImage: true, MigrationFault: novasim.MigrationFails})
+		s.after(moveTime, func() error { return s.Crash(id) })
+		s.drain(ErrHarm, "blocks:guest_down")
+		s.is("migrations", s.routes(), "[b:failed]")
+	})
+}
+
+func TestAnUnhealthyHostComesLast(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.options.Unhealthy = []string{"b"}
+		s.must(s.ChangeHost("c", novasim.HostChange{Capacity: new(1)}))
+		s.add(batch{Count: 2})
+		s.drain(nil, "moved moved")
+		s.is("migrations", s.routes(), "[c:completed :error b:completed]")
+	})
+}
