@@ -29,5 +29,7 @@ argument_specs:
           after the maintenance of every host.
         type: path
       nova_evac_patch_timeout:
-        description: The seconds that a reboot, or the migration of one instance, may take.
+        description: >-
+          The seconds that a reboot, or the migration of one instance, may take. By default a reboot has 1800, and only
+          Nova limits a migration.
         type: int

@@ -5,7 +5,7 @@
 
 - name: Reboot
   ansible.builtin.reboot:
-    reboot_timeout: "{{ nova_evac_patch_timeout }}"
+    reboot_timeout: "{{ nova_evac_reboot_limit }}"
     # Unlike the kernel's boot ID, this also changes at the reboot of a machine that is a container.
     boot_time_command: systemctl show --property UserspaceTimestamp
 

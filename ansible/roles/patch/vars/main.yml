@@ -1,5 +1,7 @@
 ---
-nova_evac_limit: "{{ 2 * nova_evac_patch_timeout | int }}s"
+# The role has no default for this timeout, because only that of an inventory limits the migrations.
+nova_evac_reboot_limit: "{{ nova_evac_patch_timeout | default(1800) }}"
+nova_evac_limit: "{{ 2 * nova_evac_reboot_limit | int }}s"
 # Ends the maintenance only if it is still this run's. An operator may have begun another one, and opened the machine.
 nova_evac_end:
   - sh
