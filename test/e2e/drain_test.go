@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/drain"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
@@ -19,7 +20,10 @@ const drainedHost = "compute-1"
 
 // 'maintenance --migrate' with real guests on Ceph. It judges by Nova's power states.
 func TestDrainOnCeph(t *testing.T) {
-	startLabWithGuests(t, lab.Ceph, false).drainScenarios("image", "volume")
+	c := startLabWithGuests(t, lab.Ceph, false)
+	c.scenario("guests stay in the aggregate of their pool", guestsStayOnCeph)
+	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, false) })
+	c.drainScenarios("image", "volume")
 }
 
 // The same with disks that each migration copies, and with instance monitors.
@@ -29,6 +33,9 @@ func TestDrainOnLocalDisks(t *testing.T) {
 		c.startInstanceMonitor(host)
 	}
 	c.setParameter("instance_monitor", "yes")
+	c.scenario("no disk leaves its shared storage", disksStayShared)
+	c.scenario("destinations are read-only", destinationsAreReadOnly)
+	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, true) })
 	c.drainScenarios("a", "b")
 }
 
@@ -62,6 +69,7 @@ func (c *cluster) startDrain(options ...string) func() drainOutcome {
 		if err := json.Unmarshal([]byte(out), &outcome); err != nil {
 			c.Fatalf("it printed %q: %v; %v", out, err, outcome.exit)
 		}
+		c.Logf("%s%s", outcome.ResultText(screen.Terminal{}), outcome.Error)
 		return outcome
 	}
 }
@@ -97,22 +105,23 @@ func (c *cluster) requireUndisturbed(guests ...guest) {
 	}
 }
 
-// slowDown makes a guest's migration take over 20 seconds. QEMU skips pages of zeros, so it fills 24 MiB that the guest
-// does not use, and allows 1 MiB per second.
-func (c *cluster) slowDown(g guest) {
+// slowDown makes a guest's migration take about so many seconds. QEMU skips pages of zeros, so it fills memory that the
+// guest does not use, and allows 1 MiB per second.
+func (c *cluster) slowDown(g guest, seconds int) {
 	c.Helper()
 	c.hypervisorShell(drainedHost, `virsh migrate-setspeed %[1]s 1
 		address=$(virsh qemu-monitor-command --hmp %[1]s 'gpa2hva 0x400000' | grep -o '0x[0-9a-f]*' | tail -n 1)
-		dd if=/dev/urandom of="/proc/$(cat /run/libvirt/qemu/$(virsh domname %[1]s).pid)/mem" bs=1M count=24 \
-			iflag=fullblock oflag=seek_bytes seek=$((address)) conv=notrunc`, g.ID)
+		dd if=/dev/urandom of="/proc/$(cat /run/libvirt/qemu/$(virsh domname %[1]s).pid)/mem" bs=1M count=%[2]d \
+			iflag=fullblock oflag=seek_bytes seek=$((address)) conv=notrunc`, g.ID, seconds)
 }
 
-// awaitIncoming waits until another host has the QEMU that receives a guest, and returns that host.
-func (c *cluster) awaitIncoming(g guest) (dest string) {
+// awaitIncoming waits until a host other than except has the QEMU that receives a guest, and returns that host.
+func (c *cluster) awaitIncoming(g guest, except string) (dest string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 3*time.Minute, g.Name+" to be copied", func(context.Context) error {
 		for _, dest = range lab.Hypervisors[1:] {
-			if strings.Contains(c.hypervisorShell(dest, "virsh domstate --reason %s 2>&1 || :", g.ID), "paused (migrating)") {
+			state := c.hypervisorShell(dest, "virsh domstate --reason %s 2>&1 || :", g.ID)
+			if dest != except && strings.Contains(state, "paused (migrating)") {
 				return nil
 			}
 		}
@@ -141,12 +150,14 @@ func guestsCannotMove(c *cluster) {
 	}
 	c.act(api, paused, `{"pause": null}`)
 	c.awaitGuestStatus(api, paused, "PAUSED", drainedHost)
-	c.slowDown(slow)
+	c.slowDown(slow, 24)
 	c.requireDrain(c.startDrain("--dry-run")(), true, "waiting:no-host blocks:paused waiting waiting")
 
 	c.endDrainAfterwards()
 	outcome := c.startDrain()
-	c.killGuest(c.awaitIncoming(slow), slow)
+	first := c.awaitIncoming(slow, "")
+	c.killGuest(first, slow)
+	c.killGuest(c.awaitIncoming(slow, first), slow) // the copy is repeated once, on the other host
 	c.requireDrain(outcome(), false, "blocks:failed blocks:paused blocks:failed moved")
 	c.awaitHost(drainedHost, 2*time.Minute, "to be draining", func(h status.Host) bool { return h.Phase == status.Draining })
 	_, err := c.Exec(c.Context(), "ctl1", "nova-evac", "status", "--wait-protected", "2m", drainedHost)
@@ -160,9 +171,9 @@ func guestsCannotMove(c *cluster) {
 
 func sourceDiesInDrain(c *cluster) {
 	api, guests := c.nova(), c.bootGuests(drainedHost, "moved", "slow", "waiting")
-	c.slowDown(guests[1])
+	c.slowDown(guests[1], 24)
 	outcome := c.startDrain()
-	c.awaitIncoming(guests[1])
+	c.awaitIncoming(guests[1], "")
 	c.must(c.Kill(c.Context(), drainedHost, "power"))
 	if o := outcome(); o.exit == nil || o.InMaintenance || !strings.Contains(o.Error, drain.ErrHostDown.Error()) {
 		c.Errorf("the command has ended with %+v", o)

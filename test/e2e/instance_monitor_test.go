@@ -45,9 +45,12 @@ func (c *cluster) startInstanceMonitor(host string) {
 		sh /etc/lab-services`, c.InstanceMonitor())
 }
 
+// killCommand ends the QEMU of an instance, as a crash does.
+const killCommand = `kill -KILL "$(cat /run/libvirt/qemu/$(virsh domname %s).pid)"`
+
 func (c *cluster) killGuest(host string, g guest) {
 	c.Helper()
-	c.hypervisorShell(host, `kill -KILL "$(cat /run/libvirt/qemu/$(virsh domname %s).pid)"`, g.ID)
+	c.hypervisorShell(host, killCommand, g.ID)
 }
 
 func (c *cluster) act(api novaAPI, g guest, action string) {
