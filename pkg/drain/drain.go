@@ -80,7 +80,7 @@ type Drain struct {
 	wereEnabled, notes []string // as in Report
 
 	forecast forecast.Drained
-	// isForecastStale is true if a migration was requested since the forecast.
+	// isForecastStale is true if a migration was requested since the forecast, or the usable hosts have changed.
 	isForecastStale bool
 	windows         []record.Disarmed
 	// evacuating are the hosts whose evacuations keep the drain from beginning.
@@ -119,6 +119,7 @@ func (d *Drain) Run(ctx context.Context, show func(Report)) error {
 		}
 		answeredAt = d.Now()
 		if err := d.interruption(); err != nil {
+			d.isForecastStale = true
 			return err
 		}
 		next := decide(d.instances(), d.Parallel)

@@ -222,6 +222,7 @@ func TestTheDrainStops(t *testing.T) {
 				s.add(batch{Count: 2, MigrationFault: novasim.MigrationStalls})
 				s.after(3*time.Second, func() error { return c.event(s) })
 				s.drainFor(3*time.Minute, c.want, "migrating waiting")
+				s.is("spare capacity", s.last.Report().Spare, nil)
 			})
 		})
 	}

@@ -27,7 +27,7 @@ type Report struct {
 	HasDoneHarm bool `json:"harm"`
 	// FailingHosts are those on which migrations have failed or done harm.
 	FailingHosts []string `json:"failing_hosts"`
-	// Spare is nil if the room or the instances of a host are unknown.
+	// Spare is nil if the room or the instances of a host are unknown, or the drain was interrupted.
 	Spare *Spare `json:"spare,omitempty"`
 	// Notes are warnings, such as of facts that are missing.
 	Notes []string `json:"notes"`
@@ -44,7 +44,7 @@ type Spare struct {
 
 func (d *Drain) spare() *Spare {
 	f := d.forecast
-	if f.Room == nil || len(d.unlistedHosts()) > 0 {
+	if f.Room == nil || d.isForecastStale || len(d.unlistedHosts()) > 0 {
 		return nil
 	}
 	if len(f.Losses) == 0 {
