@@ -23,7 +23,7 @@ var drainFormats = formats{"table", "json"}
 
 // drainFlags returns the options that need --migrate.
 func drainFlags() []cli.Flag {
-	timeout := durationFlag("migration-timeout", "abort a migration that has run for this `TIME` (default: Nova's own limit)")
+	timeout := durationFlag("migration-timeout", "abort a migration that has run for this `TIME` (default: Nova's limit)")
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only say what would move", DisableDefaultText: true},
 		&cli.StringSliceFlag{Name: "allow-down", Usage: "instances that may go down with the host if they cannot move: " +
@@ -120,7 +120,9 @@ func drainHosts(c *cli.Context, m parking.Maintenance, names []string) error {
 
 // beginAfterDrain begins the maintenance of empty hosts. That takes seconds, in which a user may start an instance. The
 // hosts are then protected again.
-func beginAfterDrain(c *cli.Context, m parking.Maintenance, r maintenanceRequest, d *drain.Drain, view *drainView) error {
+func beginAfterDrain(
+	c *cli.Context, m parking.Maintenance, r maintenanceRequest, d *drain.Drain, view *drainView,
+) error {
 	inNova, err := m.BeginIf(c.Context, r.window(), r.nodes, d.Confirm)
 	if errors.Is(err, drain.ErrNotEmpty) || errors.Is(err, drain.ErrHarm) {
 		view.print(d.Report().ResultText)

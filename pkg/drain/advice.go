@@ -92,7 +92,8 @@ func (v verdict) explain() (why, choices string) {
 	return v.explainHarm(byState)
 }
 
-const diskWarning = "ITS DISK MAY BE INCOMPLETE: if a guest powers off during the copy, Nova can delete the only whole disk"
+const diskWarning = "ITS DISK MAY BE INCOMPLETE: " +
+	"if a guest powers off during the copy, Nova can delete the only whole disk"
 
 // explainHarm explains GuestDown and ArrivedInError.
 func (v verdict) explainHarm(byState string) (why, choices string) {
@@ -204,13 +205,14 @@ func blamedHosts(verdicts []verdict) []string {
 	return blamed
 }
 
-// mountWarnings names the hosts that are declared to share the instance's disk, and have failed the source's test of that.
-// An evacuation has no such test.
+// mountWarnings names the hosts that are declared to share the instance's disk, and have failed the source's test of
+// that. An evacuation has no such test.
 func (v verdict) mountWarnings() (warnings []string) {
 	for _, s := range v.setbacks {
 		if v.choice.keepsDisks && s.IsInSourceCheck && !v.wasPutInError {
 			warnings = append(warnings, fmt.Sprintf("%s is declared to share the disks of %s, and Nova has refused it (%s). "+
-				"Check the mounts of both: an evacuation between them could lose disks", s.Host, v.source, record.Foreign(s.Reason)))
+				"Check the mounts of both: an evacuation between them could lose disks",
+				s.Host, v.source, record.Foreign(s.Reason)))
 		}
 	}
 	return warnings

@@ -55,7 +55,8 @@ func (i instance) failedCopies() (hosts []string) {
 	return hosts
 }
 
-// harmingHost returns the host on which a migration has harmed the instance, or "" if there is none, or Nova shows none.
+// harmingHost returns the host on which a migration has harmed the instance, or "" if there is none, or Nova shows
+// none.
 func (i instance) harmingHost() string {
 	last := i.lastSetback()
 	if last.record.ID != i.latest.ID {

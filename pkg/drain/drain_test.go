@@ -29,7 +29,8 @@ func TestAHostIsEmptied(t *testing.T) {
 		s.after(5*time.Second, func() error { s.is("at a time", s.records(), "[running]"); return nil })
 		began := time.Now()
 		s.drain(nil, "moved moved moved stays")
-		s.is("it loses a poll for each at most", time.Since(began) <= 3*(moveTime+landTime+PollInterval)+arrivalTime+PollInterval, true)
+		s.is("it loses a poll for each at most",
+			time.Since(began) <= 3*(moveTime+landTime+PollInterval)+arrivalTime+PollInterval, true)
 		s.is("reason", s.Host("a").DisabledReason, nova.DrainReason)
 		s.is("actions", s.actions(id), "[live-migration]")
 		s.is("breaches", s.Report().Breaches, "[]")

@@ -102,8 +102,8 @@ func hasDoneHarm(instances []instance) bool {
 	return inError >= maxErrors
 }
 
-// observeHarm notes whether an instance is worse off than before its migration. It reads the actions after the state, so
-// that they have the request which has caused the state.
+// observeHarm notes whether an instance is worse off than before its migration. It reads the actions after the state,
+// so that they have the request which has caused the state.
 func (d *Drain) observeHarm(ctx context.Context, i *instance) error {
 	if !i.isWatched() {
 		return nil

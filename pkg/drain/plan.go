@@ -100,8 +100,8 @@ func (v verdict) needsHost() bool {
 	return !v.isElsewhere() && (v.state == Waiting || v.state == Busy || v.cause == Failed || v.cause == Refused)
 }
 
-// findEvacuations notes the evacuations whose room the drain would take. Their instances are down, so they come first. An
-// evacuation that is held may wait for days, and for this very drain.
+// findEvacuations notes the evacuations whose room the drain would take. Their instances are down, so they come first.
+// An evacuation that is held may wait for days, and for this very drain.
 func (d *Drain) findEvacuations(ctx context.Context) error {
 	records, windows, err := d.Records(ctx)
 	if err != nil {

@@ -54,8 +54,8 @@ func (d *Drain) spare() *Spare {
 	for _, l := range f.Losses {
 		losses = append(losses, fmt.Sprintf("%d of %s", l.Unplaced, l.Host))
 	}
-	return &Spare{false, fmt.Sprintf("after the drain, the failure of another host would leave instances down: %s. Missing: %s",
-		hostname.Abridged(losses, hostname.MaxNamed), forecast.JoinShortages(f.Losses[0].Shortages))}
+	return &Spare{false, fmt.Sprintf("after the drain, the failure of another host would leave instances down: "+
+		"%s. Missing: %s", hostname.Abridged(losses, hostname.MaxNamed), forecast.JoinShortages(f.Losses[0].Shortages))}
 }
 
 // Entry is the state of one instance.

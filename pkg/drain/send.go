@@ -28,8 +28,8 @@ func (d *Drain) send(ctx context.Context, next decision) {
 	}
 }
 
-// migrate requests a migration, unless the instance has changed since it was listed: Nova would migrate one that its user
-// has just paused.
+// migrate requests a migration, unless the instance has changed since it was listed: Nova would migrate one that its
+// user has just paused.
 func (d *Drain) migrate(ctx context.Context, i *instance, route nova.Route) {
 	_ = d.Nova.Ready(ctx) // Nova uses the token after the switch-over. The next request has the same error
 	current, err := d.Nova.Server(ctx, i.ID)

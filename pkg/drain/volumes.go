@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// This file finds the guests that need a source although they do not run there: Cinder's LVM backend keeps their volumes
-// on its own machine, and no migration moves those.
+// This file finds the guests that need a source although they do not run there: Cinder's LVM backend keeps their
+// volumes on its own machine, and no migration moves those.
 
 // volumeUser is an instance with a guest, one of whose volumes a source stores.
 type volumeUser struct {

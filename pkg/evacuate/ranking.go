@@ -18,13 +18,13 @@ type Candidate struct {
 // on which a request failed may be full.
 const failureWeight = 4
 
-// BestHost returns the host that an evacuation or a live migration tries next, or "" if there are no candidates. outlook
-// is nil without a forecast.
+// BestHost returns the host that an evacuation or a live migration tries next, or "" if there are no candidates.
+// outlook is nil without a forecast.
 //
-// Every host is tried once before any is retried, and those that the scheduler is expected to refuse come last. Those in
-// the source's zone come first, because they most likely reach its volumes and networks. Then the instance's server group
-// decides, and the free room, as they would in the scheduler. The hash keeps the instances of small hosts from all
-// filling the same destinations.
+// Every host is tried once before any is retried, and those that the scheduler is expected to refuse come last. Those
+// in the source's zone come first, because they most likely reach its volumes and networks. Then the instance's server
+// group decides, and the free room, as they would in the scheduler. The hash keeps the instances of small hosts from
+// all filling the same destinations.
 func BestHost(instance string, candidates []Candidate, outlook Outlook) string {
 	if len(candidates) == 0 {
 		return ""

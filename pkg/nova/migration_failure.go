@@ -14,8 +14,8 @@ const (
 	sourceCheck      = "compute_check_can_live_migrate_source"
 )
 
-// MigrationFailure is what an instance's actions show of a live migration that has failed. A failure during the copy has
-// no event.
+// MigrationFailure is what an instance's actions show of a live migration that has failed. A failure during the copy
+// has no event.
 type MigrationFailure struct {
 	// Message is the conductor's, if that has given up.
 	Message string
@@ -85,8 +85,8 @@ func (c *Client) WasAskedSince(ctx context.Context, m Migration) (bool, error) {
 
 func (a Action) isCancellation() bool { return a.Name == "live_migration_cancel" }
 
-// indexOf returns the index of a live migration's action, or -1. The action begins a moment before the record is created.
-// Both times are in whole seconds.
+// indexOf returns the index of a live migration's action, or -1. The action begins a moment before the record is
+// created. Both times are in whole seconds.
 func (a ActionLog) indexOf(m Migration) int {
 	return slices.IndexFunc(a.Actions, func(one Action) bool {
 		return one.Name == "live-migration" && !one.Started.After(m.Created.Add(time.Second))
