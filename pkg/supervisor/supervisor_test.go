@@ -220,6 +220,9 @@ func (n mortalNova) ForceDown(ctx context.Context, s nova.Service, reason string
 	if err := n.p.alive(); err != nil {
 		return err
 	}
+	if ctx.Err() != nil {
+		return &nova.Error{Op: "force down", Kind: nova.ErrNotSent, Message: ctx.Err().Error()}
+	}
 	if n.p.onForceDown != nil {
 		n.p.onForceDown()
 	}
