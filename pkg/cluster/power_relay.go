@@ -7,8 +7,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/loop"
 )
 
 const (
@@ -42,7 +40,7 @@ func NewPowerRelay() PowerRelay {
 // Ask returns the first report of another controller, or PowerSilent when ctx ends.
 func (r PowerRelay) Ask(ctx context.Context, node string) PowerStatus {
 	id, sent := fmt.Sprint(time.Now().UnixNano(), "@", r.machine), false
-	for range loop.Every(ctx, relayInterval, loop.Immediately) { // it retries after any error
+	for ; ctx.Err() == nil; pauseRelay(ctx) { // it retries after any error
 		if !sent {
 			sent = r.set(queryAttribute, ctx, KeyOf(node), id) == nil && r.note(ctx, queryNote, id) == nil
 			continue
@@ -57,6 +55,14 @@ func (r PowerRelay) Ask(ctx context.Context, node string) PowerStatus {
 	return PowerSilent
 }
 
+// pauseRelay stands in for package loop, on which the pure packages that import this one must not depend.
+func pauseRelay(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(relayInterval):
+	}
+}
+
 func encodeReport(id string, status PowerStatus) string { return fmt.Sprintf("%s %d", id, status) }
 
 // Serve answers the new queries of other controllers until ctx ends. changes is as for Attribute.Keep.
@@ -65,7 +71,7 @@ func (r PowerRelay) Serve(ctx context.Context, changes func() uint64) {
 	defer answers.Wait()
 	var known map[string]string
 	var seen uint64
-	for range loop.Every(ctx, relayInterval, loop.Immediately) {
+	for ; ctx.Err() == nil; pauseRelay(ctx) {
 		count := changes()
 		if known != nil && count == seen {
 			continue
