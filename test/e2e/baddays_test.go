@@ -19,6 +19,11 @@ import (
 // On ordinary bad days no instance has two guests at any moment, and none is off without a word.
 func TestBadDays(t *testing.T) {
 	c := startLab(t, lab.Nova, 3)
+	c.scenario("RabbitMQ is down for twelve minutes", brokerIsDown)
+	for _, service := range []string{"placement", "cinder", "neutron"} {
+		c.scenario("an outage of "+service, func(c *cluster) { outage(c, service) })
+	}
+
 	for _, host := range computes {
 		c.must(c.SetKnob(host, "resume_guests", "yes"))
 	}
@@ -34,6 +39,7 @@ func TestBadDays(t *testing.T) {
 	c.scenario("host --fence fences once, and its record comes back with an older CIB", recordIsRestored)
 	c.scenario("the power device lies", deviceLies)
 	c.scenario("host --fence cuts no power without quorum", fenceWithoutQuorum)
+	c.scenario("a host does not boot", hostDoesNotBoot) // last: it changes the scheduler's filters
 }
 
 // slots is the default of max_in_flight.
@@ -65,8 +71,7 @@ func diesMigrating(c *cluster) {
 	const source, dest = "compute-2", "compute-4"
 	ids, api := c.boot(1, source), c.nova()
 	for _, host := range []string{source, dest} {
-		c.must(c.SetKnob(host, "migrate_hang", "yes"))
-		c.Cleanup(func() { c.must(c.SetKnob(host, "migrate_hang", "")) })
+		c.setKnobForTest(host, "migrate_hang", "yes")
 	}
 	request := fmt.Sprintf(`{"os-migrateLive":{"host":%q,"block_migration":"auto"}}`, dest)
 	c.expectEqual("live-migrate", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", request), http.StatusAccepted)

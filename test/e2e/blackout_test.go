@@ -5,21 +5,20 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestBlackout has all machines lose power and boot together, so that nothing is fenced. The real Nova's power sync has
+// blackout has all machines lose power and boot together, so that nothing is fenced. The real Nova's power sync has
 // stopped the instances of one host by the time that a supervisor polls, and has not reached those of the other.
-func TestBlackout(t *testing.T) {
+// It counts all power cuts of its lab, so it comes first.
+func blackout(c *cluster) {
 	syncs := map[string]string{"compute-1": "now", "compute-2": "never"}
-	c := startLab(t, lab.Nova, 3)
 	api := c.nova()
 	running, stopped := map[string][]string{}, map[string]string{}
 	for host, sync := range syncs {
-		c.must(c.SetKnob(host, "power_sync", sync))
+		c.setKnobForTest(host, "power_sync", sync)
 		ids := c.boot(3, host)
 		running[host], stopped[host] = ids[1:], ids[0]
 		c.expectEqual("the response to os-stop", api.do(c, http.MethodPost, "/servers/"+ids[0]+"/action", `{"os-stop":null}`), http.StatusAccepted)
@@ -50,11 +49,11 @@ func TestBlackout(t *testing.T) {
 		c.awaitServerStatus(ids, "ACTIVE")
 		c.expectEqual("evacuations from "+host, c.evacuationsOf(ids), 0)
 	}
-	t.Logf("all guests run %v after the controllers were powered on", time.Since(booted).Round(time.Second))
+	c.Logf("all guests run %v after the controllers were powered on", time.Since(booted).Round(time.Second))
 	c.awaitAllProtected()
 	for host, id := range stopped {
 		if s := api.server(c, id); s.Status != "SHUTOFF" || s.Task != nil {
-			t.Errorf("the instance that its user has stopped on %s is %+v", host, s)
+			c.Errorf("the instance that its user has stopped on %s is %+v", host, s)
 		}
 		c.expectEqual("power cuts of "+host, c.powerCuts(host), 0)
 	}

@@ -29,7 +29,7 @@ func TestBrokerCluster(t *testing.T) {
 		c.must(c.SetKnob(host, "silent_death", "yes"))
 	}
 	c.enableGate()
-	c.useAllBrokerNodes()
+	c.useBrokers(brokerNodes)
 
 	c.scenario("all nodes are up", func(c *cluster) {
 		n := c.beginNight("compute-1")
@@ -52,14 +52,6 @@ func TestBrokerCluster(t *testing.T) {
 		n.restartBroker(n.connectedTo)
 		n.expectNoHarm()
 	})
-}
-
-func (c *cluster) useAllBrokerNodes() {
-	var nodes []string
-	for node := 1; node <= brokerNodes; node++ {
-		nodes = append(nodes, lab.BrokerAddress(node))
-	}
-	c.setParameter("transport_url_file", c.transportFile(nodes...))
 }
 
 // brokerNight is the failure of a host whose queue has a history.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/e2e/plane"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
 const (
@@ -34,6 +35,9 @@ func TestControlPlaneFails(t *testing.T) {
 				}
 				return s.IsOver() || s.NeedsOperator() && d.run.Elapsed() > gapEnd+time.Minute
 			})
+			if day.Name == plane.Hyperconverged.Name && s.AllRan > 0 {
+				promise.Hyperconverged.Measured(t, s.AllRan)
+			}
 			switch {
 			case !s.IsOver() && day.After == 0:
 				t.Fatalf("no request was under way when the controller failed, and the day needs an operator: %+v", s)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -25,11 +24,11 @@ func (c *cluster) evacuationsOfInstance(id string) []novaEvacuation {
 }
 
 // The instance is evacuated twice, and each start of the source's nova-compute completes only one of the two records.
-func TestBothHostsReturnUnaidedAfterADestinationDies(t *testing.T) {
+func destinationDiesInRebuild(c *cluster) {
 	const source = "compute-1"
-	c := startLab(t, lab.Nova, 3)
 	c.enableGate()
 	c.disable("compute-4", "it is outside the cluster, and would not be fenced")
+	defer c.setStatus("enabled", "compute-4")
 	ids, err := c.Boot(c.Context(), 1, source)
 	c.must(err)
 	id := ids[0]
@@ -70,10 +69,10 @@ func TestBothHostsReturnUnaidedAfterADestinationDies(t *testing.T) {
 
 	all := c.evacuationsOfInstance(id)
 	if len(all) != 2 || all[0].Status != "completed" || all[1].Status != "completed" || !restarts {
-		t.Errorf("the evacuations are %+v; status has shown the restart: %v", all, restarts)
+		c.Errorf("the evacuations are %+v; status has shown the restart: %v", all, restarts)
 	}
 	server, guests := c.nova().server(c, id), c.guests()[id]
 	if server.Status != "ACTIVE" || server.Host == source || !slices.Equal(guests, []string{server.Host}) {
-		t.Errorf("%+v, its guest is on %v", server, guests)
+		c.Errorf("%+v, its guest is on %v", server, guests)
 	}
 }

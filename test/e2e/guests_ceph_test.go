@@ -15,11 +15,9 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// Real guests on Ceph, with the real Cinder, and the real Neutron on OVN.
+// Real guests on Ceph, with the real Cinder, and the real Neutron on OVN. TestGuestsOnARecommendedSite has the main job.
 func TestGuestsOnCeph(t *testing.T) {
 	c := startLabWithGuests(t, lab.Ceph, true)
-	c.scenario("a host loses its power and its guests write and answer ping again",
-		powerCut("image-a", "image-b", "volume-a", "volume-b"))
 	c.scenario("guests without a disk or a network are named", brokenGuests)
 	c.scenario("none of twenty healthy guests is a suspect", healthyGuests)
 	c.scenario("our client finds root disks, ports and attachments", clientOnCinder)
@@ -30,7 +28,6 @@ func TestGuestsOnCeph(t *testing.T) {
 	c.scenario("stale requests: check and setup try the broker", brokerIsTried)
 	c.scenario("stale requests: nova-evac powers the host on", staleRequestsAndPowerOn)
 	c.scenario("stale requests: an operator powers the host on", staleRequestsAndManualPowerOn)
-	c.scenario("stale requests: the host boots early, behind the gate", staleRequestsAndEarlyBoot)
 	c.scenario("stale requests: without the broker, the gate waits for a purge", staleRequestsAndNoBroker)
 	c.scenario("the lab notices two writers", twoWriters)
 }

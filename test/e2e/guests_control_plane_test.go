@@ -17,7 +17,7 @@ import (
 func TestGuestsWithoutAController(t *testing.T) {
 	c := startLabWithGuests(t, lab.Ceph, true)
 	c.enableGate()
-	c.setParameter("transport_url_file", c.transportFile(lab.BrokerAddress(1)))
+	c.useBrokers(1)
 	for _, host := range lab.Hypervisors {
 		_, err := c.Exec(c.Context(), host, "nova-evac", "gate", "--announce")
 		c.must(err)

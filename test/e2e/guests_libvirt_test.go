@@ -11,7 +11,7 @@ import (
 
 // Real guests with their disks in files. The hosts begin with one shared directory.
 func TestGuestsOnLibvirt(t *testing.T) {
-	c := startLabWithGuests(t, lab.SharedDisks, false)
+	c := startRecommendedLab(t, lab.Options{Guests: lab.SharedDisks})
 	c.scenario("a host loses its power and its guests write to their disks again", powerCut("a", "b", "c"))
 	c.scenario("libvirt behaves as the conformance suite says", libvirtConforms)
 	c.scenario("one host has its own disks", ownDisks)

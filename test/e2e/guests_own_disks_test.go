@@ -41,8 +41,7 @@ func withinTheAggregate(c *cluster) {
 // powerSyncFirst: Nova stops the guests of a returning host before nova-evac can start them.
 func powerSyncFirst(c *cluster) {
 	c.setParameter("local_disks", rules.Leave)
-	c.must(c.SetKnob(unsharedHost, "power_sync", "now"))
-	c.Cleanup(func() { c.must(c.SetKnob(unsharedHost, "power_sync", "")) })
+	c.setKnobForTest(unsharedHost, "power_sync", "now")
 	guests, api := c.bootGuests(unsharedHost, "a", "b", "stopped"), c.nova()
 	running, stopped := guests[:2], guests[2]
 	c.expectEqual("stop", api.do(c, http.MethodPost, "/servers/"+stopped.ID+"/action", `{"os-stop":null}`), http.StatusAccepted)

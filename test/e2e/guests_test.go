@@ -12,9 +12,10 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
-// startLabWithGuests brings a lab with real guests up, for the time of the test.
+// startLabWithGuests brings a lab with real guests up, without the gate and without access to the broker.
 func startLabWithGuests(t *testing.T, disks string, ovn bool) *cluster {
 	t.Helper()
 	return startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: disks, OVN: ovn, Config: exampleForLab(t, lab.Nova, 3)})
@@ -171,6 +172,21 @@ func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 	}
 	slices.Sort(lines)
 	c.Logf("after the power cut:\n%s", strings.Join(lines, "\n"))
+	if !testing.Short() { // the manual's times are for the default timers
+		promise.PowerLoss.Measured(c, c.lastBoot(guests).Sub(cut))
+		promise.Return.Measured(c, reached[host+" in service"].Sub(cut))
+	}
+}
+
+// lastBoot returns when the last of the guests began to write again.
+func (c *cluster) lastBoot(guests []guest) time.Time {
+	c.Helper()
+	var began []time.Time
+	for _, g := range guests {
+		boots := c.awaitWrite(g).Boots
+		began = append(began, boots[len(boots)-1].First.Time)
+	}
+	return slices.MaxFunc(began, time.Time.Compare)
 }
 
 // powerCut is the main job on real guests: their host loses its power, they write to their old disks on

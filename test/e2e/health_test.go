@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
 // storageLab is a lab with the example that watches the storage network, and with a receiver of the webhook.
@@ -131,7 +132,8 @@ func (c storageLab) awaitPage(began time.Time, text string) {
 	}))
 	page := c.pager.since(began)[0]
 	took := page.Time.Sub(began).Round(time.Second)
-	c.Logf("paged after %v: %s", took, page.Text)
+	c.Log(page.Text)
+	promise.StorageAlert.Measured(c, took)
 	if took > 2*time.Minute || page.Cause != status.Unhealthy || !strings.Contains(page.Reason, text) {
 		c.Errorf("want a page within two minutes that says %q: %+v", text, page)
 	}
@@ -144,7 +146,7 @@ func (c storageLab) requireNoPowerCut() {
 	}
 }
 
-// The probed address goes away while the hosts are healthy, with the recommended fence_unhealthy_after.
+// The lab begins with the recommended fence_unhealthy_after. Only its last scenario may cut any power.
 func TestStorageNetworkExample(t *testing.T) {
 	c := startStorageLab(t, lab.Options{Cloud: lab.Novasim}, 5*time.Minute)
 	c.reset(map[string]int{"compute-1": 2, "compute-2": 2, "compute-3": 2})
@@ -156,6 +158,8 @@ func TestStorageNetworkExample(t *testing.T) {
 			[][]string{{"cut", "compute-1"}, {"cut", "compute-2"}}, [][]string{{"mend", "compute-1"}, {"mend", "compute-2"}})
 	})
 	c.run("failed monitors and stops get no host fenced", storageLab.agentFails)
+	c.run("a paused probe gets no host fenced", storageLab.probeIsPaused)
+	c.run("a host loses its storage network", storageLab.hostLosesStorage)
 }
 
 // commonFault runs storage.sh for a fault of several hosts, and ten minutes later for its end.
@@ -203,9 +207,9 @@ func (c storageLab) agentFails() {
 }
 
 // The fault of TestGuestsLoseTheirStorage, on the simulated cloud.
-func TestHostLosesItsStorageNetwork(t *testing.T) {
+func (c storageLab) hostLosesStorage() {
 	const sick, dead, healthy = "compute-1", "compute-2", "compute-3"
-	c := startStorageLab(t, lab.Options{Cloud: lab.Novasim}, 2*time.Minute)
+	c.setParameter("fence_unhealthy_after", "120")
 	c.reset(map[string]int{sick: 1, dead: 4, healthy: 6, "compute-4": 6}) // the scheduler prefers the emptiest host
 	c.awaitGoodAttributes()
 	began := time.Now()
@@ -236,10 +240,10 @@ func TestHostLosesItsStorageNetwork(t *testing.T) {
 }
 
 // An operator answers the page by pausing the probe, and repairs the fault. The attribute stays bad.
-func TestAPausedProbeGetsNoHostFenced(t *testing.T) {
+func (c storageLab) probeIsPaused() {
 	const host, fenceAfter = "compute-1", time.Minute
 	const pause = "crm_resource --resource storage-network-clone --meta --set-parameter maintenance --parameter-value "
-	c := startStorageLab(t, lab.Options{Cloud: lab.Novasim}, fenceAfter)
+	c.setParameter("fence_unhealthy_after", fmt.Sprint(fenceAfter.Seconds()))
 	c.reset(map[string]int{host: 2})
 	c.awaitGoodAttributes()
 	c.shell("ctl1", "! nova-evac check | grep -E '^warning +health'")

@@ -5,18 +5,16 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestRabbitMQRestart stops the real Nova's broker, and with it all heartbeats, for longer than a host may be gone
-// before a supervisor fences it. This takes 12 minutes of waiting.
-func TestRabbitMQRestart(t *testing.T) {
+// brokerIsDown stops the real Nova's broker, and with it all heartbeats, for longer than a host may be gone
+// before a supervisor fences it. This takes 12 minutes of waiting. It counts all power cuts of its lab, so it comes first.
+func brokerIsDown(c *cluster) {
 	const outage = 12 * time.Minute
 	hosts := []string{"compute-1", "compute-2", "compute-3"}
-	c := startLab(t, lab.Nova, 3)
 	var ids []string
 	for _, host := range hosts {
 		ids = append(ids, c.boot(2, host)...)
@@ -50,7 +48,7 @@ func TestRabbitMQRestart(t *testing.T) {
 	out, err := c.execOnAnyController("nova-evac", "status")
 	c.must(err)
 	if !strings.HasPrefix(out, "WARNING") || strings.Count(out, "Check RabbitMQ") != 1 {
-		t.Errorf("one cause should be one warning: %s", out)
+		c.Errorf("one cause should be one warning: %s", out)
 	}
 
 	c.rabbitmqctl("start_app")

@@ -24,7 +24,7 @@ func TestHyperconvergedHostFails(t *testing.T) {
 		Config: (&cluster{T: t}).writeConfig(config)})
 	c.must(c.SetKnob(host, "silent_death", "yes"))
 	c.enableGate()
-	c.useAllBrokerNodes()
+	c.useBrokers(brokerNodes)
 	begin := func(c *cluster) *brokerNight {
 		c.awaitReturnOnNova(host)
 		n := c.beginNight(host)

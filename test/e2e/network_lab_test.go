@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
 const networkHosts, instancesPerHost = 8, 3
@@ -127,7 +128,8 @@ func (c networkLab) awaitPage(command string, hosts ...string) {
 		return nil
 	}))
 	page := c.pager.since(c.began)[0]
-	c.Logf("paged after %v: %s", page.Time.Sub(c.began).Round(time.Second), page.Reason)
+	c.Log(page.Reason)
+	promise.SilenceAlert.Measured(c, page.Time.Sub(c.began))
 	if page.Cause != status.Silent || !slices.Equal(page.Hosts, hosts) || !strings.Contains(page.Reason, command) {
 		c.Errorf("the page was to offer %q for %v: %+v", command, hosts, page)
 	}

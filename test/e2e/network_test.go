@@ -12,6 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
 // TestNetworkFailures has the network fail while no machine does. No compute host may lose its power.
@@ -31,10 +32,10 @@ func TestNetworkFailures(t *testing.T) {
 		_ = c.Reconnect(c.Context(), "ctl3") // a controller that does not compute is fenced for being late
 		c.requireUnharmed("ctl3")
 	})
-	c.run("all hosts for 20 minutes", func(c networkLab) {
+	c.run("all hosts for 13 minutes", func(c networkLab) { // that outlasts the long wait
 		c.cutOff(all...)
 		c.awaitPage("host --fence", all...)
-		c.reconnectAt(20*time.Minute, all...)
+		c.reconnectAt(13*time.Minute, all...)
 		c.requireUnharmed()
 		c.requirePages(1)
 	})
@@ -145,6 +146,7 @@ func TestSilentHostsThatAreDead(t *testing.T) {
 		c.hang(rack...)
 		c.awaitPage("host --fence", rack...)
 		c.awaitRecovery(12*time.Minute, rack...)
+		promise.ThreeHang.Measured(c, time.Since(c.began))
 		c.requireUnharmed(rack...)
 	})
 	c.run("a pulled plug with a PDU", func(c networkLab) {
@@ -156,6 +158,7 @@ func TestSilentHostsThatAreDead(t *testing.T) {
 		c.silenceBMCs(time.Hour, host)
 		c.hang(host) // the outlet still has power
 		c.awaitRecovery(3*time.Minute, host)
+		promise.PulledPlug.Measured(c, time.Since(c.began))
 		c.requireUnharmed(host)
 	})
 }
@@ -165,7 +168,7 @@ func TestGuestsWhileADestinationIsCutOff(t *testing.T) {
 	const source, destination, spare = "compute-1", "compute-2", "compute-3"
 	c := startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: lab.SharedDisks, Brokers: brokerNodes,
 		Report: 10 * time.Second, DefaultToken: true, Config: exampleForLab(t, lab.Nova, 3)})
-	c.useAllBrokerNodes()
+	c.useBrokers(brokerNodes)
 	guests, resident := c.bootGuests(source, "a", "b", "c"), c.bootGuests(destination, "resident")[0]
 	api := c.nova()
 	c.setStatus("disabled", spare)

@@ -39,8 +39,13 @@ func (c *cluster) conformanceCloud() conformance.Cloud {
 		DeadCell: c.DeadCell, ListsFaults: os.Getenv("API_DATABASE") == "nova"}
 }
 
+// TestClusterWithRealNova has neither the gate nor access to the broker, unless a scenario turns them on.
 func TestClusterWithRealNova(t *testing.T) {
 	c := startLab(t, lab.Nova, 3)
+	c.scenario("a blackout", blackout)
+	c.scenario("both hosts return unaided after a destination dies", destinationDiesInRebuild)
+	c.severalFailures()
+
 	const servers = 20
 	for _, host := range computes {
 		c.must(c.SetKnob(host, "spawn_delay", "3"))
@@ -178,6 +183,13 @@ func (c *cluster) holdSpawns(ids []string) (release func()) {
 	}
 	hold(strings.Join(ids, " "))
 	return sync.OnceFunc(func() { hold("") })
+}
+
+// setKnobForTest sets a knob of a fake hypervisor, for the time of the test.
+func (c *cluster) setKnobForTest(host, knob, value string) {
+	c.Helper()
+	c.must(c.SetKnob(host, knob, value))
+	c.Cleanup(func() { c.must(c.SetKnob(host, knob, "")) })
 }
 
 // deleteAllServers has Nova delete all servers.

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -16,21 +15,14 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestOutages has a host die for good while a service that Nova depends on fails for two minutes. Afterwards all
+// outage has a host die for good while a service that Nova depends on fails for two minutes. Afterwards all
 // instances run elsewhere, without an operator.
-func TestOutages(t *testing.T) {
-	c := startLab(t, lab.Nova, 3)
-	c.must(c.SetKnob(failingHost, "volumes", "yes"))
-	for _, service := range []string{"placement", "cinder", "neutron"} {
-		c.scenario(service, func(c *cluster) { outage(c, service) })
-	}
-}
-
 func outage(c *cluster, service string) {
 	const (
 		host        = failingHost
 		maxRequests = 6 // what the backoff allows in two minutes, and the one that succeeds
 	)
+	c.setKnobForTest(host, "volumes", "yes")
 	c.awaitReturnOnNova(host)
 	ids, err := c.Boot(c.Context(), 4, host)
 	c.must(err)
@@ -55,11 +47,11 @@ func outage(c *cluster, service string) {
 	repair()
 }
 
-// TestHostThatDoesNotBoot leaves instances to their host, because the cloud is full. The host does not boot, and is fenced
+// hostDoesNotBoot leaves instances to their host, because the cloud is full. The host does not boot, and is fenced
 // again when its boot time is over. The instances run as soon as there is capacity. This takes 20 minutes of waiting.
-func TestHostThatDoesNotBoot(t *testing.T) {
+func hostDoesNotBoot(c *cluster) {
 	const host = "compute-1"
-	c := startLab(t, lab.Nova, 3)
+	cutsBefore := c.powerCuts(host)
 	c.must(c.Control(c.Context(), "strict"))
 	ids, err := c.Boot(c.Context(), 4, host)
 	c.must(err)
@@ -89,9 +81,7 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 	c.Logf("all run %v after capacity was added", c.awaitRunningElsewhere(ids, host).Sub(added).Round(time.Second))
 	c.Logf("requests for %s: %d", ids[0], c.Actions(ids[0]))
 	repair()
-	cuts, err := c.PowerCuts(host)
-	c.must(err)
-	c.expectEqual("fencings", cuts, 2)
+	c.expectEqual("fencings", c.powerCuts(host)-cutsBefore, 2)
 }
 
 // killForGood cuts the power of a host that then never boots, although its BMC says that it is on. It returns when the

@@ -17,7 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// failingHost is the host that fails in TestPlanComesTrue and TestOutages.
+// failingHost is the host that fails in TestPlanComesTrue and in an outage.
 const failingHost = "compute-1"
 
 // instanceKind is an instance of some kind, with the outcome that plan has to predict.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -14,10 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// TestSeveralFailures has more than one thing fail at a time, on the real Pacemaker and Nova. It logs how long the
-// recovery takes.
-func TestSeveralFailures(t *testing.T) {
-	c := startLab(t, lab.Nova, 3)
+// severalFailures has more than one thing fail at a time. It logs how long the recovery takes.
+func (c *cluster) severalFailures() {
 	c.scenario("a destination dies with requests in its queue", destinationDiesWithRequests)
 	c.scenario("a destination dies with requests in its queue, and reboots behind the gate", queuedRebuildsArePurged)
 	c.scenario("two hosts die, then an owner's controller", twoHostsAndAnOwnerDie)

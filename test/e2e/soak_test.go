@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	soakTime = flag.Duration("soak", 2*time.Minute, "how long TestSoak makes trouble")
+	soakTime = flag.Duration("soak", 0, "how long TestSoak makes trouble")
 	soakSeed = flag.Uint64("soak-seed", 0, "the seed of its trouble, 0 for one of the day")
 )
 
@@ -78,6 +78,9 @@ type soak struct {
 // several names, and Nova's clock is minutes ahead or behind. No instance may ever have two guests,
 // and in the end each runs on exactly one host.
 func TestSoak(t *testing.T) {
+	if *soakTime == 0 {
+		t.Skip("make soak runs this test")
+	}
 	seed := *soakSeed
 	if seed == 0 {
 		seed = uint64(time.Now().Unix())

@@ -31,10 +31,14 @@ func (c *cluster) transportFile(addresses ...string) string {
 	return path
 }
 
-// withBroker lets the supervisors purge queues on the lab's only broker, for the time of the test.
-func (c *cluster) withBroker() {
+// useBrokers lets the supervisors purge queues on so many nodes of RabbitMQ, for the time of the test.
+func (c *cluster) useBrokers(nodes int) {
 	c.Helper()
-	c.setParameter("transport_url_file", c.transportFile(lab.BrokerAddress(1)))
+	var addresses []string
+	for node := 1; node <= nodes; node++ {
+		addresses = append(addresses, lab.BrokerAddress(node))
+	}
+	c.setParameter("transport_url_file", c.transportFile(addresses...))
 }
 
 // rebootsBehindTheGate has fenced hosts reboot immediately and wait behind the gate, for the time of the test.
@@ -172,7 +176,7 @@ func (s *staleRequests) expectNoHarm() {
 }
 
 func staleRequestsAndPowerOn(c *cluster) {
-	c.withBroker()
+	c.useBrokers(1)
 	s := c.dieWithRequests()
 	s.awaitMoved()
 	s.awaitReturnUnaided()
@@ -181,7 +185,7 @@ func staleRequestsAndPowerOn(c *cluster) {
 
 // The operator is quicker than RabbitMQ's confirmation, so only the gate keeps the requests from being executed.
 func staleRequestsAndManualPowerOn(c *cluster) {
-	c.withBroker()
+	c.useBrokers(1)
 	c.enableGate()
 	c.setParameter("power_on", "never")
 	s := c.dieWithRequests()
@@ -194,9 +198,10 @@ func staleRequestsAndManualPowerOn(c *cluster) {
 	s.expectNoHarm()
 }
 
+// staleRequestsAndEarlyBoot needs the recommended configuration.
 func staleRequestsAndEarlyBoot(c *cluster) {
-	c.withBroker()
-	c.rebootsBehindTheGate()
+	c.powerOnAfterFencing()
+	c.setParameter("refence", "no")
 	s := c.dieWithRequests()
 	s.awaitEarlyBoot()
 	s.awaitMoved()
@@ -246,7 +251,7 @@ func staleRequestsAndNoBroker(c *cluster) {
 // queuedRebuildsArePurged: the rebuilds are retried elsewhere, and the destination returns without ever seeing them.
 func queuedRebuildsArePurged(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
-	c.withBroker()
+	c.useBrokers(1)
 	c.rebootsBehindTheGate()
 	ids := c.diesWithRebuilds(source, dest)
 	c.awaitEvacuated(source)

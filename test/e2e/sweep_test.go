@@ -44,7 +44,7 @@ var sweptInstances = []struct {
 // sweep at the host's return can find what is wrong with them.
 func sweepRepairs(c *cluster) {
 	const source, dest = "compute-1", "compute-2"
-	c.withBroker()
+	c.useBrokers(1)
 	c.extendHookTimeout()
 	c.awaitReturnOnNova(dest)
 	ids, api := c.boot(len(sweptInstances), source), c.nova()

@@ -49,7 +49,6 @@ func runHyperconverged(booted *site, prepare step) {
 		{"a second run", func(s *site) { s.expectNoChange("install") }, nil},
 		{"patch", patchMember, nil},
 		{"power cut", func(s *site) { s.recoverFromPowerCut("ctl2") }, []string{"ctl2"}},
-		{"a late member is powered on without Nova", lateMemberIsPoweredOn, []string{lateMember}},
 		{"a member returns without its BMC", memberReturnsWithoutBMC, []string{"ctl2"}},
 		{"uninstall", func(s *site) {
 			s.playbook("uninstall")

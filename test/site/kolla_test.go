@@ -36,6 +36,7 @@ func TestAnsibleUnderKolla(t *testing.T) {
 		{"passwords are rotated", rotateLogins, nil},
 		{"power cut", powerCut, []string{"compute-2"}},
 		{"a plain run of kolla-ansible", runKollaPlainly, nil},
+		{"advice after Kolla's own role", followAdviceAfterRole, nil},
 		{"reconfigure", reconfigure, nil},
 		{"reconfigure with a failing role", reconfigureAndFail, nil},
 		{"patch", patchAll, nil},

@@ -2,7 +2,6 @@ package site
 
 import (
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -11,23 +10,16 @@ import (
 // lostController has the connection of withPackage when it fails.
 const lostController = hyperconverged
 
-// TestLostController has a host leave cleanly while the controller that had its connection awaits its fencing.
-func TestLostController(t *testing.T) { runSteps(t, lostControllerSteps) }
-
-// TestLostControllerOnDebian12 is the same on Pacemaker 2.1.5.
-func TestLostControllerOnDebian12(t *testing.T) { runStepsOn(t, "bookworm", lostControllerSteps) }
-
+// lostControllerSteps have a host leave cleanly while the controller that had its connection awaits its fencing. That
+// controller stays off, so they come last.
 var lostControllerSteps = []step{
-	{"a site", buildUnthrottledSite, nil},
-	{"a poweroff during its link failure", powerOffDuringLinkFailure, nil},
-	{"a restart of pacemaker_remote while its fencing fails", restartRemoteDuringFailedFencing, nil},
+	{"a poweroff during a controller's link failure", powerOffDuringLinkFailure, nil},
+	{"a restart of pacemaker_remote while a controller's fencing fails", restartRemoteDuringFailedFencing, nil},
 }
 
-// buildUnthrottledSite waits for the load-threshold of setup to take effect. A throttled cluster starts no connection
+// awaitNoThrottling waits for the load-threshold of setup to take effect. A throttled cluster starts no connection
 // during a fencing, and the DC would miss the end of the throttling of a controller that is cut off.
-func buildUnthrottledSite(s *site) {
-	buildSite(s)
-	s.addLocalDisks(withPackage)
+func (s *site) awaitNoThrottling() {
 	for _, node := range controllers {
 		s.awaitScript("the throttling to end", node,
 			"grep 'New throttle mode' /var/log/pacemaker/pacemaker.log | tail -n 1 | grep 'mode: negligible'")
@@ -36,6 +28,8 @@ func buildUnthrottledSite(s *site) {
 
 // powerOffDuringLinkFailure begins before the cluster has noticed the failure, so the host has to wait for a connection.
 func powerOffDuringLinkFailure(s *site) {
+	s.awaitNoThrottling()
+	s.addLocalDisks(withPackage)
 	s.moveConnection(withPackage, lostController)
 	s.expectNoEvacuation(func() {
 		s.cutOff(lostController)

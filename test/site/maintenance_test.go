@@ -26,19 +26,30 @@ const withPackage, withoutPackage = "compute-1", "compute-2"
 func TestMaintenance(t *testing.T) {
 	both := []string{withPackage, withoutPackage}
 	runSteps(t, slices.Concat(
-		[]step{{"a site", buildLargeSite, nil}},
+		[]step{
+			{"a site", buildLargeSite, nil},
+			{"check has no hint about patching", func(s *site) { s.expectPatchingHint(false) }, nil},
+		},
 		daysOfHosts(both...),
 		[]step{
 			{"a rolling reboot", rebootWhileGuestsStart, nil},
 			{"a UPS shuts the hosts down", shutDownByUPS, nil},
 			{"a host dies with its controller", dieWithController, controllers},
 			{"a member is recabled while a host is off", recableMember, nil},
-		}))
+		},
+		lostControllerSteps))
 }
 
 // TestMaintenanceOnDebian12 has the days of single hosts on Pacemaker 2.1.5, which needs the compute package.
 func TestMaintenanceOnDebian12(t *testing.T) {
-	runStepsOn(t, "bookworm", append([]step{{"a site", buildLargeSite, nil}}, daysOfHosts(withPackage)...))
+	runStepsOn(t, "bookworm", slices.Concat(
+		[]step{
+			{"a site", buildLargeSite, nil},
+			{"a host without the package is patched", patchWithoutPackage, nil},
+			{"it is patched without maintenance", patchWithoutMaintenance, []string{withoutPackage}},
+		},
+		daysOfHosts(withPackage),
+		lostControllerSteps))
 }
 
 func daysOfHosts(hosts ...string) []step {

@@ -12,13 +12,20 @@ import (
 // withoutPreflight is release 0.5.0.
 const withoutPreflight = "46066508"
 
-// TestUpgradeByPlaybook upgrades a site that an older playbook has built, with the inventory of that release's manual.
-func TestUpgradeByPlaybook(t *testing.T) {
-	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
-		{"the older collection", installOlderCollection, nil},
+// TestUpgradeByPlaybook upgrades from the previous release, on Pacemaker 2.1.5.
+func TestUpgradeByPlaybook(t *testing.T) { upgradeByPlaybook(t, "bookworm", older.Previous) }
+
+// TestUpgradeSkipsARelease upgrades from the release before that, on Pacemaker 3.
+func TestUpgradeSkipsARelease(t *testing.T) { upgradeByPlaybook(t, "", older.BeforePrevious) }
+
+// upgradeByPlaybook upgrades a site that an older playbook has built, with the inventory of that release's manual.
+func upgradeByPlaybook(t *testing.T, suite, release string) {
+	runStepsAt(bootImage(t, lab.Options{Suite: suite, Deploy: true}), []step{
+		{"the older collection", func(s *site) { s.installOlderCollection(release) }, nil},
 		{"its installation", func(s *site) { s.playbook("install") }, nil},
 		{"the upgrade", upgradeDespiteBlockedMonitor, nil},
 		{"power cut", powerCut, []string{"compute-2"}},
+		{"patch with migration", patchWithMigration, nil},
 	})
 }
 
@@ -26,7 +33,7 @@ func TestUpgradeByPlaybook(t *testing.T) {
 func TestCorrectedInventory(t *testing.T) {
 	const byName = " --extra-vars 'nova_evac_address={{inventory_hostname}}'"
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
-		{"the older collection", installOlderCollection, nil},
+		{"the older collection", func(s *site) { s.installOlderCollection(withoutPreflight) }, nil},
 		{"no cluster forms", func(s *site) {
 			s.runOnAll(controllers, `sed -i "s/.* $(hostname)$/127.0.1.1 $(hostname)/" /etc/hosts`)
 			s.expectFailure("install --extra-vars nova_evac_timeout=20"+byName, "Bring the nodes back")
@@ -39,9 +46,9 @@ func TestCorrectedInventory(t *testing.T) {
 	})
 }
 
-func installOlderCollection(s *site) {
+func (s *site) installOlderCollection(release string) {
 	startCloud(s)
-	source := older.Source(s.T, withoutPreflight)
+	source := older.Source(s.T, release)
 	page, err := os.ReadFile(source + "/docs/ansible.md")
 	s.must(err)
 	s.makePackages(source)
@@ -54,7 +61,7 @@ func (s *site) upgradeCollection() {
 	s.run(deployer, s.manual.installCollection)
 }
 
-// upgradeDespiteBlockedMonitor: a check that the older playbook lacked only warns.
+// upgradeDespiteBlockedMonitor: a check that would stop a new installation only warns.
 func upgradeDespiteBlockedMonitor(s *site) {
 	s.upgradeCollection()
 	s.run("compute-3", "nft 'add table site; add chain site input { type filter hook input priority 0; }; "+

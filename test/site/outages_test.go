@@ -118,7 +118,7 @@ func powerOff(s *site) {
 
 func blackout(s *site) {
 	defer s.watch().stop()
-	s.expectNoEvacuation(s.survivesBlackout)
+	s.surviveBlackout(allHosts)
 }
 
 // blackoutWithSlowHosts has all remote nodes boot later than the controllers. The last one outlasts the long wait.
@@ -127,7 +127,7 @@ func blackoutWithSlowHosts(s *site) {
 	s.addLocalDisks("compute-3")
 	s.setBootDelay(2*time.Minute, "compute-1", "compute-2")
 	s.setBootDelay(15*time.Minute, "compute-3")
-	s.expectNoEvacuation(s.survivesBlackout)
+	s.surviveBlackout(allHosts)
 }
 
 // blackoutWithOneSlowHost is no mass failure, and still must cost no disk.
@@ -136,7 +136,7 @@ func blackoutWithOneSlowHost(s *site) {
 	defer s.watch().stop()
 	s.addLocalDisks(host)
 	s.setBootDelay(2*time.Minute, host)
-	s.expectNoEvacuation(s.survivesBlackout)
+	s.surviveBlackout(allHosts)
 }
 
 // plannedShutdown follows the manual's procedure for shutting the whole site down, and for starting it.
@@ -165,14 +165,24 @@ func plannedShutdown(s *site) {
 	})
 }
 
-func (s *site) survivesBlackout() {
-	for _, host := range allHosts {
+// surviveBlackout requires that all instances run on their own hosts again. It returns how long that takes from the
+// power's return.
+func (s *site) surviveBlackout(hosts []string) (took time.Duration) {
+	s.expectNoEvacuation(func() {
+		took = s.cyclePower(hosts)
+		s.awaitService(hosts...)
+	})
+	return took
+}
+
+func (s *site) cyclePower(hosts []string) time.Duration {
+	for _, host := range hosts {
 		s.addInstances(novasim.Batch{Host: host, Count: 2})
 	}
 	s.switchPower("off", controllers...) // first, so that none survives to fence a host
 	s.switchPower("off", computes...)
 	s.switchPower("on", slices.Concat(controllers, computes)...)
-	began, waiting := time.Now(), slices.Clone(allHosts)
+	began, waiting := time.Now(), slices.Clone(hosts)
 	s.awaitWithin(20*time.Minute, "all instances to run", func() error {
 		state, err := s.cloud.State(s.Context())
 		if err != nil {
@@ -186,7 +196,7 @@ func (s *site) survivesBlackout() {
 		}
 		return s.allRun()
 	})
-	s.awaitService(allHosts...)
+	return time.Since(began)
 }
 
 // addHostSlowly leaves a new host unfinished for long enough to be named: once outside the cluster, and once inside.

@@ -7,16 +7,22 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/promise"
 )
 
 // TestTutorial types the commands of docs/tutorial.md, with Ansible's default settings. Its log has the output and the
-// times for that page.
+// times for that page. That site, in the recommended configuration, then has two blackouts.
 func TestTutorial(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
 		{"a cloud without a cluster", startCloud, nil},
 		{"the inventory", describeSite, nil},
 		{"the playbooks", runFirstPlaybooks, nil},
 		{"the drill", runFirstDrill, []string{"compute-1"}},
+		{"a blackout", func(s *site) { promise.Blackout.Measured(s, s.surviveBlackout(computes)) }, nil},
+		{"a blackout with a slow host", func(s *site) {
+			s.setBootDelay(2*time.Minute, "compute-2")
+			s.surviveBlackout(computes)
+		}, nil},
 	})
 }
 

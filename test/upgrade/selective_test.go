@@ -7,7 +7,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
-	"github.com/nova-evac/nova-evac/test/older"
 )
 
 // leaveLocalDisks keeps instances with local disks on their host.
@@ -62,7 +61,7 @@ var signals = map[string]syscall.Signal{"killed": syscall.SIGKILL, "stopped": sy
 func TestAnOlderStandbyThatKnowsLocalDisksGoesOn(t *testing.T) {
 	t.Parallel()
 	program(t, current)
-	for _, old := range older.Peers {
+	for _, old := range peers {
 		program(t, old)
 		for name, signal := range signals {
 			t.Run(old+", the owner is "+name, func(t *testing.T) {
@@ -89,7 +88,7 @@ func TestARecordWithValuesForOlderVersionsIsFinished(t *testing.T) {
 func TestAnOlderCommandHoldsAHostWhoseLocalDisksAreLeft(t *testing.T) {
 	t.Parallel()
 	program(t, current)
-	for _, old := range older.Commits {
+	for _, old := range commits {
 		program(t, old)
 		t.Run(old, func(t *testing.T) {
 			t.Parallel()

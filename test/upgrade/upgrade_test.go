@@ -16,9 +16,9 @@ import (
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// inBothOrders runs a test with each of older.Peers first and today's version second, and the other way round.
+// inBothOrders runs a test with each of the peers first and today's version second, and the other way round.
 func inBothOrders(t *testing.T, test func(s *site, first, second string)) {
-	for _, old := range older.Peers {
+	for _, old := range peers {
 		inOrder(t, old, current, test)
 		inOrder(t, current, old, test)
 	}
@@ -144,7 +144,7 @@ func TestCommandsOfAnotherVersionAreHeeded(t *testing.T) {
 			s.awaitEvacuationAndReturn()
 		})
 	})
-	for _, old := range older.Commits { // today's admit is refused while an older supervisor runs
+	for _, old := range commits { // today's admit is refused while an older supervisor runs
 		t.Run("admit of "+old, func(t *testing.T) {
 			program(t, old)
 			t.Parallel()
@@ -243,7 +243,7 @@ func TestAnOlderStandbyDoesNotKnowAParameter(t *testing.T) {
 func TestAdmitAndForgetBesideOlderSupervisors(t *testing.T) {
 	t.Parallel()
 	program(t, current)
-	for _, old := range older.Commits {
+	for _, old := range commits {
 		supported := old != older.First && old != "2cb2d71"
 		program(t, old)
 		t.Run(old, func(t *testing.T) {

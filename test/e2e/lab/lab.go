@@ -74,6 +74,8 @@ type Options struct {
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
 	// seconds: most tests wait for that.
 	Report time.Duration
+	// BrokerHeartbeat is the heartbeat of the real Nova's connections to RabbitMQ, in whole seconds. If 0 it is a minute.
+	BrokerHeartbeat time.Duration
 	// DefaultToken gives corosync its default token timeout for three nodes, which is longer than the lab's.
 	DefaultToken bool
 	// Meter has the real Nova count its work, and turns its periodic tasks off: see [Lab.Work].
@@ -210,6 +212,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.Report != 0 {
 		l.env = append(l.env, "REPORT_INTERVAL="+strconv.Itoa(int(o.Report/time.Second)))
+	}
+	if o.BrokerHeartbeat != 0 {
+		l.env = append(l.env, "BROKER_HEARTBEAT="+strconv.Itoa(int(o.BrokerHeartbeat/time.Second)))
 	}
 	if _, err := l.run(ctx, upTimeout, unix.SIGTERM, "up.sh", args...); err != nil {
 		return nil, err

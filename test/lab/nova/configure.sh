@@ -110,7 +110,7 @@ enabled = false
 [oslo_concurrency]
 lock_path = $RUN/lock
 [oslo_messaging_rabbit]
-heartbeat_timeout_threshold = 60
+heartbeat_timeout_threshold = $BROKER_HEARTBEAT
 $CLUSTER
 [oslo_messaging_notifications]
 driver = noop

@@ -19,6 +19,7 @@ COMPUTES="compute-1 compute-2 compute-3 compute-4"
 TOKEN_EXPIRATION=${TOKEN_EXPIRATION:-3600}   # seconds, keystone [token]expiration
 SERVICE_DOWN_TIME=${SERVICE_DOWN_TIME:-60}   # nova's default; forced_down does not wait for it
 REPORT_INTERVAL=${REPORT_INTERVAL:-2}        # nova's default is 10; most tests wait for a heartbeat
+BROKER_HEARTBEAT=${BROKER_HEARTBEAT:-60}     # oslo.messaging's default
 API_DATABASE=${API_DATABASE:-nova_cell0}     # nova-api's own, as under kolla-ansible; OpenStack-Ansible's is nova
 API_IP=127.0.0.1 STUB_IP=127.0.0.1           # where Nova's services reach Keystone, and the stubs
 if has_plane; then COMPUTES=$(cat "$DIR/plane") API_IP=$VIP STUB_IP=$CLOUD_IP; fi

@@ -1,0 +1,68 @@
+package e2e
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/promise"
+)
+
+// startRecommendedLab brings up a real Nova in the recommended configuration: each host has the gate, and the
+// supervisors have access to all brokers. The timers of Nova, RabbitMQ and corosync have their defaults. With -short,
+// they are shortened, because a host returns only when RabbitMQ has dropped its old connection.
+func startRecommendedLab(t *testing.T, o lab.Options) *cluster {
+	t.Helper()
+	o.Cloud, o.Config = lab.Nova, exampleForLab(t, lab.Nova, 3)
+	if testing.Short() {
+		o.BrokerHeartbeat = 20 * time.Second
+	} else {
+		o.Report, o.DefaultToken = 10*time.Second, true
+	}
+	c := startLabWith(t, o)
+	c.enableGate()
+	for _, host := range lab.Hypervisors {
+		c.shell(host, "nova-evac gate --announce")
+	}
+	c.useBrokers(max(o.Brokers, 1))
+	return c
+}
+
+// TestGuestsOnARecommendedSite has real guests on Ceph, with Cinder, OVN, three brokers and instance monitors.
+func TestGuestsOnARecommendedSite(t *testing.T) {
+	c := startRecommendedLab(t, lab.Options{Guests: lab.Ceph, OVN: true, Brokers: brokerNodes})
+	c.createAggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), lab.Hypervisors...)
+	for _, host := range lab.Hypervisors {
+		c.startInstanceMonitor(host)
+	}
+	c.setParameter("instance_monitor", "yes")
+	c.scenario("a host loses its power", powerCut("image-a", "image-b", "volume-a", "volume-b"))
+	c.scenario("a host hangs", hostHangs)
+	c.scenario("a host with stale requests boots early", staleRequestsAndEarlyBoot)
+	c.scenario("a guest crashes", guestCrashes)
+	c.scenario("a host is drained", func(c *cluster) { hostIsEmptied(c, []string{"image", "volume"}) })
+}
+
+func hostHangs(c *cluster) {
+	const host = "compute-2"
+	guests := c.bootGuests(host, "image", "volume")
+	hung := time.Now()
+	c.must(c.Kill(c.Context(), host, "hang"))
+	c.awaitHost(host, 3*time.Minute, "to be fenced", status.Host.HasRecord)
+	c.awaitReturnUnaided(host)
+	c.requireRunningAgain(guests, "compute-1", "compute-3")
+	promise.Hang.Measured(c, c.lastBoot(guests).Sub(hung))
+}
+
+func guestCrashes(c *cluster) {
+	const host = "compute-3"
+	c.setParameter("restart_rules", "restart all")
+	guests := c.bootGuests(host, "image")
+	crashed := time.Now()
+	c.killGuest(host, guests[0])
+	c.requireRunningAgain(guests, host)
+	promise.GuestCrash.Measured(c, c.lastBoot(guests).Sub(crashed))
+}

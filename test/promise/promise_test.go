@@ -1,0 +1,16 @@
+package promise
+
+import (
+	"regexp"
+	"testing"
+)
+
+func TestTheManualStatesEachTime(t *testing.T) {
+	unit := regexp.MustCompile(`\d s\b|seconds|minute`)
+	for _, p := range []Time{PowerLoss, Hang, ThreeHang, PulledPlug, Hyperconverged, Blackout, GuestCrash, Return,
+		SilenceAlert, StorageAlert} {
+		if stated, err := p.stated(); err != nil || !unit.MatchString(stated) {
+			t.Errorf("%s: the manual states %q, and the error is %v", p.what, stated, err)
+		}
+	}
+}
