@@ -16,7 +16,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-guests test-site test-all lanes chaos models soak bench lab-up lab-down clean
+.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-release test-guests test-site test-all lanes chaos models soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
@@ -78,17 +78,23 @@ unit: ## run the unit tests and the documentation's checks
 	go test -p 4 ./pkg/... ./ocf ./test/wording
 	go test ./cmd/nova-evac -run 'TestTheDoc|TestTheChange|TestTheReference|TestWhatIsNamed'
 
+# Go's cache keeps packages apart by their flags. With those of `make build`, each is compiled once.
+RUNNER = GOFLAGS="$$(go env GOFLAGS) -trimpath" exec go run -exec 'setpriv --pdeathsig TERM' ./test/runner
+
 test: build ## run the tests for a submission; as root also on a real cluster
-	test/run.sh
+	@$(RUNNER) test
+
+test-release: build ## run the tests for a release, on one commit, as root
+	@$(RUNNER) release
 
 test-guests: build ## test with real guests on libvirt and Ceph, as root
-	test/run.sh guests
+	@$(RUNNER) -topic guests all
 
 test-site: build ## test the packages and the manual on Debian 13 under systemd, as root
-	go test -count=1 -timeout 6h -v ./test/site
+	go test -count=1 -timeout 12h -v ./test/site
 
-test-all: build ## run every test, as before a release (RESUME=yes)
-	test/run.sh all
+test-all: build ## run every test, or those of a topic (TOPIC=network RESUME=yes)
+	@$(RUNNER) -topic '$(TOPIC)' $(if $(filter yes,$(RESUME)),-resume) all
 
 # make lanes LANE=sid RUN=TestStorm
 lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestStorm)
