@@ -439,6 +439,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/predictions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/reasons.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/storage.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/waits.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacCannotFence.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacFencingOff.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacHealthCheckFails.md",

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/silence"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+)
+
+func TestTheReferenceHasTheWaits(t *testing.T) {
+	waits := []struct{ when, wait string }{
+		{"one or two hosts", spellWait(silence.DefaultTimeout)},
+		{"three or more", spellWait(timing.GoneTime)},
+		{"has returned", unexportedMinutes(t, "pkg/losthosts/spared.go", "stragglerTime")},
+		{"has left cleanly", spellWait(timing.GoneTime)},
+		{"a second host", spellWait(timing.DownDetection)},
+		{"api_timeout", spellWait(nova.DefaultTimeout)},
+		{"a controller is lost", spellWait(history.MaxGap)},
+		{"a request has died", spellWait(history.MaxTransitTime)},
+		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
+		{"keep failing", unexportedMinutes(t, "pkg/evacuate/give_up.go", "alertAfter")},
+		{"still fail", unexportedMinutes(t, "pkg/evacuate/give_up.go", "giveUpAfter")},
+		{"an API fails", spellWait(record.Patience)},
+		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},
+		{"does not boot", spellWait(timing.MaxBoot)},
+		{"announces a reboot", spellWait(timing.NormalBoot)},
+		{"a gate", spellWait(timing.BootRecordWait)},
+		{"guests are off", spellWait(history.RecentBoot)},
+		{"fence devices fail", unexportedMinutes(t, "pkg/losthosts/unfenceable.go", "deviceGrace")},
+	}
+	_, table, _ := strings.Cut(pages(t)["docs/reference/waits.md"], "---|\n")
+	rows := regexp.MustCompile(`(?m)^\| (.*?) \| (?:up to )?(.*?) \|`).FindAllStringSubmatch(table, -1)
+	if len(rows) != len(waits) {
+		t.Fatalf("the page has %d waits, but the test knows %d", len(rows), len(waits))
+	}
+	for n, want := range waits {
+		when, wait := rows[n][1], rows[n][2]
+		if !strings.Contains(when, want.when) || wait != want.wait {
+			t.Errorf("the page has %s for %q, but the code has %s for %q", wait, when, want.wait, want.when)
+		}
+	}
+}
+
+func spellWait(d time.Duration) string {
+	if d%time.Minute == 0 {
+		return fmt.Sprintf("%g min", d.Minutes())
+	}
+	return fmt.Sprintf("%g s", d.Seconds())
+}
+
+// unexportedMinutes reads a constant from its file, so that no package has to export one only for the manual.
+func unexportedMinutes(t *testing.T, file, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(repository, file))
+	if err != nil {
+		t.Fatal(err)
+	}
+	match := regexp.MustCompile(`\b` + name + ` += (\d+) \* time\.Minute\n`).FindSubmatch(text)
+	if match == nil {
+		t.Fatalf("%s has no constant %s in minutes", file, name)
+	}
+	return string(match[1]) + " min"
+}
