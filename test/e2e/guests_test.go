@@ -130,6 +130,8 @@ func (c *cluster) cutPower(host string) {
 // steps are polled, and so are seen a few seconds late on a busy machine.
 func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 	c.Helper()
+	powerOns, err := c.PowerOns(host)
+	c.must(err)
 	api, cut := c.nova(), time.Now()
 	c.cutPower(host)
 	record, err := c.record(host)
@@ -154,6 +156,7 @@ func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 				step(g.Name+" answers ping", func() bool { return c.Ping(ctx, g.Guest) == nil })
 			}
 		}
+		step(host+" powered on", func() bool { n, err := c.PowerOns(host); return err == nil && n > powerOns })
 		if pending == nil {
 			step(host+" in service", func() bool { return c.checkStatusLacks(host+" ") == nil })
 		}
@@ -174,7 +177,7 @@ func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 	c.Logf("after the power cut:\n%s", strings.Join(lines, "\n"))
 	if !testing.Short() { // the manual's times are for the default timers
 		promise.PowerLoss.Measured(c, c.lastBoot(guests).Sub(cut))
-		promise.Return.Measured(c, reached[host+" in service"].Sub(cut))
+		promise.PowerOn.Measured(c, reached[host+" powered on"].Sub(record.Since))
 	}
 }
 

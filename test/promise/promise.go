@@ -31,7 +31,7 @@ var (
 	Blackout       = recovery("the whole site loses its power")
 	GuestCrash     = recovery("a guest's QEMU crashes")
 
-	Return       = Time{"an evacuated host is in service again", "docs/configuring.md", `(about three minutes)`}
+	PowerOn      = Time{"a fenced host is powered on", "docs/reference/waits.md", `dead host's connection \| ([^|]*) \|`}
 	SilenceAlert = Time{"silent hosts raise an alert", "docs/network.md", `critical alert (within [a-z ]+)`}
 	StorageAlert = Time{"a lost storage network raises an alert", "docs/health.md", `HealthCheckFails.md\) (within \w+ \w+)`}
 )

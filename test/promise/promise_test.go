@@ -6,8 +6,8 @@ import (
 )
 
 func TestTheManualStatesEachTime(t *testing.T) {
-	unit := regexp.MustCompile(`\d s\b|seconds|minute`)
-	for _, p := range []Time{PowerLoss, Hang, ThreeHang, PulledPlug, Hyperconverged, Blackout, GuestCrash, Return,
+	unit := regexp.MustCompile(`\d s\b|seconds|min`)
+	for _, p := range []Time{PowerLoss, Hang, ThreeHang, PulledPlug, Hyperconverged, Blackout, GuestCrash, PowerOn,
 		SilenceAlert, StorageAlert} {
 		if stated, err := p.stated(); err != nil || !unit.MatchString(stated) {
 			t.Errorf("%s: the manual states %q, and the error is %v", p.what, stated, err)

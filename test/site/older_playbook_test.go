@@ -13,19 +13,23 @@ import (
 const withoutPreflight = "46066508"
 
 // TestUpgradeByPlaybook upgrades from the previous release, on Pacemaker 2.1.5.
-func TestUpgradeByPlaybook(t *testing.T) { upgradeByPlaybook(t, "bookworm", older.Previous) }
+func TestUpgradeByPlaybook(t *testing.T) {
+	upgradeByPlaybook(t, "bookworm", older.Previous, step{"patch with migration", patchWithMigration, nil})
+}
 
 // TestUpgradeSkipsARelease upgrades from the release before that, on Pacemaker 3.
-func TestUpgradeSkipsARelease(t *testing.T) { upgradeByPlaybook(t, "", older.BeforePrevious) }
+func TestUpgradeSkipsARelease(t *testing.T) {
+	upgradeByPlaybook(t, "", older.BeforePrevious, step{"a compute host is reinstalled", reinstallHost, nil})
+}
 
 // upgradeByPlaybook upgrades a site that an older playbook has built, with the inventory of that release's manual.
-func upgradeByPlaybook(t *testing.T, suite, release string) {
+func upgradeByPlaybook(t *testing.T, suite, release string, last step) {
 	runStepsAt(bootImage(t, lab.Options{Suite: suite, Deploy: true}), []step{
 		{"the older collection", func(s *site) { s.installOlderCollection(release) }, nil},
 		{"its installation", func(s *site) { s.playbook("install") }, nil},
 		{"the upgrade", upgradeDespiteBlockedMonitor, nil},
 		{"power cut", powerCut, []string{"compute-2"}},
-		{"patch with migration", patchWithMigration, nil},
+		last,
 	})
 }
 

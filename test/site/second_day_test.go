@@ -180,6 +180,20 @@ func removeEmptyHost(s *site) {
 	s.expectNothingToSetUp()
 }
 
+// reinstallHost follows the manual's steps for that.
+func reinstallHost(s *site) {
+	const host = "compute-3"
+	s.follow("nova-evac maintenance " + host + " --migrate --drain-only --reason reinstall")
+	s.playbook(s.manual.removeHost)
+	s.runLocally("test/lab/systemd/replace.sh " + host)
+	s.awaitBoot(host)
+	s.run(host, "apt install nova-compute")
+	s.awaitHost(host, "to be in service", inService)
+	s.playbook("install")
+	s.expectRecommended()
+	s.awaitInstances()
+}
+
 // destroy cuts the power of a machine, which then never boots again, and waits until the cluster has fenced it.
 func (s *site) destroy(node string) {
 	s.Helper()
