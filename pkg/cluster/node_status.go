@@ -30,10 +30,10 @@ type NodeStatus struct {
 func StatusOf(c cibconfig.Config, node string) NodeStatus {
 	state := stateOf(c.Status, node)
 	s := NodeStatus{
-		ID: state.Attr("id"), Joined: statusBool(state.Attr("in_ccm")), Expected: state.Attr("expected") == "member",
+		ID: state.Attr("id"), Joined: StatusBool(state.Attr("in_ccm")), Expected: state.Attr("expected") == "member",
 	}
 	for _, pair := range state.Find("transient_attributes", "instance_attributes", "nvpair") {
-		s.Terminate = s.Terminate || pair.Attr("name") == "terminate" && statusBool(pair.Attr("value"))
+		s.Terminate = s.Terminate || pair.Attr("name") == "terminate" && StatusBool(pair.Attr("value"))
 	}
 	results := resultsOn(state)
 	for _, id := range slices.Sorted(maps.Keys(results)) {
@@ -56,9 +56,9 @@ func (r Result) demandsFencing(c cibconfig.Config, resource cibconfig.Primitive)
 	return onFail == "fence" || r.Failure == "stop" && onFail != "block" && onFail != cibconfig.OnFailIgnore
 }
 
-// statusBool parses a boolean in the CIB's status section. Newer versions of Pacemaker write the time at which it
+// StatusBool parses a boolean in the CIB's status section. Newer versions of Pacemaker write the time at which it
 // became true, or 0 for false.
-func statusBool(text string) bool {
+func StatusBool(text string) bool {
 	n, err := strconv.ParseInt(text, 10, 64)
 	return cibconfig.IsTrue(text) || err == nil && n > 0
 }

@@ -29,7 +29,8 @@ func PendingQueries(s Situation, p Policy) Queries {
 		case i.Reason == Collided:
 			intent = history.Submit
 		case i.State == Waiting:
-			if waiting++; waiting <= p.MaxInFlight || s.AdmitRequested {
+			waiting++
+			if waiting <= p.MaxInFlight || s.AdmitRequested {
 				intent = history.Submit
 			}
 		case i.State == Failed && !s.Now.Before(s.Attempts[i.ID].NotBefore):

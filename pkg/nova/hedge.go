@@ -99,7 +99,8 @@ func hedge[T any](
 			continue
 		}
 		running.Go(sendCopy)
-		if copies++; copies < maxHedges {
+		copies++
+		if copies < maxHedges {
 			next.Reset(hedgeDelay << copies)
 		}
 	}

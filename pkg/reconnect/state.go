@@ -3,7 +3,6 @@ package reconnect
 import (
 	"errors"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
@@ -58,9 +57,7 @@ func parseState(cib []byte, members []string) (state, error) {
 	joined := map[string]bool{}
 	var controllers []*cibconfig.Element
 	for _, node := range config.Status.Find("node_state") {
-		// Later versions of Pacemaker write the time at which the node joined, or 0.
-		since, _ := strconv.ParseInt(node.Attr("in_ccm"), 10, 64)
-		joined[node.Attr("uname")] = since > 0 || cibconfig.IsTrue(node.Attr("in_ccm"))
+		joined[node.Attr("uname")] = cluster.StatusBool(node.Attr("in_ccm"))
 		if !cibconfig.IsTrue(node.Attr("remote_node")) {
 			controllers = append(controllers, node)
 		}

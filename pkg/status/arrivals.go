@@ -54,7 +54,8 @@ func arrivalsOf(v verify.Verification) Arrivals {
 	}
 	for _, r := range v.Findings() {
 		a.Findings = append(a.Findings, Finding{r.Instance, r.Name, r.Host, r.Cause, r.Cause.Certain(), r.Explain()})
-		if a.NeedsLook++; r.Cause.Certain() {
+		a.NeedsLook++
+		if r.Cause.Certain() {
 			a.Certain++
 		}
 	}

@@ -14,8 +14,8 @@ func TestHypervisors(t *testing.T) {
 	found := s.get("/v2.1/os-hypervisors/detail?hypervisor_hostname_pattern=compute-1")
 	h := found["hypervisors"].([]any)[0].(map[string]any)
 	service := h["service"].(map[string]any)
-	s.is("one", fmt.Sprint(h["hypervisor_hostname"], h["state"], h["status"], service["host"],
-		service["disabled_reason"]), "compute-1downdisabledcompute-1why")
+	s.is("one", fmt.Sprintf("%v is %v and %v; service on %v: %v", h["hypervisor_hostname"], h["state"], h["status"],
+		service["host"], service["disabled_reason"]), "compute-1 is down and disabled; service on compute-1: why")
 	if !uuidLike.MatchString(h["id"].(string)) {
 		t.Errorf("id %v", h["id"])
 	}

@@ -30,8 +30,8 @@ func TestServices(t *testing.T) {
 		t.Fatal(got)
 	}
 	after := s.get("/v2.1/os-services?host=compute-1")["services"].([]any)[0].(map[string]any)
-	s.is("one PUT sets all", fmt.Sprint(after["state"], after["status"], after["forced_down"],
-		after["disabled_reason"]), "downdisabledtruenova-evac gen=1")
+	s.is("one PUT sets all", fmt.Sprintf("%v, %v, forced_down=%v: %v", after["state"], after["status"],
+		after["forced_down"], after["disabled_reason"]), "down, disabled, forced_down=true: nova-evac gen=1")
 	s.is("and moves updated_at", after["updated_at"].(string), "2026-03-01T04:00:00.000000")
 
 	s.is("an unknown uuid", put("8d1c1b2e-4c1a-4a0f-8f0a-2d5f3f0e7a11", `{"status":"enabled"}`),
