@@ -144,6 +144,10 @@ func (c *Client) InstanceIDsOn(ctx context.Context, host string) ([]string, erro
 			c.hypervisors.Delete(host)
 			continue
 		}
+		if err == nil && fetched.Address != "" { // a host may be renumbered, and is probed at this address
+			h.Address = fetched.Address
+			c.hypervisors.Store(host, h)
+		}
 		ids := make([]string, 0, len(fetched.Servers))
 		for _, s := range fetched.Servers {
 			ids = append(ids, s.ID)
