@@ -7,6 +7,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/systemca"
 )
 
 // SignatureHeader carries the HMAC-SHA256 of the body, as sha256=HEX. The key is the secret.
@@ -278,6 +280,9 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 		request.Header.Set(SignatureHeader, Sign(body, secret))
 	}
 	response, err := w.client.Do(request)
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
+		w.reloadCAs()
+	}
 	var withURL *url.Error
 	if errors.As(err, &withURL) {
 		err = withURL.Err
@@ -295,6 +300,13 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 		return fmt.Errorf("%w %s", errRefused, response.Status)
 	}
 	return fmt.Errorf("%s answers %s", request.URL.Host, response.Status)
+}
+
+// reloadCAs makes the next request trust the CAs that the system has now.
+func (w *Webhook) reloadCAs() {
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	transport.TLSClientConfig = &tls.Config{RootCAs: systemca.Read().Pool()}
+	w.client.Transport = transport
 }
 
 // Sign returns the value of SignatureHeader for a body.

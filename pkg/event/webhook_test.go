@@ -3,11 +3,14 @@ package event
 import (
 	"context"
 	"encoding/json"
+	"encoding/pem"
 	"errors"
 	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -263,5 +266,28 @@ func TestSendTest(t *testing.T) {
 			err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "token")) {
 			t.Errorf("%d: %v", code, err)
 		}
+	}
+}
+
+func TestARetryTrustsANewCAInTheSystemStore(t *testing.T) {
+	bundle := filepath.Join(t.TempDir(), "bundle.pem")
+	t.Setenv("SSL_CERT_FILE", bundle)
+	t.Setenv("SSL_CERT_DIR", t.TempDir())
+	server := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer server.Close()
+	w := NewWebhook(Receiver{URL: server.URL}, nil)
+	postTwice := func() error {
+		_ = w.post(t.Context(), Notification{})
+		return w.post(t.Context(), Notification{})
+	}
+	if postTwice() == nil {
+		t.Fatal("an unknown CA is trusted")
+	}
+	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
+	if err := os.WriteFile(bundle, ca, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if err := postTwice(); err != nil {
+		t.Error(err)
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
 
 	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/systemca"
 )
 
 // access holds the credentials and the HTTP clients for the cloud. It is immutable, and is replaced when the options
@@ -36,13 +37,15 @@ type access struct {
 type trust struct {
 	insecure          bool
 	cacert, cert, key string
+	// system is zero unless the system's CAs are used.
+	system systemca.Digest
 }
 
 func (a *access) same(b *access) bool { return a.auth == b.auth && a.trust == b.trust }
 
 // newAccess builds an access from the options and the files they name. The error names the option, and is a
-// safefile.Error if a file is at fault.
-func newAccess(o Options, identity string) (*access, error) {
+// safefile.Error if a file is at fault. isReload is false for a client's first access.
+func newAccess(o Options, identity string, isReload bool) (*access, error) {
 	a := &access{auth: authOf(o, identity), trust: trust{insecure: o.Insecure}}
 	a.secrets = slices.Concat(spellings(string(o.Password)), spellings(string(o.ApplicationCredentialSecret)))
 	var err error
@@ -67,6 +70,13 @@ func newAccess(o Options, identity string) (*access, error) {
 		config.RootCAs = x509.NewCertPool()
 		if !config.RootCAs.AppendCertsFromPEM([]byte(a.trust.cacert)) {
 			return nil, safefile.Errorf("cacert: there is no PEM certificate in %s", o.CACert)
+		}
+	}
+	if o.CACert == "" && !o.Insecure {
+		store := systemca.Read()
+		a.trust.system = store.Digest()
+		if isReload { // until then crypto/x509's copy serves, which is parsed only if the cloud uses TLS
+			config.RootCAs = store.Pool()
 		}
 	}
 	if o.ClientCert != "" {

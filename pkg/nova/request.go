@@ -66,7 +66,8 @@ func (c *Client) do(ctx context.Context, r request) ([]byte, error) {
 	return respBody, err
 }
 
-// doOther sends a request to a service other than Nova.
+// doOther sends a request to a service other than Nova. If a certificate is not trusted, it reloads the certificates for
+// the next request.
 func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	s, err := c.login(ctx, nil)
 	if err != nil {
@@ -80,7 +81,11 @@ func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	if r.service == placement {
 		version = "1.16" // Queens; it has root_provider_uuid, and a limit for allocation candidates
 	}
-	return c.exchange(ctx, s, root, version, r)
+	respBody, err := c.exchange(ctx, s, root, version, r)
+	if isDistrust(err) { // this service may get its new certificate long before Nova and Keystone do
+		c.endpointChanged(ctx, s, err)
+	}
+	return respBody, err
 }
 
 // doNova sends a request to Nova, with the negotiated microversion or the request's own. The returned session is nil
