@@ -42,8 +42,8 @@ func runInstanceMonitor(c *cli.Context) error {
 	if _, err := netip.ParseAddr(address); address != "" && err != nil {
 		return misuse("instance-monitor: --address: %q is not an IP address", address)
 	}
-	config, err := instancemonitor.LoadKey(c.String("key-file"))
-	if err != nil {
+	keyFile := c.String("key-file")
+	if _, err := instancemonitor.LoadKey(keyFile); err != nil {
 		return misuse("instance-monitor: %w", err)
 	}
 	listener, err := net.Listen("tcp", net.JoinHostPort(address, instancemonitor.Port))
@@ -54,7 +54,7 @@ func runInstanceMonitor(c *cli.Context) error {
 	defer flush()
 	logger.Infof("the instance monitor listens at %s", listener.Addr())
 	libvirt := instancemonitor.Libvirt{Socket: c.String("socket")}
-	server := instancemonitor.Server{TLS: config, Domains: libvirt.Domains, Log: logrus.NewEntry(logger)}
+	server := instancemonitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Log: logrus.NewEntry(logger)}
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}

@@ -107,15 +107,11 @@ func writeKey(t *testing.T, letter string) string {
 
 // serveMonitor runs a monitor until the test ends, and returns its address. query stands in for libvirt.
 func serveMonitor(t *testing.T, keyFile string, query func(context.Context) error) string {
-	config, err := instancemonitor.LoadKey(keyFile)
-	if err != nil {
-		t.Fatal(err)
-	}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := instancemonitor.Server{TLS: config, Log: logrus.NewEntry(logrus.New()),
+	server := instancemonitor.Server{KeyFile: keyFile, Log: logrus.NewEntry(logrus.New()),
 		Domains: func(ctx context.Context) ([]instancemonitor.Domain, error) { return nil, query(ctx) }}
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"net"
-	"sync"
 	"syscall"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -13,11 +12,8 @@ import (
 
 // Client asks instance monitors for their reports. It is safe for concurrent use.
 type Client struct {
-	// KeyFile has Pacemaker's key. It is read at the first request, and at each further one until that succeeds.
+	// KeyFile has Pacemaker's key. It is read for each request, so a new key needs no restart.
 	KeyFile string
-
-	mu     sync.Mutex
-	config *tls.Config
 }
 
 // The errors of Ask, besides ErrOtherKey. Their texts name no address, so that hosts with one fault share one message.
@@ -31,7 +27,7 @@ var (
 // Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most,
 // and two if the machine is off.
 func (c *Client) Ask(ctx context.Context, address string) (Report, error) {
-	config, err := c.key()
+	config, err := LoadKey(c.KeyFile)
 	if err != nil {
 		return Report{}, err
 	}
@@ -58,15 +54,6 @@ func exchange(ctx context.Context, address string, config *tls.Config) (Report, 
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	return readReport(tls.Client(plain, config))
-}
-
-func (c *Client) key() (config *tls.Config, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.config == nil {
-		c.config, err = LoadKey(c.KeyFile)
-	}
-	return c.config, err
 }
 
 // Address returns the host:port of a node's monitor. connection is the host:port at which the cluster reaches a remote

@@ -31,17 +31,17 @@ func clusterKey(t *testing.T) string { return keyFile(t, strings.Repeat("\xff\xf
 
 // serve runs a server with the cluster's key until the test ends, and returns its address.
 func serve(t *testing.T, domains func(context.Context) ([]Domain, error)) string {
-	config, err := LoadKey(clusterKey(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	return serveWithKey(t, clusterKey(t), domains)
+}
+
+func serveWithKey(t *testing.T, key string, domains func(context.Context) ([]Domain, error)) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error)
 	go func() {
-		ended <- Server{TLS: config, Domains: domains, Log: logrus.NewEntry(logrus.New())}.Serve(t.Context(), listener)
+		ended <- Server{KeyFile: key, Domains: domains, Log: logrus.NewEntry(logrus.New())}.Serve(t.Context(), listener)
 	}()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
@@ -189,5 +189,29 @@ func TestAKeyThatIsInstalledLaterIsRead(t *testing.T) {
 	}
 	if _, err := client.Ask(t.Context(), address); err != nil {
 		t.Error(err)
+	}
+}
+
+func TestAReplacedKeyNeedsNoRestart(t *testing.T) {
+	serverKey, client := clusterKey(t), Client{KeyFile: clusterKey(t)}
+	address := serveWithKey(t, serverKey, func(context.Context) ([]Domain, error) { return nil, nil })
+	newKey := strings.Repeat("n", 64)
+	if _, err := client.Ask(t.Context(), address); err != nil {
+		t.Fatal(err)
+	}
+	for _, step := range []struct {
+		name, file, content string
+		isAnswered          bool
+	}{
+		{"the monitor's key is being written", serverKey, "", false},
+		{"only the monitor has the new key", serverKey, newKey, false},
+		{"both have it", client.KeyFile, newKey, true},
+	} {
+		if err := os.WriteFile(step.file, []byte(step.content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := client.Ask(t.Context(), address); (err == nil) != step.isAnswered {
+			t.Errorf("%s: the error is %v", step.name, err)
+		}
 	}
 }

@@ -28,8 +28,8 @@ const (
 
 // Server answers each connection that proves the key with one Report.
 type Server struct {
-	// TLS is the result of LoadKey.
-	TLS *tls.Config
+	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
+	KeyFile string
 	// Domains lists the host's domains, and returns when its context ends.
 	Domains func(context.Context) ([]Domain, error)
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
@@ -63,7 +63,12 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func (s Server) answer(ctx context.Context, plain net.Conn) error {
-	conn := tls.Server(plain, s.TLS)
+	config, err := LoadKey(s.KeyFile)
+	if err != nil {
+		s.Log.Warn(err) // the client sees only a closed connection
+		return plain.Close()
+	}
+	conn := tls.Server(plain, config)
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()

@@ -79,17 +79,13 @@ func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Ser
 }
 
 func watchHosts(ctx context.Context, key string, hosts int) error {
-	config, err := instancemonitor.LoadKey(key)
-	if err != nil {
-		return err
-	}
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	log, cloud := logrus.NewEntry(logrus.New()), &monitoredCloud{ids: map[string][]string{}}
 	for range hosts {
-		if err := cloud.addHost(ctx, instancemonitor.Server{TLS: config, Log: log}, &running); err != nil {
+		if err := cloud.addHost(ctx, instancemonitor.Server{KeyFile: key, Log: log}, &running); err != nil {
 			return err
 		}
 	}
