@@ -35,7 +35,9 @@ func resumeCommand() *cli.Command {
 		Name:      "resume",
 		Usage:     "end a hold, and start or continue the evacuation now",
 		ArgsUsage: "NAME…",
-		Flags:     parameterFlags("records"),
+		Description: "If a host is on, you confirm with this command that no guest runs there. Otherwise its instances\n" +
+			"run on two hosts, and may corrupt their disks (split brain). Check its power at the BMC first.",
+		Flags: parameterFlags("records"),
 		Action: func(c *cli.Context) error {
 			return eachHost(c, "resumed",
 				func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })

@@ -152,7 +152,8 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 	}
 	if node == "" {
 		return refused("host: the cluster has no node %s; fence the host by its node name: "+
-			"stonith_admin --fence NODE", host)
+			"stonith_admin --fence NODE\nFor a spared host, that command and 'crm node fence' can succeed without "+
+			"cutting the power. Verify that 'nova-evac status' shows the host as off", host)
 	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
 	if !supervised(view) { // a supervisor would do this when the node returns

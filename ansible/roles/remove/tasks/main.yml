@@ -27,7 +27,7 @@
       otherwise: "The cluster has yet to fence {{ nova_evac_remove }}. To see why: nova-evac status"
     - holds: "{{ not nova_evac_cluster.has_record }}"
       otherwise: >-
-        {{ nova_evac_remove }} has a record. If it has failed for good, wait until it is evacuated, and run:
+        {{ nova_evac_remove }} has a record. If it will never boot again, wait until it is evacuated, and run:
         nova-evac forget {{ nova_evac_remove }}
     - holds: "{{ not nova_evac_is_member or nova_evac_remove not in nova_evac_cluster.online }}"
       otherwise: "The controller {{ nova_evac_remove }} is online. Shut it down first."
