@@ -85,9 +85,25 @@ func (ck *checker) checkAccounts(c *Cloud) {
 		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden && e.Proxy == "":
 			ck.addQueryError(a.Err, Broken, "Nova refuses the user of "+subject, "os_compute_api:os-services:list")
 		default:
-			ck.add(Broken, Login, subject, "Authentication fails ("+oneLine(a.Err)+")", Advice(a.Err))
+			ck.add(Broken, Login, subject, loginFailure(a.Err), Advice(a.Err))
 		}
 	}
+}
+
+// loginFailure describes a failed login by its first error. The others usually follow from it: without a source of
+// credentials, each parameter is missing.
+func loginFailure(err error) string {
+	if errors.Is(err, cluster.ErrUnavailable) {
+		return "There are no credentials, because Pacemaker is unreachable from here"
+	}
+	if errors.As(err, new(*nova.Error)) {
+		return "Authentication fails (" + oneLine(err) + ")"
+	}
+	lines := strings.Split(strings.TrimSpace(err.Error()), "\n")
+	if len(lines) == 1 {
+		return lines[0]
+	}
+	return lines[0] + "; " + count(len(lines)-1, "more problem")
 }
 
 // Remedies for a user with too few permissions. Neither suggests policies instead of the role, because no API policy
