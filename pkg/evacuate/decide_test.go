@@ -775,7 +775,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{server("a"), rebuilding("b"), server("c"), paused}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "b", "pre-migrating", "d1"), evacuation(2, "c", "failed", "d1")}
 			}),
-			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "One of them: vm-a may have an evacuation request from the controller that failed. Unless Nova shows that it is starting, nova-evac sends a new request at 03:01:01Z.",
+			want: "a:doubtful b:rebuilding c:doubtful d:doubtful", wait: "so that no instance is started twice. It continues with 3 instances at 03:01:01Z.",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -1039,7 +1039,7 @@ func TestWhyARebuildHasFailedIsAskedWhateverTheTurnOfItsInstance(t *testing.T) {
 
 // Nova starts the guest of a stopped instance, shows it as
 // active, and stops it then. The destination died in between.
-func TestWhatItsDestinationMayHaveStartedOnlyIsLookedInto(t *testing.T) {
+func TestOnlyAnInstanceOfADeadDestinationIsCheckedForAStop(t *testing.T) {
 	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true
 		s.Snapshot.Servers = []nova.Server{server("a"), server("b")}

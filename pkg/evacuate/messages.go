@@ -327,11 +327,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 				windowEnd(s.Attempts[i.ID].Lost, s.Now)),
 		)
 	case MayBeInFlight:
-		return record.NoActionNeeded(record.ReasonUnconfirmed,
-			fmt.Sprintf("%s may have an evacuation request from the controller that failed.", name),
-			fmt.Sprintf("Unless Nova shows that it is starting, nova-evac sends a new request %s.",
-				windowEnd(s.InFlight, s.Now)),
-		)
+		return takeoverMessage(name, s)
 	case StaleRequest:
 		return record.NoActionNeeded(record.ReasonUnconfirmed,
 			fmt.Sprintf("%s is booting, and may still have an old request to rebuild %s.", inst.StaleRequestOn, name),
@@ -353,6 +349,18 @@ func windowEnd(window history.InFlightWindow, now time.Time) string {
 		return "once the old one has expired"
 	}
 	return "at " + formatClock(window.Until)
+}
+
+// takeoverMessage says why a new owner does not evacuate some instances yet.
+func takeoverMessage(instances string, s Situation) record.Message {
+	when := "afterwards"
+	if s.InFlight.Until.After(s.Now) {
+		when = "at " + formatClock(s.InFlight.Until)
+	}
+	return record.NoActionNeeded(record.ReasonUnconfirmed,
+		"nova-evac waits for the previous owner's last requests to expire, so that no instance is started twice.",
+		fmt.Sprintf("It continues with %s %s.", instances, when),
+	)
 }
 
 // evacuateExplanation explains why an instance would be evacuated.

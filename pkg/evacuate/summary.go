@@ -16,12 +16,15 @@ import (
 func stateSummary(plan Plan, s Situation, state State, covered map[string]bool) record.Message {
 	var examples []record.Message // one for each cause
 	position := map[string]int{}  // of a cause in examples
-	n, lead := 0, 0
+	n, inherited, lead := 0, 0, 0
 	for at, i := range plan.Instances {
 		if i.State != state || covered[i.ID] {
 			continue
 		}
 		n++
+		if i.Reason == MayBeInFlight {
+			inherited++
+		}
 		inst := s.History.Instances[at]
 		m, cause := instanceMessage(i, inst, s), causeOf(i, inst, s)
 		if _, seen := position[cause]; !seen {
@@ -35,6 +38,9 @@ func stateSummary(plan Plan, s Situation, state State, covered map[string]bool) 
 	}
 	if n == 0 {
 		return record.Message{}
+	}
+	if n > 1 && inherited == n {
+		return takeoverMessage(fmt.Sprintf("%d instances", n), s)
 	}
 	all := map[State]string{
 		Failed:      "could not be evacuated yet",
