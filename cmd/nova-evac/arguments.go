@@ -2,9 +2,12 @@ package main
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // completionFlag is the last argument when a shell requests completions.
@@ -65,7 +68,8 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 			length = 1
 		}
 		if !isObsolete {
-			options = append(options, rest[:length]...)
+			options = append(options, normalizeSwitch(commands[n].Flags, rest[0]))
+			options = append(options, rest[1:length]...)
 		}
 		rest = rest[length:]
 	}
@@ -73,6 +77,19 @@ func optionsFirst(commands []*cli.Command, args []string) []string {
 		options, rest = append(options, "--"), rest[1:]
 	}
 	return slices.Concat(args[:2], options, names, rest)
+}
+
+// normalizeSwitch lets every switch take the values of a parameter, such as =no, which package flag refuses.
+func normalizeSwitch(flags []cli.Flag, argument string) string {
+	option, value, _ := strings.Cut(argument, "=")
+	isSwitch := slices.ContainsFunc(flags, func(flag cli.Flag) bool {
+		f, isBool := flag.(*cli.BoolFlag)
+		return isBool && f.Name == strings.TrimLeft(option, "-")
+	})
+	if on, ok := config.ParseSwitch(value); ok && isSwitch {
+		return option + "=" + strconv.FormatBool(on)
+	}
+	return argument
 }
 
 // optionsOf maps each name of the flags to whether the option takes a value.

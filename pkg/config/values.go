@@ -129,6 +129,12 @@ func (p Parameter) parseBool(text string) (bool, error) {
 	return false, fmt.Errorf("%s is %q: expected 1, yes, on, true, or 0, no, off, false", p.Name, text)
 }
 
+// ParseSwitch parses a value as that of a yes-or-no parameter. ok is false if the value is invalid or empty.
+func ParseSwitch(text string) (on, ok bool) {
+	on, err := Parameter{}.parseBool(text)
+	return on, err == nil && strings.TrimSpace(text) != ""
+}
+
 func (p Parameter) parseNumber(text string) (int, error) {
 	if text == "" {
 		return 0, nil
