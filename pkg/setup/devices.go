@@ -53,7 +53,7 @@ func (b *builder) preventRestarts() {
 // setRetries makes Pacemaker retry the power devices that have no fallback, and try the others once.
 func (b *builder) setRetries() {
 	var delaying []string
-	reboots := b.hasGate() && b.cfg.Reboots() // without the gate the plan sets stonith-action=off
+	reboots := b.allowsEarlyBoot() && b.cfg.Reboots() // otherwise the plan sets stonith-action=off
 	for _, r := range b.cfg.Retries(b.computeNodes(), reboots) {
 		switch {
 		case r.HasFallback && r.Recommended() == cibconfig.SingleAttempt:

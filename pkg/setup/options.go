@@ -3,10 +3,10 @@ package setup
 import (
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // planOptions plans the cluster options, and names the harmful ones that are the operator's.
@@ -21,7 +21,7 @@ func (b *builder) planOptions() {
 					name, value, o.Effect, o.Want)
 			}
 			continue
-		case o.Name == "stonith-action" && b.hasGate():
+		case o.Name == "stonith-action" && b.allowsEarlyBoot():
 			b.note("stonith-action is left unchanged: nova-evacuate has refence=no, " +
 				"so setup assumes that the gate is installed and that fenced hosts may reboot immediately")
 			continue
@@ -46,11 +46,12 @@ func atLeast(minimum time.Duration) func(string) bool {
 	}
 }
 
-// hasGate reports whether the cloud appears to have the gate, because nova-evacuate has refence=no. Hosts may then be
-// on before their instances have moved.
-func (b *builder) hasGate() bool {
+// allowsEarlyBoot reports whether nova-evacuate has refence=no. The site then relies on the gate, and lets hosts be on
+// before their instances have moved.
+func (b *builder) allowsEarlyBoot() bool {
 	isNo := func(value string) bool {
-		return slices.Contains([]string{"no", "0", "off", "false"}, strings.ToLower(value))
+		on, ok := config.ParseSwitch(value)
+		return ok && !on
 	}
 	if value, assigned := b.Assigned["refence"]; assigned {
 		return isNo(value)

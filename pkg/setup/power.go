@@ -12,7 +12,7 @@ const offAction = "pcmk_off_action"
 
 // planOffActions ensures that a fenced compute host stays off, and that a fenced controller reboots.
 func (b *builder) planOffActions() {
-	if b.hasGate() {
+	if b.allowsEarlyBoot() {
 		return
 	}
 	for _, c := range b.computes {

@@ -30,7 +30,7 @@ func (b *builder) checkWatchdogs() {
 			"always fails. Run sbd on these nodes and set %s, then run setup again",
 			abridged(disabled), b.cfg.OptionName("stonith-watchdog-timeout"))
 	}
-	if len(members) > 0 && !b.hasGate() {
+	if len(members) > 0 && !b.allowsEarlyBoot() {
 		b.problem("%s: the watchdog reboots a host, so nova-compute would start during the evacuation. Install the "+
 			"gate on each host (docs/configuring.md, \"The gate\"), set refence=no on %s, then run setup again",
 			abridged(members), agentType)
