@@ -21,7 +21,7 @@ func (ck *checker) checkWatchdogLevel(c cibconfig.Config, n node, level cibconfi
 		ck.add(Broken, Watchdog, n.name,
 			where+" relies on a watchdog, but sbd does not reset a remote node that is cut off. "+
 				"Pacemaker then counts a running host as fenced, and nova-evac waits for an operator",
-			"replace this level with a BMC or a switched PDU, followed by the hook: crm-examples/second-level.crm")
+			"replace this level with a BMC or a switched PDU, followed by the hook. "+cibconfig.OutletAdvice)
 	case hookAt >= 0:
 		ck.add(Broken, Level, n.name, where+" has the hook after the watchdog, where Pacemaker never calls it",
 			removeHook)

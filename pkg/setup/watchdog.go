@@ -22,8 +22,8 @@ func (b *builder) checkWatchdogs() {
 	}
 	if len(remotes) > 0 { // a problem would fail the upgrade of a site that has such levels
 		b.note("%s: a fencing level relies on the watchdog, but sbd does not reset a remote node that is cut off. "+
-			"nova-evac treats that level as a failed fencing. Replace it with a BMC or a switched PDU "+
-			"(crm-examples/second-level.crm)", abridged(remotes))
+			"nova-evac treats that level as a failed fencing. Replace it with a BMC or a switched PDU. %s",
+			abridged(remotes), cibconfig.OutletAdvice)
 	}
 	if disabled := slices.DeleteFunc(slices.Clone(members), b.cfg.SelfFences); len(disabled) > 0 {
 		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled there, so that level "+

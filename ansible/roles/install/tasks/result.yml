@@ -34,6 +34,9 @@
              + ([] if nova_evac_controllers == groups.hacluster else
              ['WARNING: run this playbook again when these are back, which may have old secrets: '
               ~ groups.hacluster | difference(nova_evac_controllers) | join(', ')]) }}
-        nova_evac_next_step: >-
-          {{ 'Next: run a failover drill for each machine or fence device that is new.' if nova_evac_site.is_installed
-             else 'Next: run a failover drill, as in docs/tutorial.md, and then the playbook nova_evac.ha.monitoring.' }}
+        nova_evac_next_step:
+          - A pulled plug also kills the BMC. Without a PDU, instances stay down until you confirm the host off.
+          - With a PDU, list and drill the outlet of each power supply, or a running host may be evacuated.
+          - >-
+            {{ 'Next: run a failover drill for each machine or fence device that is new.' if nova_evac_site.is_installed
+               else 'Next: run a failover drill, as in docs/tutorial.md, and then the playbook nova_evac.ha.monitoring.' }}

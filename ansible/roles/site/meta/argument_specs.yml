@@ -27,7 +27,8 @@ argument_specs:
       nova_evac_fence_levels:
         description: >-
           Further fencing levels, for when the BMC fails. Each is a list of devices that must all succeed. A device has an
-          C(agent) and that agent's parameters. Its C(password) stays out of the CIB.
+          C(agent) and that agent's parameters. Its C(password) stays out of the CIB. With PDUs, list the outlet of each
+          power supply, and drill each host, or a running host may be evacuated.
         type: list
         elements: list
       nova_evac_broken_bmcs:
