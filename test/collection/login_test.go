@@ -56,6 +56,10 @@ func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
 		ask(object{"login": login, "password": c.password, "cacert": c.cacert}, c.want)
 		s.module("nova", object{"login": login, "try_password": c.password, "try_cacert": c.cacert}, c.want)
 	}
+	closed := httptest.NewServer(nil)
+	closed.Close()
+	ask(object{"login": account, "password": "secret", "cacert": ca,
+		"transport_url": "rabbit://u:p@" + closed.Listener.Addr().String()}, "TLS options in nova_evac_transport_url;")
 	for want, parameters := range map[string]object{
 		"":                           {"instance_monitor": false, "before_evacuation": "/not/installed/yet", "metrics": ""},
 		"Did you mean max_in_flight": {"max_inflight": 8},

@@ -64,10 +64,12 @@ def login_problems(node: str, findings: list[Any]) -> list[Problem]:
             for f in findings if f["severity"] == "broken" and f["check"] in ("login", "policy")]
 
 
-def broker_problems(node: str, findings: list[Any]) -> Iterator[Problem]:
+def broker_problems(node: str, findings: list[Any], file: str) -> Iterator[Problem]:
+    """file is the temporary copy of the URL, which the operator cannot correct."""
     queues = [f for f in findings if f["check"] == "queues"]
     if not any(f["severity"] == "fine" for f in queues):
         why = f"{queues[0]['found']}: {queues[0].get('do', '')}" if queues else "Nova has no host that is up"
+        why = why.replace(file, "nova_evac_transport_url").replace(" with transport_url_file", "")
         yield problem(node, f"nova_evac_transport_url does not work. {why}.", not TRANSPORT_IN_USE.exists())
 
 
@@ -115,7 +117,7 @@ def main() -> None:
             problems = [problem(node, f"nova-evac cannot use Nova: {in_variables(last_lines(check.stderr, 1))}.")]
         can_log_in = not problems
         if transport and can_log_in:  # the queues are those of Nova's hosts
-            problems += broker_problems(node, findings)
+            problems += broker_problems(node, findings, options["transport_url_file"])
         if params["parameters"]:
             problems += parameter_problems(module, program, options)
     module.exit_json(changed=False, problems=problems, can_log_in=can_log_in)
