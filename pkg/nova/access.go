@@ -29,6 +29,9 @@ type access struct {
 	// unpooled opens a new connection for each copy of a hedged read: the pooled ones may be as dead as the original's.
 	unpooled *http.Client
 	trust    trust
+	// systemCAs is nil until the system's store changes. Nil selects the copy of crypto/x509, which is parsed only if
+	// the cloud uses TLS.
+	systemCAs *x509.CertPool
 	// secrets are the secrets of the current and all earlier credentials, to be redacted from messages.
 	secrets []string
 }
@@ -37,15 +40,15 @@ type access struct {
 type trust struct {
 	insecure          bool
 	cacert, cert, key string
-	// system is zero unless the system's CAs are used.
+	// system is zero unless the system's CAs are used, and can be reloaded.
 	system systemca.Digest
 }
 
 func (a *access) same(b *access) bool { return a.auth == b.auth && a.trust == b.trust }
 
 // newAccess builds an access from the options and the files they name. The error names the option, and is a
-// safefile.Error if a file is at fault. isReload is false for a client's first access.
-func newAccess(o Options, identity string, isReload bool) (*access, error) {
+// safefile.Error if a file is at fault. previous is nil for a client's first access.
+func newAccess(o Options, identity string, previous *access) (*access, error) {
 	a := &access{auth: authOf(o, identity), trust: trust{insecure: o.Insecure}}
 	a.secrets = slices.Concat(spellings(string(o.Password)), spellings(string(o.ApplicationCredentialSecret)))
 	var err error
@@ -72,12 +75,10 @@ func newAccess(o Options, identity string, isReload bool) (*access, error) {
 			return nil, safefile.Errorf("cacert: there is no PEM certificate in %s", o.CACert)
 		}
 	}
-	if o.CACert == "" && !o.Insecure {
-		store := systemca.Read()
-		a.trust.system = store.Digest()
-		if isReload { // until then crypto/x509's copy serves, which is parsed only if the cloud uses TLS
-			config.RootCAs = store.Pool()
-		}
+	canReload := o.Renew != nil || previous != nil
+	if o.CACert == "" && !o.Insecure && canReload {
+		a.readSystemCAs(previous)
+		config.RootCAs = a.systemCAs
 	}
 	if o.ClientCert != "" {
 		pair, err := tls.X509KeyPair([]byte(a.trust.cert), []byte(a.trust.key))
@@ -111,6 +112,19 @@ func newAccess(o Options, identity string, isReload bool) (*access, error) {
 	a.unpooled = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxResponse, o.Observe}}
 	a.logins = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxLoginResponse, o.Observe}}
 	return a, nil
+}
+
+// readSystemCAs parses the system's store only if it has changed: while logins fail, it is read every few seconds.
+func (a *access) readSystemCAs(previous *access) {
+	store := systemca.Read()
+	a.trust.system = store.Digest()
+	switch {
+	case previous == nil:
+	case previous.trust.system == a.trust.system:
+		a.systemCAs = previous.systemCAs
+	default:
+		a.systemCAs = store.Pool()
+	}
 }
 
 // limitedTransport reads at most limit bytes of a response body after decompression, or maxErrorResponse bytes of an

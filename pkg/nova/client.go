@@ -71,7 +71,7 @@ func Connect(o Options) (*Client, error) {
 			return nil, fmt.Errorf("max_microversion %s is too low: nova-evac needs at least %s", allowed, minVersion)
 		}
 	}
-	first, err := newAccess(o, identity, false)
+	first, err := newAccess(o, identity, nil)
 	if err != nil {
 		return nil, err
 	}

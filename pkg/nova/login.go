@@ -197,7 +197,7 @@ func (c *Client) read() (*access, error) {
 		return nil, err
 	}
 	o.Dial, o.Observe = c.options.Dial, c.options.Observe
-	next, err := newAccess(o, c.identity, true)
+	next, err := newAccess(o, c.identity, c.access.Load())
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,9 @@
 package nova
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // limitOfProduct is mostOfAnswer as users have it.
 var limitOfProduct = maxResponse
@@ -8,6 +11,9 @@ var limitOfProduct = maxResponse
 // A test that exceeds the limit takes long with the real one, above all with the race detector.
 func TestMain(m *testing.M) {
 	maxResponse = 1 << 20
+	// Simulated hours of refused logins would read this machine's CAs thousands of times.
+	os.Setenv("SSL_CERT_FILE", "/nonexistent")
+	os.Setenv("SSL_CERT_DIR", "/nonexistent")
 	m.Run()
 }
 
