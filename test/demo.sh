@@ -81,7 +81,7 @@ until [ "$moved" -ge $((n < 12 ? 1 : 4)) ]; do follow; done
 
 kill -9 "${supervisor[$first]}"
 say "2. $first crashes in the middle of the evacuation (kill -9). $other takes over by itself." \
-    "   It first lets $first's last requests expire, so that no instance is started twice."
+    "   It waits for $first's last requests to expire, and for heartbeats from the other hosts."
 http POST hosts/compute-4 '{"hang":false}' >/dev/null || fail "the simulated cloud does not answer"
 until [[ $line == 'compute-1: evacuated'* ]]; do follow; done
 
