@@ -37,7 +37,7 @@ var (
 type outcome struct {
 	config config
 	// violations fail the schedule: broken invariants, and harm that no exemption covers.
-	violations []string
+	violations violations
 	harms      []harm   // all, covered or not
 	operator   []string // what operators had to do
 	twoGuests  bool     // an instance still has two guests at the end
@@ -153,7 +153,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		o.violations, o.crashes = w.env.violations()
 		for _, h := range o.harms {
 			if exemptionOf(h) == nil {
-				o.violations = append(o.violations, h.String())
+				o.violations.add(classOf(h.kind), "%v", h)
 			}
 		}
 		w.env.ledger.update(func(l *ledger) { o.operator = slices.Collect(maps.Keys(l.operatorActions)) })
@@ -161,7 +161,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			return len(i.GuestsOn) > 1 && !i.Deleted
 		})
 		if missing != "" && patient {
-			o.violations = append(o.violations, fmt.Sprintf("not finished %v after the chaos: %s", endTime, missing))
+			o.violations.add(brokenRule, "not finished %v after the chaos: %s", endTime, missing)
 		}
 		if len(o.violations) > 0 {
 			w.logCloudState()
@@ -224,18 +224,17 @@ func TestChaos(t *testing.T) {
 		return
 	}
 	var mu sync.Mutex
-	r, hashes := newReport(), make([]string, *seeds)
+	r, failures, hashes := newReport(), newTally(), make([]string, *seeds)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		o := run(t, seed, guards{}, false)
 		mu.Lock()
 		defer mu.Unlock()
 		hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
 		r.add(seed, o)
-		if len(o.violations) > 0 && r.failed <= 50 {
-			t.Errorf("seed %d (%v): %s\nreplay it: go test ./test/chaos -run 'TestChaos$' -v -seed %d%s",
-				seed, o.config, strings.Join(o.violations, "\n"), seed, scheduleFlags())
-		}
+		failures.add(seed, o.config == recommendedConfig, o.violations)
+		logFailure(t, "TestChaos", seed, o.config.String(), o.violations)
 	})
+	failures.judge(t, chaosFailures)
 	writeDigests(t, hashes)
 	t.Logf("the faults:%s", faultsOf(r.faults))
 	fmt.Print(r)

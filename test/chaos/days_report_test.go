@@ -31,12 +31,14 @@ func TestOrdinaryDays(t *testing.T) {
 			// With one seed for all kinds, a user's unlucky request would recur on each of them.
 			o := run(t, 100*seed+uint64(dayKindNamed(kind)), guards{extraFaults: dayPrefix + kind, config: "recommended"}, verbose)
 			if len(o.day.damaged) > 0 && len(o.day.listed) == 0 && len(o.harms) == 0 {
-				o.violations = append(o.violations, fmt.Sprint("status lists nothing, and: ", o.day.damaged))
+				o.violations.add(downUnsaid, "status lists nothing, and: %v", o.day.damaged)
 			}
-			o.violations = append(o.violations, o.day.lateness()...)
+			for _, late := range o.day.lateness() {
+				o.violations.add(downUnsaid, "%s", late)
+			}
 			if len(o.violations) > 0 {
 				t.Errorf("%s\nreplay it: go test ./test/chaos -run TestOrdinaryDays -v -days %s -seed %d",
-					strings.Join(o.violations, "\n"), kind, seed)
+					o.violations, kind, seed)
 			}
 			mu.Lock()
 			if o.day.failed {

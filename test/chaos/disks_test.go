@@ -105,7 +105,7 @@ func (w *world) checkSharedDisk(by, id, dest string) {
 	}
 	been := slices.ContainsFunc(w.cloud.Migrations(dest), func(m novasim.Migration) bool { return m.Instance == id })
 	if dest == "" || !been {
-		w.violate("%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
+		w.violateAs(lostDisk, "%s sends %s to %q, which does not reach its disk", by, id[:8], dest)
 	}
 }
 
@@ -151,7 +151,7 @@ func (w *world) mustKeepDisk(i novasim.InstanceState) bool {
 // has begun, and a live migration has taken the disk along. An operator may have said that the hosts share it.
 func (w *world) checkDiskStays(by, id string) {
 	if i := w.cloud.Instance(id); w.mustKeepDisk(i) && !w.disks.changing && i.Accepted == 0 && len(i.GuestsOn) == 0 {
-		w.violate("%s destroys the disk of %s", by, id[:8])
+		w.violateAs(lostDisk, "%s destroys the disk of %s", by, id[:8])
 	}
 }
 

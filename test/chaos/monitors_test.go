@@ -310,7 +310,7 @@ func (w *world) checkCrashes() {
 	time.Sleep(3*time.Minute + 61*time.Nanosecond)
 	for _, i := range w.cloud.State().Instances {
 		if w.isOffByCrash(i) && !w.env.ledger.userEnded(i.ID) && !w.monitorsName(i.ID) {
-			w.violate("the guest of %s has crashed, is %s, and status does not say so", i.ID[:8], fmt.Sprint(i.VMState, " ", i.TaskState))
+			w.violateAs(downUnsaid, "the guest of %s has crashed, is %s, and status does not say so", i.ID[:8], fmt.Sprint(i.VMState, " ", i.TaskState))
 		}
 	}
 }

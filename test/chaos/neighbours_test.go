@@ -313,6 +313,6 @@ func (s *surroundings) listedAt(ctx context.Context, by string) time.Time {
 func (w *world) checkSourceFailed(id string) {
 	i := w.cloud.Instance(id)
 	if !slices.ContainsFunc(append(i.RanOn, i.Host), func(host string) bool { return !w.lastFencedAt(host).IsZero() }) {
-		w.violate("%s was sent, which never was on a host of the cluster that died", id[:8])
+		w.violateAs(splitBrain, "%s was sent, which never was on a host of the cluster that died", id[:8])
 	}
 }

@@ -461,7 +461,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
 		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
 			p.w.mu.Lock()
-			p.w.violations = append(p.w.violations, fmt.Sprintf("%s was evacuated from %s, which was not forced down", id[:8], source))
+			p.w.violations.add(brokenRule, "%s was evacuated from %s, which was not forced down", id[:8], source)
 			p.w.mu.Unlock()
 		}
 		return err
@@ -514,7 +514,7 @@ func (d novaDirect) ForceDown(ctx context.Context, s nova.Service, reason string
 	if s.ID == "stale" {
 		d.w.mu.Lock()
 		defer d.w.mu.Unlock()
-		d.w.violations = append(d.w.violations, s.Host+", which is of before a renaming, is forced down")
+		d.w.violations.add(brokenRule, "%s, which is of before a renaming, is forced down", s.Host)
 		return nil
 	}
 	d.w.checkOwn(s.Host, "forced down")

@@ -267,7 +267,7 @@ func (w *world) connectionFails(about, host string) {
 	w.log("the connection to %s has failed", host)
 	w.mu.Lock()
 	if time.Since(w.rolledBackAt) > time.Minute { // otherwise the CIB may have forgotten the host's fencing
-		w.violations = append(w.violations, host+" was fenced again while the cluster was connected to it, which fences it once more")
+		w.violations.add(brokenRule, "%s was fenced again while the cluster was connected to it, which fences it once more", host)
 	}
 	w.mu.Unlock()
 	w.fenceHost("failed "+about, host)

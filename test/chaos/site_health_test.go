@@ -106,10 +106,10 @@ func runHealthSite(t *testing.T, seed uint64, weaken func(*healthSite), verbose 
 		time.Sleep(3 * time.Minute)
 		s.operateUntilRecovered()
 		for _, b := range s.cloud.Report().Breaches {
-			s.violate("%s: %.8s: %s", b.Kind, b.Instance, b.What)
+			s.violateAs(classOf(b.Kind), "%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
 		s.ended.Store(true)
-		s.locked(func() { o.violations, o.faults = s.siteViolations, s.faults })
+		s.locked(func() { o.violations, o.faults, o.hosts = s.siteViolations, s.faults, s.describeHosts() })
 		for _, controller := range siteControllers {
 			s.kill(controller)
 		}
@@ -291,7 +291,7 @@ func (s *healthSite) watchPages() {
 			pages := func(e status.Host) bool { return e.Host == h.name && e.Phase == status.Unfenced }
 			for _, p := range s.processes() {
 				if time.Since(p.began) >= namingTime && !slices.ContainsFunc(p.supervisor.Status(), pages) {
-					s.violate("%s has lost its storage, and %s does not page", h.name, p.node)
+					s.violateAs(downUnsaid, "%s has lost its storage, and %s does not page", h.name, p.node)
 				}
 			}
 		}
@@ -385,7 +385,7 @@ func (p healthProcess) checkFencing(node string) {
 		}
 	})
 	if why != "" {
-		s.violate("%s fences %s, although %s", p.node, node, why)
+		s.violateAs(lostPower, "%s fences %s, although %s", p.node, node, why)
 	}
 	if decides {
 		p.checkNoVeto(node, "off", record.Record{}, fencingRace)
@@ -483,9 +483,12 @@ func TestChaosHealth(t *testing.T) {
 		}
 		return
 	}
+	if forcedConfig != "" {
+		t.Skip("these schedules draw their own configuration")
+	}
 	const shortRun = 10
 	var mu sync.Mutex
-	faults := map[string]int{}
+	failures, faults := newTally(), map[string]int{}
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		if testing.Short() && seed >= *first+shortRun {
 			return
@@ -496,10 +499,10 @@ func TestChaosHealth(t *testing.T) {
 		for name, n := range o.faults {
 			faults[name] += n
 		}
-		if len(o.violations) > 0 {
-			t.Errorf("seed %d: %s\nreplay it: go test ./test/chaos -run TestChaosHealth -v -seed %[1]d", seed, o.violations[0])
-		}
+		failures.add(seed, o.recommended, o.violations)
+		logFailure(t, "TestChaosHealth", seed, o.hosts, o.violations)
 	})
+	failures.judge(t, healthFailures)
 	t.Logf("the faults:%s", faultsOf(faults))
 }
 
@@ -541,7 +544,7 @@ func TestHealthFindsTheViolation(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for seed := c.seed; seed <= c.seed+*search; seed++ {
-				if strings.Contains(strings.Join(runHealthSite(t, seed, c.weaken, false).violations, "\n"), c.want) {
+				if strings.Contains(runHealthSite(t, seed, c.weaken, false).violations.String(), c.want) {
 					t.Logf("found with seed %d", seed)
 					return
 				}

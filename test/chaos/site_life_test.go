@@ -158,14 +158,14 @@ func (s *site) checkCutOfLivingHost(h *siteHost, records []cib.Stored) {
 	switch {
 	case !h.power, mustStayOff(h, records):
 	case time.Since(h.bmcSilentAt) < portDelay && !s.devicesCannotReport:
-		s.violateLocked("the cluster powers %s off, whose BMC is silent or has just returned", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, whose BMC is silent or has just returned", h.name)
 	case h.member:
 	case h.isLate() && h.heardAt.IsZero():
-		s.violateLocked("the cluster powers %s off, which it has never reached", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which it has never reached", h.name)
 	case s.hasLongBeenHeard(h), wasHeard && s.sendsHeartbeats(h) && time.Since(h.computeAt) > 2*timing.ReportInterval:
-		s.violateLocked("the cluster powers %s off, which sends heartbeats", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which sends heartbeats", h.name)
 	case wasHeard && (!s.brokerRuns() || time.Since(s.controllerLostAt) < history.MaxGap):
-		s.violateLocked("the cluster powers %s off, whose heartbeats RabbitMQ does not deliver", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, whose heartbeats RabbitMQ does not deliver", h.name)
 	}
 }
 

@@ -377,13 +377,13 @@ func (s *site) checkVerdict(h *siteHost, earlier silence.Outcome, records []cib.
 	})
 	switch {
 	case !h.cut.cluster:
-		s.violateLocked("the cluster powers %s off, which is back", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which is back", h.name)
 	case time.Since(h.cutAt) < time.Minute:
-		s.violateLocked("the cluster powers %s off, which was cut off less than a minute ago", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which was cut off less than a minute ago", h.name)
 	case len(silent) >= 3 && !h.member:
-		s.violateLocked("the cluster powers %s off, which is one of many silent hosts", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which is one of many silent hosts", h.name)
 	case h.isSpared() && earlier == silence.SparedSilent && h.requestedAt.Before(h.cutAt):
-		s.violateLocked("the cluster powers %s off, which it has spared before", h.name)
+		s.violateLocked(lostPower, "the cluster powers %s off, which it has spared before", h.name)
 	}
 }
 
@@ -396,15 +396,15 @@ func (p *siteProcess) checkRequest(node string) {
 		switch sinceReturn := time.Since(s.lastReturn); {
 		case !h.cut.cluster, !h.hasOnlyBeenCutOff(), r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
 		case time.Since(h.cutAt) < timing.GoneTime-fenceRace:
-			s.violateLocked("%s has %s fenced before it is gone for ten minutes", p.node, node)
+			s.violateLocked(lostPower, "%s has %s fenced before it is gone for ten minutes", p.node, node)
 		case time.Since(h.bmcSilentAt) < portDelay && !s.devicesCannotReport:
-			s.violateLocked("%s has %s fenced, whose BMC is silent or has just returned", p.node, node)
+			s.violateLocked(lostPower, "%s has %s fenced, whose BMC is silent or has just returned", p.node, node)
 		case h.isLate():
-			s.violateLocked("%s has %s fenced, which the cluster has never reached", p.node, node)
+			s.violateLocked(lostPower, "%s has %s fenced, which the cluster has never reached", p.node, node)
 		case s.cloud.Host(node).Up:
-			s.violateLocked("%s has %s fenced, which sends heartbeats", p.node, node)
+			s.violateLocked(lostPower, "%s has %s fenced, which sends heartbeats", p.node, node)
 		case h.isSpared() && sinceReturn > fenceRace && sinceReturn < stragglerTime-time.Second:
-			s.violateLocked("%s has %s fenced, although others have just returned", p.node, node)
+			s.violateLocked(lostPower, "%s has %s fenced, although others have just returned", p.node, node)
 		}
 	})
 }
@@ -415,7 +415,7 @@ func (s *site) noteCut(name string, cause record.Cause) {
 		h := s.compute(name)
 		isOutByIntent := h.parked != cluster.NotParked || h.away || s.has(stoppedConnection, name) || !h.leftAt.IsZero()
 		if h.isSpared() && !isOutByIntent && !h.isLate() && (cause == record.HadLeft || cause == record.WasLate) {
-			s.violateLocked("%s was spared, and counts as shut down", name)
+			s.violateLocked(brokenRule, "%s was spared, and counts as shut down", name)
 		}
 		if h.cutAt.After(h.connectedAt) && !h.isLate() {
 			s.noteFailure(name)
@@ -431,7 +431,7 @@ func (p *siteProcess) checkSourceIsNotSpared(id string) {
 			if h.isSpared() && slices.ContainsFunc(p.s.cloud.State().Instances, func(i novasim.InstanceState) bool {
 				return i.ID == id && i.Host == h.name
 			}) {
-				p.s.violateLocked("%s evacuates %.8s from %s, which is spared", p.node, id, h.name)
+				p.s.violateLocked(splitBrain, "%s evacuates %.8s from %s, which is spared", p.node, id, h.name)
 			}
 		}
 	})
@@ -456,17 +456,17 @@ func (s *site) checkSilentHosts() {
 			}
 			switch {
 			case h.isSpared() && h.leftAt.IsZero() && pages(status.ShutDown):
-				s.violateLocked("%s is spared, and status has it as shut down", h.name)
+				s.violateLocked(brokenRule, "%s is spared, and status has it as shut down", h.name)
 			case pages(status.Unknown) && s.hasOnlyHadABlip(h):
-				s.violateLocked("%s pages, although it was back within its wait", h.name)
+				s.violateLocked(brokenRule, "%s pages, although it was back within its wait", h.name)
 			case pages(status.Silent) && s.hasLongBeenHeard(h) && time.Since(h.sparedAt) > time.Minute:
-				s.violateLocked("%s pages as silent, although Nova hears from it", h.name)
+				s.violateLocked(brokenRule, "%s pages as silent, although Nova hears from it", h.name)
 			case s.isInFirstBoot(h) && (pages(status.Silent) || pages(status.Lost)):
-				s.violateLocked("%s pages during a normal boot", h.name)
+				s.violateLocked(brokenRule, "%s pages during a normal boot", h.name)
 			case s.isPageDue(h) && !pages(status.Silent) && !pages(status.FencingFailed):
-				s.violateLocked("%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
+				s.violateLocked(downUnsaid, "%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
 			case pages(status.Silent) && h.power && time.Since(h.kernelAt) > time.Minute && !h.wasCutOffWithin(time.Minute):
-				s.violateLocked("%s is back, and still pages as silent", h.name)
+				s.violateLocked(brokenRule, "%s is back, and still pages as silent", h.name)
 			}
 		}
 	})
@@ -531,7 +531,7 @@ func runDay(t *testing.T, failure, weaken func(*site)) (violations string) {
 		time.Sleep(namingTime)
 		s.checkNoHostHangs()
 		s.ended.Store(true)
-		s.locked(func() { violations = strings.Join(s.siteViolations, "\n") })
+		s.locked(func() { violations = s.siteViolations.String() })
 		s.end()
 	})
 	return violations

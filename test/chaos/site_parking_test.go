@@ -184,7 +184,7 @@ func (s *site) checkFencingByCluster(name string) {
 	})
 	switch {
 	case left && avoidable:
-		s.violate("Pacemaker fences %s, which has left cleanly", name)
+		s.violateAs(lostPower, "Pacemaker fences %s, which has left cleanly", name)
 	case left:
 		s.locked(func() { s.faults["no supervisor notices a departure"]++ })
 		s.noteFailure(name)
@@ -195,7 +195,7 @@ func (s *site) checkFencingByCluster(name string) {
 func (s *site) checkDisks() {
 	for _, i := range s.cloud.State().Instances {
 		if _, excused := s.mayLoseDisk.Load(i.ID); i.Blank && !excused {
-			s.violate("%.8s has lost its disk, although that was shared or its host had not failed", i.ID)
+			s.violateAs(lostDisk, "%.8s has lost its disk, although that was shared or its host had not failed", i.ID)
 		}
 	}
 }

@@ -201,7 +201,7 @@ func (s *surroundings) end() {
 }
 
 // violations returns the violations that the cloud does not know of, and how often supervisors have crashed.
-func (s *surroundings) violations() (refused []string, crashes int) {
+func (s *surroundings) violations() (refused violations, crashes int) {
 	for _, w := range []*world{s.first, s.second} {
 		if w == nil {
 			continue
@@ -214,14 +214,13 @@ func (s *surroundings) violations() (refused []string, crashes int) {
 }
 
 // violate notes a violation that the cloud does not know of.
-func (w *world) violate(format string, args ...any) {
-	text := fmt.Sprintf(format, args...)
-	w.log("VIOLATION: %s", text)
+func (w *world) violate(format string, args ...any) { w.violateAs(brokenRule, format, args...) }
+
+func (w *world) violateAs(c class, format string, args ...any) {
+	w.log("VIOLATION: "+format, args...)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !slices.Contains(w.violations, text) {
-		w.violations = append(w.violations, text)
-	}
+	w.violations.add(c, format, args...)
 }
 
 // checkEvacuated notes a violation if a record says that a host is evacuated while instances still wait on it.
@@ -249,7 +248,7 @@ func (p *process) checkEvacuated(old, next cib.Stored) {
 		}
 	}
 	if left > next.Skipped {
-		w.violate("%s is said to be evacuated, and %d instances wait on it", next.Host, left)
+		w.violateAs(downUnsaid, "%s is said to be evacuated, and %d instances wait on it", next.Host, left)
 	}
 }
 

@@ -132,9 +132,8 @@ func (p *process) checkTier(id string) {
 				continue // it waits for the host to which it was being live-migrated, and no tier waits for that
 			}
 			if len(asked) < 2 && i.Accepted < 2 && (len(asked) == 0 || time.Since(asked[0]) < maxTierWait) {
-				w.violations = append(w.violations,
-					fmt.Sprintf("%s sends %s of tier %d while %s of tier %d has not come back", p.id, id[:8], tier,
-						i.ID[:8], w.tiers.of[i.ID]))
+				w.violations.add(brokenRule, "%s sends %s of tier %d while %s of tier %d has not come back",
+					p.id, id[:8], tier, i.ID[:8], w.tiers.of[i.ID])
 			}
 		}
 	}

@@ -93,7 +93,7 @@ type world struct {
 	databaseDown        *atomic.Bool    // whether the cell's database is down
 	stall               stall
 	trace               []event
-	violations          []string // violations that the cloud does not know of
+	violations          violations // violations that the cloud does not know of
 	crashes             int
 	verbose             bool
 	day                 *day // nil: the run has dense faults, or a scenario
