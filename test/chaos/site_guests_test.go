@@ -57,7 +57,6 @@ func (s *site) rebootAgain(about string, h *siteHost) {
 	}
 	longest := time.Second + time.Duration(s.chance("soon "+about)*float64(3*time.Minute))
 	s.pause("before again "+about, time.Second, longest)
-	s.awaitRebuilds()
 	if s.rebootOnce("again "+about, h) {
 		s.log("FAULT: %s reboots again", h.name)
 		s.locked(func() { s.faults["a host reboots again"]++ })
@@ -77,7 +76,6 @@ func (s *site) crashAfterBoot(about string, h *siteHost) {
 			s.locked(func() { s.faults["a host fails after its boot"]++ })
 			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
 			s.pause("crash "+about, 40*time.Second, 2*time.Minute)
-			s.awaitRebuilds()
 			s.crash(about, h)
 			return
 		}

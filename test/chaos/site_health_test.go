@@ -119,6 +119,13 @@ func runHealthSite(t *testing.T, seed uint64, weaken func(*healthSite), verbose 
 	return o
 }
 
+// awaitRebuilds waits until no instance is being rebuilt. The other schedules have the faults during an evacuation.
+func (s *healthSite) awaitRebuilds() {
+	for n := 0; n < 60 && slices.ContainsFunc(s.cloud.State().Instances, isRebuilding); n++ {
+		time.Sleep(5 * time.Second)
+	}
+}
+
 func newHealthSite(t *testing.T, seed uint64, verbose bool) *healthSite {
 	s := &healthSite{site: newSite(t, seed, plainSite, verbose), probes: map[string]*probe{}}
 	s.fences, s.sharesDisks = s.chance("fences") < 0.85, s.chance("shares disks") < 0.8

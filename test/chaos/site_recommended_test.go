@@ -168,7 +168,7 @@ func (s *site) checkCrashedGuestIsRestarted() {
 
 // A part that is wired but never called would let every schedule pass.
 func TestTheRecommendedSiteUsesAllItsParts(t *testing.T) {
-	unused := []string{didPurge, didForecast, didRestart, didVerify}
+	unused := []string{didPurge, didForecast, didRestart, didVerify, metRebuild}
 	for seed := uint64(1); seed <= 20 && len(unused) > 0; seed++ {
 		counts := runSiteOf(t, seed, recommendedSite, nil, false).faults
 		unused = slices.DeleteFunc(unused, func(what string) bool { return counts[what] > 0 })

@@ -145,8 +145,13 @@ func (w *world) isShared(id string) bool {
 // pause sleeps, by chance, for between least and most, and for no round time: two
 // events at the same moment could come in any order.
 func (w *world) pause(about string, least, most time.Duration) {
+	time.Sleep(w.duration(about, least, most))
+}
+
+// duration draws the length of a pause.
+func (w *world) duration(about string, least, most time.Duration) time.Duration {
 	d := least + time.Duration(w.chance("pause "+about)*float64(most-least))
-	time.Sleep(d/1000*1000 + time.Duration(w.chance("ns "+about)*1000))
+	return d/1000*1000 + time.Duration(w.chance("ns "+about)*1000)
 }
 
 // shuffling is set while expectExactReplays runs.
