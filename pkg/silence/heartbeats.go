@@ -1,6 +1,7 @@
 package silence
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
@@ -44,40 +45,45 @@ func IsHeardSince(service nova.Service, clock history.Clock, since time.Time) bo
 	return service.Up && !since.IsZero() && history.Stamp(service.Updated).Sub(clock.Time(since)) > beatsSpan
 }
 
-// heartbeat judges a node that was spared with a verdict, or whose heartbeat was seen to advance beats times.
-func (l Listing) heartbeat(node string, earlier Verdict, beats int) Heartbeat {
-	own, known := l.Services[node]
-	switch lags := known && l.othersGoOn(own); {
-	case lags && own.Up:
-		return Lagging
-	case lags:
-		return Ended
-	case own.Up && beats >= minBeats, IsHeardSince(own, l.Clock, earlier.Since):
-		return Advancing
+// lastBeats are the ordered times of the last heartbeats of the hosts that are not forced down, and of those that are up.
+type lastBeats struct{ all, up []time.Time }
+
+func (l Listing) lastBeats() (b lastBeats) {
+	for _, service := range l.Services {
+		if service.ForcedDown {
+			continue
+		}
+		b.all = append(b.all, service.Updated)
+		if service.Up {
+			b.up = append(b.up, service.Updated)
+		}
 	}
-	return Unproven
+	slices.SortFunc(b.all, time.Time.Compare)
+	slices.SortFunc(b.up, time.Time.Compare)
+	return b
 }
 
 // othersGoOn reports whether more hosts have sent clearly later heartbeats than have stopped together with this one.
 // After an outage of RabbitMQ, the first host to return proves nothing about the rest.
-func (l Listing) othersGoOn(own nova.Service) bool {
-	goOn, stopped := 0, 0
-	for _, other := range l.Services {
-		switch lead := other.Updated.Sub(own.Updated); {
-		case other.Host == own.Host, other.ForcedDown:
-		case other.Up && lead > beatsSpan:
-			goOn++
-		case lead.Abs() <= beatsSpan:
-			stopped++
-		}
+func (b lastBeats) othersGoOn(own nova.Service) bool {
+	together, later := own.Updated.Add(-beatsSpan), own.Updated.Add(beatsSpan+time.Nanosecond)
+	stopped := countFrom(b.all, together) - countFrom(b.all, later)
+	if !own.ForcedDown {
+		stopped-- // the host itself
 	}
-	return goOn > stopped
+	return countFrom(b.up, later) > stopped
+}
+
+func countFrom(ordered []time.Time, first time.Time) int {
+	earlier, _ := slices.BinarySearchFunc(ordered, first, time.Time.Compare)
+	return len(ordered) - earlier
 }
 
 // HeartbeatWatch follows the listings of one fencing. The zero value has seen none.
 type HeartbeatWatch struct {
-	asked   bool
-	listing Listing
+	asked     bool
+	listing   Listing
+	lastBeats lastBeats
 	// last has each node's service as Nova last listed it, and beats how often its heartbeat has advanced.
 	last  map[string]nova.Service
 	beats map[string]int
@@ -95,7 +101,7 @@ func (w *HeartbeatWatch) Observe(l Listing) {
 		}
 		w.last[node] = service
 	}
-	w.listing = l
+	w.listing, w.lastBeats = l, l.lastBeats()
 }
 
 // Of returns Evidence.Heartbeat. earlier is as in Facts.
@@ -103,7 +109,16 @@ func (w *HeartbeatWatch) Of(node string, earlier Verdict) Heartbeat {
 	if !w.asked {
 		return NotAsked
 	}
-	return w.listing.heartbeat(node, earlier, w.beats[node])
+	own, known := w.listing.Services[node]
+	switch lags := known && w.lastBeats.othersGoOn(own); {
+	case lags && own.Up:
+		return Lagging
+	case lags:
+		return Ended
+	case own.Up && w.beats[node] >= minBeats, IsHeardSince(own, w.listing.Clock, earlier.Since):
+		return Advancing
+	}
+	return Unproven
 }
 
 // CountSilent returns Evidence.Silent, given those of Facts.Others that do not answer. Those that would be spared for
