@@ -208,18 +208,38 @@ func (k *Keeper) observe(ctx context.Context, reread bool) error {
 			return err
 		}
 	}
-	probed := map[string]string{}
-	for i, n := range k.nodes {
+	for i := range k.nodes {
 		k.nodes[i].now = k.Now()
-		if n.needsProbe() {
-			probed[n.name] = ""
-		}
 	}
-	results, err := k.State.Probe(ctx, probed)
+	results, err := k.probe(ctx)
 	for _, n := range k.nodes {
 		n.noteProbe(results[n.name])
 	}
 	return err
+}
+
+// probe repeats a failed probe that would have a host parked. The shield vouches that the host's port was closed, so
+// one lost packet could have a host unparked whose pacemaker_remote is about to stop.
+func (k *Keeper) probe(ctx context.Context) (map[string]cluster.ProbeResult, error) {
+	results := map[string]cluster.ProbeResult{}
+	for round := range cluster.MinProbes {
+		probed := map[string]string{}
+		for _, n := range k.nodes {
+			isInDoubt := n.awaitsParking() && results[n.name] == cluster.Unreachable
+			if round == 0 && n.needsProbe() || isInDoubt {
+				probed[n.name] = ""
+			}
+		}
+		if len(probed) == 0 {
+			break
+		}
+		latest, err := k.State.Probe(ctx, probed)
+		maps.Copy(results, latest)
+		if err != nil {
+			return results, err
+		}
+	}
+	return results, nil
 }
 
 // read renews the nodes. The view comes first: if it shows no lost controller, either the connections that follow are
