@@ -21,6 +21,7 @@ var evidenceRules = []evidenceRule{
 	{host.isSilentAndSpared, host.judgeSpared},
 
 	// A record covers one outage. It may be kept for months, for instances that are in error.
+	{host.isLateDespiteRecord, host.judgeLate},
 	{host.isDownAgainDespiteRecord, host.judgeSilent},
 	{host.isUninspectedDespiteRecord, always(guestsMayBeOff)},
 	{host.isCoveredByRecord, always(recovering)},

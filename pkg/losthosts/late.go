@@ -26,9 +26,10 @@ type lateness struct {
 // noteLateHosts finds those nodes as cluster.Witness does. If the lists cannot be read, the next poll tries again.
 func (m *Monitor) noteLateHosts(ctx context.Context, hosts []host) {
 	for _, h := range hosts {
-		isSettled := h.isProvenHealthy() && h.hasAllGuests() || h.record != nil
+		// The record of a host in service may be older than the cluster's start, and so proves no connection.
+		isSettled := h.isProvenHealthy() && h.hasAllGuests() || h.isOutOfService()
 		h.reached = h.reached || isSettled || h.cover.Connection.WasEstablished()
-		if isSettled {
+		if isSettled || h.reached && h.record != nil {
 			h.lateSince = time.Time{}
 		}
 	}
@@ -59,6 +60,8 @@ func (h host) isExpected() bool { return !h.mayHaveLeft() || h.isSpared() }
 func (h host) isInFirstBoot() bool { return h.isExpected() && h.now.Sub(h.lateSince) < rebootGrace }
 
 func (h host) isLateAndUnheard() bool { return h.isLate() && !h.isUp() }
+
+func (h host) isLateDespiteRecord() bool { return h.isLateAndUnheard() && h.isDownAgainDespiteRecord() }
 
 func (h host) judgeLate() condition {
 	switch {
