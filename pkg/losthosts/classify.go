@@ -129,8 +129,8 @@ func Classify(f Facts) Account {
 			c = silent
 			a.conditions[h.name] = c
 		}
-		if c == pending && !h.isSpared() && !h.isInFirstBoot() && h.isDownInNova() && !h.isExcusedByGap(h.doubtedSince) && found[h.judgeSilent()] {
-			c = h.judgeSilent() // hosts that fell silent together are named together
+		if c == pending && !h.isSpared() && !h.isInFirstBoot() && h.isDownInNova() && !h.isExcusedByGap(h.doubtedSince) && found[h.judgeNotUp()] {
+			c = h.judgeNotUp() // hosts that fell silent together are named together
 			a.conditions[h.name] = c
 		}
 		a.Hosts = append(a.Hosts, h.state())

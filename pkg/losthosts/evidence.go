@@ -22,7 +22,7 @@ var evidenceRules = []evidenceRule{
 
 	// A record covers one outage. It may be kept for months, for instances that are in error.
 	{host.isLateDespiteRecord, host.judgeLate},
-	{host.isDownAgainDespiteRecord, host.judgeSilent},
+	{host.isDownAgainDespiteRecord, host.judgeNotUp},
 	{host.isUninspectedDespiteRecord, always(guestsMayBeOff)},
 	{host.isCoveredByRecord, always(recovering)},
 
@@ -39,14 +39,14 @@ var evidenceRules = []evidenceRule{
 
 	// What Nova cannot tell.
 	{host.hasGateThatWaitsInVain, onceOverdue(awaitsBootRecord)},
-	{host.isAbsentWithoutNova, host.judgeSilentAfterGrace},
+	{host.isAbsentWithoutNova, host.judgeNotUpAfterGrace},
 	{host.lacksNova, always(sharesCause)},
 	{host.isUnknownToNova, onceOverdue(unknownToNova)},
 	{host.isPresentInLostCell, onceOverdue(cellDown)},
 
 	// The evidence that a protected host needs.
 	{host.isReturningUninspected, always(guestsMayBeOff)},
-	{host.isSilent, host.judgeSilentAfterGrace},
+	{host.isNotUpInNova, host.judgeNotUpAfterGrace},
 	{host.isUnmonitored, onceOverdue(notMonitored)},
 	{host.isUninspected, host.judgeUninspected},
 	{host.isInMaintenanceMode, always(inMaintenance)},
@@ -69,7 +69,7 @@ func (h host) judgeEvidence() condition {
 }
 
 func (h host) isDownAgainDespiteRecord() bool {
-	return h.record != nil && !h.isRecovering() && !h.disarmed && h.judgeSilentAfterGrace().pages()
+	return h.record != nil && !h.isRecovering() && !h.disarmed && h.judgeNotUpAfterGrace().pages()
 }
 
 func (h host) isUninspectedDespiteRecord() bool {
@@ -85,7 +85,7 @@ func (h host) isAboutToBeRecorded() bool {
 }
 
 func (h host) isBackWithGuestsOff() bool {
-	return len(h.guests.off) > 0 && (!h.isAbsent() || h.judgeSilentAfterGrace() == pending)
+	return len(h.guests.off) > 0 && (!h.isAbsent() || h.judgeNotUpAfterGrace() == pending)
 }
 
 func (h host) hasGateThatWaitsInVain() bool {
@@ -93,7 +93,7 @@ func (h host) hasGateThatWaitsInVain() bool {
 }
 
 func (h host) isReturningUninspected() bool {
-	return h.pagesUntilInspected() && (h.nova.Service.Up || h.judgeSilentAfterGrace() == pending)
+	return h.pagesUntilInspected() && (h.nova.Service.Up || h.judgeNotUpAfterGrace() == pending)
 }
 
 func (h host) isAmissWhileDisarmed() bool     { return h.disarmed && !h.isHealthy() }
@@ -102,15 +102,15 @@ func (h host) isAbsentWithoutNova() bool      { return !h.novaAnswered && h.isAb
 func (h host) lacksNova() bool                { return !h.novaAnswered }
 func (h host) isUnknownToNova() bool          { return h.nova.State != hostname.Unique }
 func (h host) isPresentInLostCell() bool      { return h.nova.Service.Partial && !h.isAbsent() }
-func (h host) isSilent() bool                 { return !h.nova.Service.Up }
+func (h host) isNotUpInNova() bool            { return !h.nova.Service.Up }
 func (h host) isUnmonitored() bool            { return !h.isMonitored() }
 func (h host) isUninspected() bool            { return !h.guests.complete }
 func (h host) lacksQuorum() bool              { return !h.quorum }
 
-func (h host) judgeSilentAfterGrace() condition { return h.afterGrace(h.judgeSilent()) }
+func (h host) judgeNotUpAfterGrace() condition { return h.afterGrace(h.judgeNotUp()) }
 
-// judgeSilent classifies a host that Nova does not have up.
-func (h host) judgeSilent() condition {
+// judgeNotUp classifies a host that Nova does not have up.
+func (h host) judgeNotUp() condition {
 	switch on := h.machineIsOn(); {
 	case h.isAwayRebooting() && !h.isUp() && !h.count.provesNoneDown():
 		return notBack
@@ -132,9 +132,9 @@ func (h host) judgeSilent() condition {
 
 // judgeInMaintenanceMode classifies a host that is not healthy. Unlike disarm, that mode is no choice that guests wait.
 func (h host) judgeInMaintenanceMode() condition {
-	isSilent := h.isDownInNova() && !h.wasForgotten()
-	switch c := h.judgeSilentAfterGrace(); {
-	case isSilent && (c == pending || c.pages()):
+	isDown := h.isDownInNova() && !h.wasForgotten()
+	switch c := h.judgeNotUpAfterGrace(); {
+	case isDown && (c == pending || c.pages()):
 		return c
 	case h.isUp() && h.pagesUntilInspected():
 		return guestsMayBeOff
