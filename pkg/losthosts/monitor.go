@@ -139,6 +139,8 @@ type Monitor struct {
 	urgent, changed chan struct{}
 	// fencingEnded is set by an alert. coverageStale is true until the configuration is read again.
 	fencingEnded, coverageStale atomic.Bool
+	// changes counts the calls of OnChange.
+	changes atomic.Uint64
 
 	mu      sync.Mutex
 	listing listing
@@ -146,12 +148,16 @@ type Monitor struct {
 	// polledAt is when the poll of account began, and polled is closed when the next one has ended.
 	polledAt time.Time
 	polled   chan struct{}
+	// polledChanges is the value of changes when the poll of account began.
+	polledChanges uint64
 
 	// Only the goroutine of Run or Survey uses the following fields.
 
 	facts                      Facts
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
+	// changesBeforePoll is the value of changes when the latest poll began.
+	changesBeforePoll uint64
 	// fencings tracks the requests to fence a host.
 	fencings sync.WaitGroup
 	// reported has the entries of the last poll by host; nil before the first poll.
@@ -191,6 +197,7 @@ func (m *Monitor) OnFencingEnded() {
 // OnChange signals that the cluster's configuration or membership may have changed.
 func (m *Monitor) OnChange() {
 	m.coverageStale.Store(true)
+	m.changes.Add(1)
 	signal(m.changed)
 }
 
@@ -235,19 +242,24 @@ func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
 // Refresh is like Account, but first waits a moment for a poll if the result is old, or a change has followed it.
 // Only the controller that holds a remote node's connection gets an alert when that ends.
 func (m *Monitor) Refresh(ctx context.Context) Account {
-	m.mu.Lock()
-	age, polled := m.Now().Sub(m.polledAt), m.polled
-	m.mu.Unlock()
-	if age > busyInterval || m.coverageStale.Load() {
+	ctx, cancel := context.WithTimeout(ctx, refreshTime)
+	defer cancel()
+	changes := m.changes.Load()
+	for { // a poll that is in progress may have begun before the change
+		m.mu.Lock()
+		account, polled := m.account, m.polled
+		isCurrent := m.Now().Sub(m.polledAt) <= busyInterval && m.polledChanges >= changes
+		m.mu.Unlock()
+		if isCurrent || ctx.Err() != nil {
+			return account
+		}
 		m.coverageStale.Store(true)
 		signal(m.urgent)
 		select {
 		case <-polled:
-		case <-time.After(refreshTime):
 		case <-ctx.Done():
 		}
 	}
-	return m.Account()
 }
 
 // Run polls until ctx ends.
@@ -352,6 +364,7 @@ func (h host) pollInterval() time.Duration {
 // poll renews the account, and acts on it. woken is false if nothing is known to have changed.
 func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	began := m.Now()
+	m.changesBeforePoll = m.changes.Load()
 	age := cached
 	if m.neededDelay() < idleInterval || m.reported == nil {
 		age = current
@@ -466,6 +479,7 @@ func (m *Monitor) publish(a Account, polledAt time.Time) {
 	defer m.mu.Unlock()
 	close(m.polled)
 	m.account, m.polledAt, m.polled = a, polledAt, make(chan struct{})
+	m.polledChanges = m.changesBeforePoll
 }
 
 // conditionOf returns the condition of a named host, or pending for the entry of all hosts.
