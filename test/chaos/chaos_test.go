@@ -130,7 +130,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		time.Sleep(time.Nanosecond) // a supervisor that was started last logs that first
 		w.log("the chaos is over")
 		// With another guard off, the run does not wait until all is well: some instances never come back.
-		patient := g.areOn() || g.oneClock || g.noMasakari || g.noNeighbourCheck || g.noArrived || g.noStopped || g.noSweep ||
+		patient := g.areOn() || g.oneClock || g.noMasakari || g.noNeighbourCheck || g.noStopped || g.noSweep ||
 			g.noByID || g.noTaskReset || g.noPowerSyncCheck || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStoredVerifications || g.noARP ||
 			g.noCellFallback || g.noFaultsByID || g.noDrainReason
 		calm, missing := time.Now(), ""
