@@ -387,20 +387,21 @@ func (s *site) checkVerdict(h *siteHost, earlier silence.Outcome, records []cib.
 	}
 }
 
-// checkRequest judges a supervisor's request to fence a host that is cut off.
+// checkRequest judges a supervisor's request to fence a host that is late or cut off.
 func (p *siteProcess) checkRequest(node string) {
 	s, r := p.s, p.s.recordOfHost(node)
 	s.locked(func() {
 		h := s.compute(node)
 		h.requestedAt = time.Now()
 		switch sinceReturn := time.Since(s.lastReturn); {
-		case !h.cut.cluster, !h.hasOnlyBeenCutOff(), r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
+		case r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
+		case s.spares && h.isLate() && h.power && time.Since(h.poweredAt) > fenceRace:
+			s.violateLocked(lostPower, "%s has %s fenced, which the cluster has never reached", p.node, node)
+		case !h.cut.cluster, !h.hasOnlyBeenCutOff():
 		case time.Since(h.cutAt) < timing.GoneTime-fenceRace:
 			s.violateLocked(lostPower, "%s has %s fenced before it is gone for ten minutes", p.node, node)
 		case time.Since(h.bmcSilentAt) < portDelay && !s.devicesCannotReport:
 			s.violateLocked(lostPower, "%s has %s fenced, whose BMC is silent or has just returned", p.node, node)
-		case h.isLate():
-			s.violateLocked(lostPower, "%s has %s fenced, which the cluster has never reached", p.node, node)
 		case s.cloud.Host(node).Up:
 			s.violateLocked(lostPower, "%s has %s fenced, which sends heartbeats", p.node, node)
 		case h.isSpared() && sinceReturn > fenceRace && sinceReturn < stragglerTime-time.Second:

@@ -1,0 +1,89 @@
+package chaos
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// ---- outages that have done harm, as fixed sequences. A seed replays only on the code that has drawn it
+
+func TestRareOutages(t *testing.T) {
+	for name, sequence := range map[string]func(*site){
+		"a host with an old record is late":   (*site).bootLateWithOldRecord,
+		"a probe is lost between two reboots": (*site).loseProbeBetweenReboots,
+		"status runs during a poll":           (*site).armBeforePoll,
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
+				t.Error(got)
+			}
+		})
+	}
+}
+
+// await polls a condition with the site locked. A sequence whose condition never holds has not taken place.
+func (s *site) await(what string, holds func() bool) {
+	for began, done := time.Now(), false; time.Since(began) < quietTime; time.Sleep(100*time.Millisecond + 73*time.Nanosecond) {
+		if s.locked(func() { done = holds() }); done {
+			return
+		}
+	}
+	s.violate("the sequence has waited in vain until %s", what)
+}
+
+// bootLateWithOldRecord has a host keep its record for an instance in error, and check its disks after a blackout.
+func (s *site) bootLateWithOldRecord() {
+	h := s.computes[0]
+	_ = s.cloud.ChangeHost(h.name, novasim.HostChange{StartFault: new("The volume is gone.")})
+	s.rebootOnce("first", h)
+	s.await("a start has failed", func() bool { return s.recordOfHost(h.name).Failed > 0 })
+	_, _ = s.cloud.AddInstances(novasim.Batch{Host: h.name})
+	s.blackoutWithSlowHost("slow", h)
+	time.Sleep(timing.GoneTime + namingTime)
+	if !s.recordOfHost(h.name).IsReboot() {
+		s.violate("the record is %s", s.recordOfHost(h.name).Encode())
+	}
+}
+
+// loseProbeBetweenReboots has another supervisor unpark a host, whose connection is slow to start. The host then begins
+// its next shutdown as soon as it is connected.
+func (s *site) loseProbeBetweenReboots() {
+	h := s.computes[0]
+	s.leave(h, cluster.Rebooting, func() {})
+	time.Sleep(10 * time.Second)
+	s.locked(func() {
+		h.parked, h.lostProbes = cluster.NotParked, 1
+		s.configurationChanged()
+		h.failoverAt = time.Now().Add(time.Minute)
+	})
+	s.await("the probe is lost", func() bool { return h.lostProbes == 0 })
+	time.Sleep(time.Second)
+	s.locked(func() {
+		s.connect(h)
+		s.depart(h, cluster.Rebooting)
+		h.oldDaemonUntil = time.Now().Add(time.Minute)
+	})
+}
+
+// armBeforePoll ends the window of a host that hangs, and runs status during the next poll. Another host hangs too, so
+// the last poll is recent.
+func (s *site) armBeforePoll() {
+	h, other, p := s.computes[0], s.computes[1], s.processes()[0]
+	_ = s.setVeto(vetoOf(disarming, h.name), true)
+	_ = s.setVeto(vetoOf(maintenanceMode, ""), true)
+	s.hang("first", h)
+	guest := s.downInstances()[0]
+	s.hang("second", other)
+	time.Sleep(3 * time.Minute)
+	_ = s.setVeto(vetoOf(disarming, h.name), false)
+	time.Sleep(time.Second)       // the alert arrives
+	p.supervisor.OnFencingEnded() // this starts the poll at a known moment
+	time.Sleep(time.Microsecond)
+	s.checkListed(p, guest)
+	s.fenceHost(h.name)
+	s.fenceHost(other.name)
+}
