@@ -101,8 +101,8 @@ lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestSto
 	test/lanes/run.sh $(or $(LANE),trixie) $(if $(RUN),-test.run '$(RUN)')
 
 # make chaos SEEDS=10000 TROUBLES=3
-chaos: ## run the fault simulation (FIRST=1 SEEDS=2000 TROUBLES=1 CONFIG=broker,gate)
-	go test ./test/chaos -count=1 -run TestChaos -first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -config '$(CONFIG)' -timeout 1h -v | grep -v '^ *\(===\|---\)'
+chaos: ## run the fault simulation (FIRST=1 SEEDS=2000 TROUBLES=1 CONFIG=broker,gate NIGHTLY=yes)
+	go test ./test/chaos -count=1 -run TestChaos -first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -config '$(CONFIG)' $(if $(NIGHTLY),-nightly) -timeout 2h -v | grep --line-buffered -v '^ *\(===\|---\)'
 
 models: ## verify the models of the gate and of takeovers; needs spin and gcc
 	test/models/run.sh

@@ -23,7 +23,16 @@ jobs:
 
   simulation:
     runs-on: ubuntu-latest
-    timeout-minutes: 70
+    timeout-minutes: 130
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          # Fails for a lost disk, split brain, a healthy host without power, or an instance that is down without a word.
+          - {name: recommended, config: recommended, first: 9000000001}
+          # Also fails if more schedules fail than is usual.
+          - {name: mixed, config: '', first: 9100000001}
+    name: simulation (${{ matrix.name }})
     steps:
       - uses: actions/checkout@v5
         with:
@@ -32,4 +41,4 @@ jobs:
         with:
           go-version-file: go.mod
       # Each run has seeds of its own. A rerun has the same ones, so that it cannot pass by drawing others.
-      - run: make chaos FIRST=$((9000000001 + GITHUB_RUN_NUMBER * 2000)) SEEDS=2000
+      - run: make chaos NIGHTLY=yes CONFIG=${{ matrix.config }} FIRST=$((${{ matrix.first }} + GITHUB_RUN_NUMBER * 2000)) SEEDS=2000
