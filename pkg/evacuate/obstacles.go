@@ -166,6 +166,7 @@ func (e *Engine) checkObstacles(
 		}
 	}
 	ask(nova.Placement, e.Nova.CheckPlacement)
+	// A Neutron that binds no port, or a Cinder without cinder-volume, still responds. Only a retry shows their recovery.
 	ask(nova.Neutron, e.Nova.CheckNeutron)
 	if prefetched != nil {
 		check.volumes, check.errs[nova.Cinder] = prefetched()

@@ -39,7 +39,7 @@ func (h *State) planPowerOn() Step {
 		return Step{Query: QueryVetoes}
 	}
 	next := h.WithOwner(h.Self, h.Now)
-	if h.InstancesWait() {
+	if h.InstancesWait() { // they now wait for the boot, even if they could move sooner
 		next.PoweredOnIn = h.Gen
 	}
 	return Step{Next: next, Action: PowerOn}
@@ -203,6 +203,7 @@ func (h *State) reopenForOthers() Step {
 // powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
 // it can have booted or while an operator requests admit. Each supervisor powers such a host on once. Any other
 // unreachable host is not touched, because somebody may be working on the machine.
+// If the controllers' clocks are minutes apart, the attempt may be late or missing, and status asks for an operator.
 func (h *State) powerOnFailed() bool {
 	neverResponded := h.UnreachableSince.Before(h.RecordedOnAt.Add(timing.MinBoot))
 	policyAllows := h.vetoes().Allow(permit.PowerOn) && !h.IsColdStart()

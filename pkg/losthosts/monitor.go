@@ -241,6 +241,7 @@ func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
 
 // Refresh is like Account, but first waits a moment for a poll if the result is old, or a change has followed it.
 // Only the controller that holds a remote node's connection gets an alert when that ends.
+// If an alert is lost, the result may lag by busyInterval. Metrics and events use Account, and may lag by idleInterval.
 func (m *Monitor) Refresh(ctx context.Context) Account {
 	ctx, cancel := context.WithTimeout(ctx, refreshTime)
 	defer cancel()

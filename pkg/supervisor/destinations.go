@@ -62,6 +62,7 @@ func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) 
 
 // lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, or that are in maintenance,
 // and to which Nova's scheduler would still send instances.
+// Until Pacemaker or Nova detects a failure, the host can still be chosen.
 func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	// It is called before every request, and usually no loss is recent.
 	cloud := sync.OnceValue(func() hostname.Directory { return s.cloud(services) })

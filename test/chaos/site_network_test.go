@@ -440,6 +440,7 @@ func (p *siteProcess) checkSourceIsNotSpared(id string) {
 
 // checkSilentHosts requires a page for each spared host with guests, and its end. An alert may be lost, so one controller
 // suffices for the page.
+// After two network failures while RabbitMQ is down, the page is known to end some seconds late.
 func (s *site) checkSilentHosts() {
 	if !s.spares {
 		return

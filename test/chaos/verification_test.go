@@ -443,6 +443,7 @@ func (w *world) lastFaultAt() (last time.Time) {
 
 // checkVerdicts notes a violation for each instance whose stored result is still wrong after verdictLimit. It returns
 // whether a faulty instance has yet to reach that limit.
+// If a host without the gate boots during its evacuation, an instance that arrives later is known to go unverified at times.
 func (w *world) checkVerdicts() (pending bool) {
 	if !w.verifies() {
 		return false
