@@ -501,8 +501,8 @@ func table(c *Config) []Parameter {
 		{
 			Name: "reserve", Group: Supervision, WhenUnset: "none", Placeholder: "aggregate",
 			dest:  &c.Supervisor.Reserve,
-			Short: "host aggregate of the reserved (spare) hosts",
-			Long: "The host aggregate of the reserved (spare) hosts. They stay disabled in Nova until an evacuation " +
+			Short: "host aggregate of the reserved hosts",
+			Long: "The host aggregate of the reserved hosts. They stay disabled in Nova until an evacuation " +
 				"lacks capacity elsewhere. They are disabled again when they are empty and no evacuation is pending.",
 		},
 		{

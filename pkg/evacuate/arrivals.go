@@ -28,7 +28,8 @@ func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
 		if _, ours := s.Attempts[id]; ours || e.stopKnown[id] {
 			continue
 		}
-		if e.stopUnknown++; e.stopUnknown > e.Policy.MaxInFlight {
+		e.stopUnknown++
+		if e.stopUnknown > e.Policy.MaxInFlight {
 			return
 		}
 		if power, known := e.power(ctx, id, false, &unreachable); known {

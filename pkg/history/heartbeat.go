@@ -60,7 +60,8 @@ func (h Heartbeats) Observe(service nova.Service, fencing, now time.Time) Livene
 	default:
 		state.interval = service.Updated.Sub(state.last.Updated)
 		state.last, state.lastSeen = service, now
-		if state.changes++; state.changes == 1 {
+		state.changes++
+		if state.changes == 1 {
 			state.first = service.Updated // the stamp before this one may be as old as the fencing
 		}
 	}

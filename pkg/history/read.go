@@ -165,7 +165,8 @@ func (r *reader) movedOnRetry(evacuations []Evacuation) bool {
 		if !r.fenced.recent(e) {
 			continue
 		}
-		if recent++; e.ID > last.ID {
+		recent++
+		if e.ID > last.ID {
 			last = e
 		}
 	}
