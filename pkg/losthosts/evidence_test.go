@@ -36,6 +36,7 @@ func TestEvidenceRules(t *testing.T) {
 		want    condition
 	}{
 		{[]change{down, func(r *rack) { r.Memory["c1"].sparedAt = r.Now.Add(-gatherTime) }}, silent},
+		{[]change{recorded, down, offline, func(r *rack) { r.Memory["c1"].lateSince = r.Now.Add(-rebootGrace) }}, neverReached},
 		{[]change{recorded, down, offline}, lost},
 		{[]change{recorded, mayBeOff}, guestsMayBeOff},
 		{[]change{recorded}, recovering},
