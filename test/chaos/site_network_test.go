@@ -395,7 +395,7 @@ func (p *siteProcess) checkRequest(node string) {
 		h.requestedAt = time.Now()
 		switch sinceReturn := time.Since(s.lastReturn); {
 		case r.Gen > 0 && !r.AwaitsGuests(), p.dead.Load():
-		case s.spares && h.isLate() && h.power && time.Since(h.poweredAt) > fenceRace:
+		case s.spares && h.isLate() && h.power && !h.hangs && time.Since(h.poweredAt) > fenceRace:
 			s.violateLocked(lostPower, "%s has %s fenced, which the cluster has never reached", p.node, node)
 		case !h.cut.cluster, !h.hasOnlyBeenCutOff():
 		case time.Since(h.cutAt) < timing.GoneTime-fenceRace:
