@@ -71,6 +71,8 @@ type siteLine struct {
 	diskCheck time.Duration
 	// hangs is true while the power is on, and nothing runs.
 	hangs bool
+	// isConfirmedOff is true from an operator's confirmation until the next power-on. No later sparing undoes that.
+	isConfirmedOff bool
 	agentState
 }
 
@@ -313,7 +315,7 @@ func (s *site) runAgent(h *siteHost, records []cib.Stored) (holds bool) {
 		s.checkCutOfLivingHost(h, records)
 		return true
 	}
-	if rule.Outcome.LeavesUnreached() && !h.member {
+	if rule.Outcome.LeavesUnreached() && !h.member && !h.isConfirmedOff {
 		h.sparedAt = cmp.Or(h.sparedAt, time.Now())
 	}
 	if rule.Outcome == silence.SparedAlive {

@@ -13,9 +13,10 @@ import (
 
 func TestRareOutages(t *testing.T) {
 	for name, sequence := range map[string]func(*site){
-		"a host with an old record is late":   (*site).bootLateWithOldRecord,
-		"a probe is lost between two reboots": (*site).loseProbeBetweenReboots,
-		"status runs during a poll":           (*site).armBeforePoll,
+		"a host with an old record is late":       (*site).bootLateWithOldRecord,
+		"a probe is lost between two reboots":     (*site).loseProbeBetweenReboots,
+		"status runs during a poll":               (*site).armBeforePoll,
+		"a pulled plug is confirmed without Nova": (*site).confirmWithoutNova,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
@@ -86,4 +87,17 @@ func (s *site) armBeforePoll() {
 	s.checkListed(p, guest)
 	s.fenceHost(h.name)
 	s.fenceHost(other.name)
+}
+
+// confirmWithoutNova has the cluster spare a host again after its confirmation, because no record can be written yet.
+func (s *site) confirmWithoutNova() {
+	s.cutOffDuring(s.computes[0], 1, lines{cluster: true, heartbeats: true, bmc: true}, func(h *siteHost) {
+		s.crash("plug", h)
+		s.locked(func() { s.novaDownUntil = time.Now().Add(6 * time.Minute) })
+		time.Sleep(80 * time.Second)
+		s.confirmFencing(h.name)
+		s.await("it is spared again", func() bool { return h.verdict.Outcome.LeavesUnreached() })
+		s.await("Nova is back", s.novaRuns)
+		s.expectRunningAfter(namingTime)
+	})
 }
