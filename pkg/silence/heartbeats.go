@@ -124,6 +124,7 @@ func (w *HeartbeatWatch) Of(node string, earlier Verdict) Heartbeat {
 // CountSilent returns Evidence.Silent, given those of Facts.Others that do not answer. Those that would be spared for
 // their heartbeats do not count, and it returns 0 until that is known.
 func (w *HeartbeatWatch) CountSilent(f Facts, unanswered []string) int {
+	w.forgetBeatsOfAnswering(f.Others, unanswered)
 	silent := 1
 	for _, node := range unanswered {
 		other := Evidence{Facts: Facts{Earlier: f.OthersEarlier[node], InGap: f.InGap}}
@@ -136,4 +137,15 @@ func (w *HeartbeatWatch) CountSilent(f Facts, unanswered []string) int {
 		}
 	}
 	return silent
+}
+
+// forgetBeatsOfAnswering keeps only the heartbeats that the other hosts have sent since their last answer. Earlier ones
+// would vouch for a host that has fallen silent during the wait.
+func (w *HeartbeatWatch) forgetBeatsOfAnswering(others, unanswered []string) {
+	unanswered = slices.Sorted(slices.Values(unanswered))
+	for _, node := range others {
+		if _, isUnanswered := slices.BinarySearch(unanswered, node); !isUnanswered {
+			delete(w.beats, node)
+		}
+	}
 }

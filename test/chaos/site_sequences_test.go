@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/silence"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -17,6 +18,7 @@ func TestRareOutages(t *testing.T) {
 		"a probe is lost between two reboots":     (*site).loseProbeBetweenReboots,
 		"status runs during a poll":               (*site).armBeforePoll,
 		"a pulled plug is confirmed without Nova": (*site).confirmWithoutNova,
+		"a network failure spreads":               (*site).cutOffInTwoSteps,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
@@ -99,5 +101,14 @@ func (s *site) confirmWithoutNova() {
 		s.await("it is spared again", func() bool { return h.verdict.Outcome.LeavesUnreached() })
 		s.await("Nova is back", s.novaRuns)
 		s.expectRunningAfter(namingTime)
+	})
+}
+
+// cutOffInTwoSteps has two more hosts fall silent during the first one's wait, after its agent has seen their heartbeats.
+func (s *site) cutOffInTwoSteps() {
+	cut := lines{cluster: true, heartbeats: true}
+	s.cutOffDuring(s.computes[0], 1, cut, func(*siteHost) {
+		time.Sleep(detectTime + silence.DefaultTimeout - timing.ReportInterval)
+		s.cutOffDuring(s.computes[1], 2, cut, func(*siteHost) { time.Sleep(time.Minute) })
 	})
 }
