@@ -40,21 +40,22 @@ func TestGuestsOnARecommendedSite(t *testing.T) {
 	}
 	c.setParameter("instance_monitor", "yes")
 	c.scenario("a host loses its power", powerCut("image-a", "image-b", "volume-a", "volume-b"))
-	c.scenario("a host hangs", hostHangs)
+	c.scenario("a host loses its network", hostLosesNetwork)
 	c.scenario("a host with stale requests boots early", staleRequestsAndEarlyBoot)
 	c.scenario("a guest crashes", guestCrashes)
 	c.scenario("a host is drained", func(c *cluster) { hostIsEmptied(c, []string{"image", "volume"}) })
 }
 
-func hostHangs(c *cluster) {
+// hostLosesNetwork looks like a hang to the cluster, but the old guests run until the fencing.
+func hostLosesNetwork(c *cluster) {
 	const host = "compute-2"
 	guests := c.bootGuests(host, "image", "volume")
-	hung := time.Now()
-	c.must(c.Kill(c.Context(), host, "hang"))
+	lost := time.Now()
+	c.must(c.Kill(c.Context(), host, "unplug"))
 	c.awaitHost(host, 3*time.Minute, "to be fenced", status.Host.HasRecord)
 	c.awaitReturnUnaided(host)
 	c.requireRunningAgain(guests, "compute-1", "compute-3")
-	promise.Hang.Measured(c, c.lastBoot(guests).Sub(hung))
+	promise.Hang.Measured(c, c.lastBoot(guests).Sub(lost))
 }
 
 func guestCrashes(c *cluster) {

@@ -24,7 +24,7 @@ type Time struct {
 // The times that the labs measure.
 var (
 	PowerLoss      = recovery("a host loses its power")
-	Hang           = recovery("a host hangs")
+	Hang           = recovery("a host hangs, or loses its network")
 	ThreeHang      = recovery("three hosts hang")
 	PulledPlug     = recovery("a plug is pulled, with a PDU")
 	Hyperconverged = recovery("a hyperconverged machine loses its power")
