@@ -219,49 +219,32 @@ func TestTheReferenceHasTheExitCodes(t *testing.T) {
 // The README copies its figures, so that it cannot claim more than the benchmarks have measured.
 func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 	benchmarks := pages(t)["docs/reference/benchmarks.md"]
-	rows := [][]string{{"what", "measured", "conditions"}}
-	for _, figure := range []struct {
-		what, conditions string
-		row              string // the beginning of the benchmarks' row
-		pattern          string // its group is the figure
-	}{
-		{
-			"from a power loss until the guests write to their disks on new hosts",
-			"four emulated guests on Ceph, OVN and Cinder",
-			"| from a power cut, with four real guests", `first disk writes after ([\d.]+(?: to [\d.]+)? s)`,
-		},
-		{
-			"from a power loss of 8 of 24 hosts until all 128 instances are back",
-			"real Pacemaker, simulated cloud, 10 s per rebuild",
-			"| `rack` | 8 of 24 hosts, from the power cut |", `all back after ([\d.]+ s)`,
-		},
-		{
-			"from a power loss of one of three hyperconverged machines until its 16 instances are back",
-			"Nova, Keystone, Galera and RabbitMQ fail with it; Neutron and storage do not; simulated guests",
-			"| `plane` | one of three hyperconverged", `(\d+ s) after the power cut`,
-		},
-		{
-			"the same, if a controller fails during a host's evacuation", "the same; some runs need an operator",
-			"| from a power cut until all 16 instances run", `unaided after (\d+ to \d+ s)`,
-		},
-		{
-			"Nova's additional work for 50 instances, over a loop that only sends the requests",
-			"a real Nova that saturates its CPUs; includes verifying each instance; two runs",
-			"| `nova` | the work that nova-evac adds", `([\d.]+% and [\d.]+%);`,
-		},
-		{
-			"resident memory of an idle supervisor", "real Pacemaker; includes the program's file",
-			"| `cluster` | an idle supervisor", `([\d.]+ MB) resident`,
-		},
-	} {
-		_, row, _ := strings.Cut(benchmarks, "\n"+figure.row)
-		row, _, _ = strings.Cut(strings.ReplaceAll(row, "**", ""), "\n")
-		match := regexp.MustCompile(figure.pattern).FindStringSubmatch(row)
+	// measured returns the first time in the benchmarks' row that begins with a text.
+	measured := func(row string) string {
+		pattern := `\n\| ` + regexp.QuoteMeta(row) + `[^|]*\|[^|]*?(\d+(?: to \d+)? s)\b`
+		match := regexp.MustCompile(pattern).FindStringSubmatch(benchmarks)
 		if match == nil {
-			t.Fatalf("the benchmarks have no row %q that matches %s", figure.row, figure.pattern)
+			t.Fatalf("the benchmarks have no time in a row that begins with %q", row)
 		}
-		rows = append(rows, []string{figure.what, match[1], figure.conditions})
+		return match[1]
 	}
-	golden.Table(t, filepath.Join(repository, "README.md"), "figures", rows)
-	golden.Table(t, filepath.Join(repository, "docs/limits.md"), "controllers", slices.Concat(rows[:1], rows[3:5]))
+	golden.Table(t, filepath.Join(repository, "README.md"), "figures", [][]string{
+		{"failure", "what happens", "the guests work after"},
+		{"a host loses its power, and its BMC says so", "it is fenced and evacuated at once",
+			measured("from a power cut, with four real guests")},
+		{"a host hangs, or loses its network", "it keeps its power for 50 seconds, and is then fenced and evacuated",
+			"more than 50 seconds"},
+		{"three hosts hang †", "that looks like a failed switch, so they keep their power until you decide, or for eleven minutes",
+			"more than eleven minutes"},
+		{"a plug is pulled, without a PDU", "the BMC is dead too, so nothing proves that the host is off; a critical alert fires",
+			"**your confirmation**"},
+		{"a plug is pulled, with a PDU †", "its outlets are turned off, and it is evacuated", measured("from a pulled plug")},
+		{"a hyperconverged machine loses its power †", "the evacuation waits until Nova and RabbitMQ have recovered",
+			measured("from the power cut of a hyperconverged")},
+		{"a controller fails during an evacuation †", "another one takes over; rebuilds that Nova has lost often need you",
+			measured("from a power cut until all 16 instances run")},
+		{"the whole site loses its power †", "the guests are started on their own hosts",
+			measured("from the end of a blackout") + " with power"},
+		{"a guest's QEMU crashes", "it is restarted, if a rule allows that", measured("from the kill of a QEMU")},
+	})
 }
