@@ -70,8 +70,12 @@ func (h *State) awaitsOwnCompute() bool {
 }
 
 // awaitsInboundEvacuation reports whether another host's evacuation targets the host. An operator's admit overrules one
-// that nobody is carrying on.
+// that nobody is carrying on. The wait keeps a host forced down, so it would only delay the guests of one that has
+// rebooted without a fencing.
 func (h *State) awaitsInboundEvacuation() bool {
+	if h.IsReboot() && !h.Match.Service.ForcedDown {
+		return false
+	}
 	inProgress := h.resultOf(QueryInboundEvacuations).OK
 	return !h.inboundEvacuation().IsZero() && (inProgress || !h.admitRequested())
 }

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -19,6 +20,7 @@ func TestRareOutages(t *testing.T) {
 		"status runs during a poll":               (*site).armBeforePoll,
 		"a pulled plug is confirmed without Nova": (*site).confirmWithoutNova,
 		"a network failure spreads":               (*site).cutOffInTwoSteps,
+		"a destination reboots":                   (*site).rebootDestination,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
@@ -111,4 +113,25 @@ func (s *site) cutOffInTwoSteps() {
 		time.Sleep(detectTime + silence.DefaultTimeout - timing.ReportInterval)
 		s.cutOffDuring(s.computes[1], 2, cut, func(*siteHost) { time.Sleep(time.Minute) })
 	})
+}
+
+// rebootDestination interrupts a rebuild, which then waits for an operator. The destination's own guests must not.
+func (s *site) rebootDestination() {
+	source, destination := s.computes[0], s.computes[0]
+	s.crash("source", source)
+	s.await("a host rebuilds", func() bool {
+		at := slices.IndexFunc(s.computes, func(h *siteHost) bool { return s.cloud.Host(h.name).Rebuilding > 0 })
+		destination = s.computes[max(at, 0)]
+		return at >= 0
+	})
+	_ = s.cloud.ChangeHost(destination.name, novasim.HostChange{ResumeGuests: new(false)})
+	s.leave(destination, cluster.Rebooting, func() {
+		s.setPower(destination, false, 0)
+		s.setPower(destination, true, time.Minute)
+	})
+	s.await("its boot is recorded", func() bool { return s.recordOfHost(destination.name).IsReboot() })
+	time.Sleep(namingTime)
+	if len(s.cloud.Host(destination.name).Guests) == 0 {
+		s.violate("the guests of %s are still off", destination.name)
+	}
 }
