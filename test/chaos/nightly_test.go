@@ -13,8 +13,9 @@ import (
 var nightly = flag.Bool("nightly", false,
 	"fail only for a grave violation in the recommended configuration, or if more schedules fail than is usual")
 
-// The usual numbers of failures in 1,000 schedules of the default mix. docs/dev/simulation.md has the samples.
-const chaosFailures, outageFailures, healthFailures = 5, 5, 5
+// The usual numbers of failures in 1,000 schedules of the default mix. From -first 11710000001, 0 of 300, 1 of 500 and
+// 0 of 200 have failed. The samples are small, so each rate assumes one more failure.
+const chaosFailures, outageFailures, healthFailures = 4, 4, 5
 
 // tally counts the failed schedules of a run. It is not safe for concurrent use.
 type tally struct {
