@@ -68,14 +68,13 @@ func (s *site) upgradeCollection() {
 // upgradeDespiteBlockedMonitor: a check that would stop a new installation only warns.
 func upgradeDespiteBlockedMonitor(s *site) {
 	s.upgradeCollection()
-	s.run("compute-3", "nft 'add table site; add chain site input { type filter hook input priority 0; }; "+
-		"add rule site input tcp dport 3122 drop'")
+	s.runLocally("test/lab/network.sh block-monitor compute-3")
 	summary := summaryOf(s.playbook("install"))
 	s.Log(summary)
 	if !strings.Contains(summary, "WARNING: compute-3: TCP port 3122") {
 		s.Error("it does not warn of the blocked port")
 	}
-	s.run("compute-3", "nft delete table site")
+	s.must(s.Reconnect(s.Context(), "compute-3"))
 	s.expectRecommended()
 	s.expectMonitorsOn()
 }
