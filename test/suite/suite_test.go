@@ -46,7 +46,7 @@ func TestWhichTestsRun(t *testing.T) {
 // Without the setting, a target would pass by skipping its tests. A lane does not inherit the environment.
 func TestEachEntryPointEnablesAllTests(t *testing.T) {
 	enables := regexp.MustCompile(`(?m)^(export|exec .* env .*) ` + variable + ` ?= ?` + all + `\b`)
-	for _, path := range []string{"../../Makefile", "../run.sh", "../lanes/run.sh"} {
+	for _, path := range []string{"../../Makefile", "../check.sh", "../lanes/run.sh"} {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
