@@ -164,11 +164,12 @@ func (l *ledger) userStarted(id string) bool {
 	return slices.Contains(l.userRequests[id], "start") || slices.Contains(l.userRequests[id], "reboot")
 }
 
-// userEnded reports whether a user's last request for an instance was to end its guest.
+// userEnded reports whether a user's last request for an instance was to end its guest. A rebuild does not count,
+// because Nova leaves a stopped instance stopped.
 func (l *ledger) userEnded(id string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	asked := l.userRequests[id]
+	asked := slices.DeleteFunc(slices.Clone(l.userRequests[id]), func(action string) bool { return action == "rebuild" })
 	return len(asked) > 0 && slices.Contains([]string{"stop", "shelve", "delete"}, asked[len(asked)-1])
 }
 
