@@ -579,11 +579,23 @@ func (w *world) dismiss(stored []verify.Verification) {
 	for _, i := range w.cloud.State().Instances {
 		works[i.ID] = i.Condition == "running" && i.VMState == "active" && i.TaskState == "" && !i.Unplugged && !w.env.isUnreadable(i.ID)
 	}
+	isFalse := func(r verify.Result) bool {
+		if r.Cause == verify.SecondGuest { // the instance seems to work, and no probe ends this finding
+			return !w.hasHadTwoGuests(r.Instance)
+		}
+		return works[r.Instance]
+	}
 	for _, v := range stored {
-		if findings := v.Findings(); len(findings) > 0 && !slices.ContainsFunc(findings, func(r verify.Result) bool { return works[r.Instance] }) {
+		if findings := v.Findings(); len(findings) > 0 && !slices.ContainsFunc(findings, isFalse) {
 			_, err := operator.Commands{}.Dismiss(context.Background(), w.records, v.Host)
 			w.needsOperator("dismiss a finding")
 			w.log("an operator dismisses the findings of %s: %v", v.Host, err)
 		}
 	}
+}
+
+func (w *world) hasHadTwoGuests(id string) bool {
+	return slices.ContainsFunc(w.cloud.Report().Breaches, func(b novasim.Breach) bool {
+		return b.Kind == novasim.SplitBrain && b.Instance == id
+	})
 }
