@@ -107,12 +107,7 @@ func (n *brokerNight) die(nodes ...int) {
 	for i, body := range []string{`{"os-stop":null}`, `{"os-start":null}`, `{"reboot":{"type":"HARD"}}`} {
 		n.requests[n.ids[i]] = n.request(n.ids[i], body)
 	}
-	n.must(lab.Wait(n.Context(), time.Minute, "the dead connection to hold the requests", func(context.Context) error {
-		if held := n.queueColumn("/", n.host, "messages_unacknowledged"); held < len(n.requests) {
-			return fmt.Errorf("it holds %d", held)
-		}
-		return nil
-	}))
+	n.awaitHeld()
 	for _, node := range nodes {
 		n.must(n.KillBroker(n.Context(), node))
 	}

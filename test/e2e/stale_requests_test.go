@@ -104,9 +104,7 @@ func (c *cluster) dieWithRequests() *staleRequests {
 	s.requests[s.stop.ID] = s.request(s.stop.ID, `{"os-stop":null}`)
 	s.requests[s.start.ID] = s.request(s.start.ID, `{"os-start":null}`)
 	s.requests[s.reboot.ID] = s.request(s.reboot.ID, `{"reboot":{"type":"HARD"}}`)
-	if held := c.queueColumn("/", staleHost, "messages_unacknowledged"); held < len(s.requests) {
-		c.Fatalf("the host's connection holds %d of the requests", held)
-	}
+	s.awaitHeld()
 	s.powerCut = time.Now()
 	c.must(c.Kill(c.Context(), staleHost, "power"))
 	return s
@@ -117,6 +115,17 @@ func (s *staleRequests) request(id, body string) string {
 	s.Helper()
 	s.expectEqual(body, s.api.do(s.cluster, http.MethodPost, "/servers/"+id+"/action", body), http.StatusAccepted)
 	return s.api.requests(s.cluster, id)[0]
+}
+
+// awaitHeld waits until the host's connection holds all requests. The count of a quorum queue lags by a few seconds.
+func (s *staleRequests) awaitHeld() {
+	s.Helper()
+	s.must(lab.Wait(s.Context(), time.Minute, "the dead connection to hold the requests", func(context.Context) error {
+		if held := s.queueColumn("/", s.host, "messages_unacknowledged"); held < len(s.requests) {
+			return fmt.Errorf("it holds %d", held)
+		}
+		return nil
+	}))
 }
 
 func (s *staleRequests) reached(what string) {
