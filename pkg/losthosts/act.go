@@ -130,7 +130,7 @@ func (m *Monitor) act(ctx context.Context) error {
 // Each supervisor asks from its own controller, so one that reaches the devices suffices.
 func (m *Monitor) askPowerDevices(ctx context.Context, due map[string]action) error {
 	hosts := slices.DeleteFunc(m.facts.hosts(), func(h host) bool {
-		return due[h.name] != fence || !h.needsPowerOff() && !h.isSpared()
+		return due[h.name] != fence || !h.needsPowerOff() && !h.mayBeCutOff()
 	})
 	answers := make([]cluster.PowerStatus, len(hosts))
 	var group errgroup.Group

@@ -46,17 +46,27 @@ type sparing struct {
 
 func (h host) isSpared() bool { return !h.sparedAt.IsZero() }
 
+// canBeSpared reports whether the host is a remote node whose fencing the rules of package silence decide.
+func (h host) canBeSpared() bool {
+	return h.cover.SparesSilent && !h.cover.Member && !h.cover.RemoteWatchdog
+}
+
+// mayBeCutOff reports whether the host is spared, or has fallen silent and awaits its agent's verdict. When maintenance
+// mode ends, it may be gone before Pacemaker has asked that agent.
+func (h host) mayBeCutOff() bool {
+	return h.isSpared() || h.canBeSpared() && !h.mayHaveLeft() && !h.isLate()
+}
+
 // noteSparing follows a sparing. Pacemaker's history shows its beginning, and the node's state in the CIB shows a new
 // supervisor that it lasts. It has to follow settleFencings: the history also has the fencings of earlier outages.
 func (h host) noteSparing() {
 	c := h.cover.Connection
 	last, fenced := h.fenced()
-	applies := h.cover.SparesSilent && !h.cover.Member && !h.cover.RemoteWatchdog
 	wasCutWithoutHook := h.cover.Gap && h.verdict.Outcome == silence.Cut
 	isConnected := c.State == cluster.Connected && h.node.Live() && h.probe != cluster.Unreachable
 	wasConnectedSince := !c.Fenced && len(h.fencings) == 0
 	switch {
-	case !applies, h.recorded(), h.isOutOfService(), h.handledByOperator(), wasCutWithoutHook:
+	case !h.canBeSpared(), h.recorded(), h.isOutOfService(), h.handledByOperator(), wasCutWithoutHook:
 		h.sparedAt = time.Time{}
 	case isConnected, wasConnectedSince:
 		h.sparedAt = time.Time{}

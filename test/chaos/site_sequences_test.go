@@ -21,6 +21,7 @@ func TestRareOutages(t *testing.T) {
 		"a pulled plug is confirmed without Nova": (*site).confirmWithoutNova,
 		"a network failure spreads":               (*site).cutOffInTwoSteps,
 		"a destination reboots":                   (*site).rebootDestination,
+		"an outage outlasts maintenance mode":     (*site).cutOffInMaintenanceMode,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
@@ -134,4 +135,16 @@ func (s *site) rebootDestination() {
 	if len(s.cloud.Host(destination.name).Guests) == 0 {
 		s.violate("the guests of %s are still off", destination.name)
 	}
+}
+
+// cutOffInMaintenanceMode has a host be gone when that mode ends. Its fence agent has not spared it yet, and its BMC is
+// silent too.
+func (s *site) cutOffInMaintenanceMode() {
+	mode := vetoOf(maintenanceMode, "")
+	_ = s.setVeto(mode, true)
+	s.cutOffDuring(s.computes[0], 1, lines{cluster: true, heartbeats: true, bmc: true}, func(h *siteHost) {
+		time.Sleep(timing.GoneTime + namingTime)
+		_ = s.setVeto(mode, false)
+		s.await("it is spared", h.isSpared)
+	})
 }
