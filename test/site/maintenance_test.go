@@ -66,7 +66,7 @@ func daysOfHosts(hosts ...string) []step {
 	return []step{
 		{"pacemaker_remote restarts, and the package is reinstalled", day(restartRemotes), nil},
 		{"the cluster starts while hosts are parked", day(startClusterWhileParked), nil},
-		{"the cluster starts without keep-parked", day(startClusterWithoutRemedy), hosts},
+		{"the cluster starts without keep-parked", day(startClusterWithoutRemedy), nil},
 		{"maintenance", day(pullPlugs), nil},
 		{"drained, disabled, disarmed and in standby", day(rebootDrained), nil},
 		{"a suspended instance, and two reboots", day(rebootTwice), nil},
@@ -202,7 +202,8 @@ func startClusterWhileParked(s *site, hosts []string) {
 	s.awaitBoot(hosts...)
 }
 
-// startClusterWithoutRemedy is what a Pacemaker would do that ignores the entries of keep-parked.
+// startClusterWithoutRemedy is what a Pacemaker would do that ignores the entries of keep-parked. The hosts are then
+// late, and sparing keeps their power on.
 func startClusterWithoutRemedy(s *site, hosts []string) {
 	const unit = " nova-evac-keep-parked.service"
 	s.runOnAll(controllers, "systemctl mask"+unit)
@@ -214,10 +215,8 @@ func startClusterWithoutRemedy(s *site, hosts []string) {
 		s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
 	})
 	s.runOnAll(controllers, "systemctl unmask"+unit)
-	for _, host := range hosts {
-		if cuts := s.powerCuts()[host] - s.cutsBefore[host]; cuts != 1 {
-			s.Errorf("%s was powered off %d times, not once", host, cuts)
-		}
+	for _, host := range hosts { // Pacemaker has asked for the fencing: its history begins with the cluster's start
+		s.run("ctl1", "stonith_admin --history "+host+` --output-as xml | grep 'status="success"'`)
 	}
 }
 
