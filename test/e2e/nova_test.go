@@ -305,14 +305,7 @@ func apiHangs(c *cluster) {
 	c.awaitReturnOnNova(host)
 	ids, err := c.Boot(c.Context(), inFlight+4, host)
 	c.must(err)
-	ended := func(how string) (requests int) {
-		for _, node := range lab.Controllers {
-			out, _ := c.Exec(c.Context(), node, "grep", "-cE", `msg="(`+how+").* host="+host, "/var/log/nova-evac.log") // no line is an error, too
-			n, _ := strconv.Atoi(strings.TrimSpace(out))
-			requests += n
-		}
-		return requests
-	}
+	ended := func(how string) int { return c.countLogLines(`msg="(` + how + ").* host=" + host) }
 	const accepted, givenUp = "evacuation accepted", "evacuate instance"
 	all, lost := ended(accepted+"|"+givenUp), ended(givenUp) // those of other tests count, too
 	api, first := c.nova(), slices.Min(ids)
@@ -468,6 +461,8 @@ func oldRequests(c *cluster) {
 	for _, host := range computes {
 		c.awaitReturnOnNova(host)
 	}
+	const restoring = "nova-evac restores its state"
+	restoredBefore := c.countLogLines(restoring)
 	ids, err := c.Boot(c.Context(), 2, source)
 	c.must(err)
 	c.watchForSplitBrain(ids)
@@ -500,16 +495,21 @@ func oldRequests(c *cluster) {
 	c.awaitHost(dead, time.Minute, "to be fenced", func(h status.Host) bool { return h.Gen > 0 })
 	c.awaitReturnOnNova(dead)
 	c.must(well())
-	cleared := 0
-	for _, node := range lab.Controllers {
-		out, _ := c.Exec(c.Context(), node, "grep", "-c", "nova-evac restores its state", "/var/log/nova-evac.log") // no line is an error, too
-		n, _ := strconv.Atoi(strings.TrimSpace(out))
-		cleared += n
-	}
-	c.expectEqual("instances that were in error", cleared, len(ids))
+	restored := c.countLogLines(restoring) - restoredBefore
 	c.must(c.ComputeStart(source))
 	c.must(lab.Wait(c.Context(), time.Minute, source+" to be up", func(context.Context) error { return force(false) }))
 	c.awaitReturnOnNova(source)
+	c.expectEqual("instances that were in error", restored, len(ids))
+}
+
+// countLogLines counts the lines of all supervisors that match an extended regular expression, since the lab's start.
+func (c *cluster) countLogLines(pattern string) (lines int) {
+	for _, node := range lab.Controllers {
+		out, _ := c.Exec(c.Context(), node, "grep", "-cE", pattern, "/var/log/nova-evac.log") // no line is an error, too
+		n, _ := strconv.Atoi(strings.TrimSpace(out))
+		lines += n
+	}
+	return lines
 }
 
 // checkSent returns an error until the conductor has sent the last request for an instance.
