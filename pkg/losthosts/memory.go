@@ -250,9 +250,9 @@ func (h host) hasLeftDespiteRecord() bool {
 }
 
 // isExcusedFromEvidence reports whether the grace period starts over. The request that enables a host after its
-// maintenance looks like a heartbeat, and must start none for a host that is off.
+// maintenance looks like a heartbeat, and must start none for a host whose nova-compute is down.
 func (h host) isExcusedFromEvidence() bool {
-	return h.vetoes.Has(permit.Maintenance) && !h.wentOff || !h.novaAnswered && h.isMonitored() && !h.left
+	return h.vetoes.Has(permit.Maintenance) && h.isUp() || !h.novaAnswered && h.isMonitored() && !h.left
 }
 
 func (h host) seemsAway() bool {

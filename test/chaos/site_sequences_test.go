@@ -22,6 +22,8 @@ func TestRareOutages(t *testing.T) {
 		"a network failure spreads":               (*site).cutOffInTwoSteps,
 		"a destination reboots":                   (*site).rebootDestination,
 		"an outage outlasts maintenance mode":     (*site).cutOffInMaintenanceMode,
+		"a window ends in maintenance mode":       (*site).endWindowInMaintenanceMode,
+		"that window ends while Nova is down":     (*site).endWindowWithoutNova,
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := runDay(t, sequence, func(s *site) { s.gated, s.packaged = true, true }); got != "" {
@@ -147,4 +149,27 @@ func (s *site) cutOffInMaintenanceMode() {
 		_ = s.setVeto(mode, false)
 		s.await("it is spared", h.isSpared)
 	})
+}
+
+// endWindowInMaintenanceMode has a host enabled in Nova, which looks like a heartbeat. That mode keeps its guests off.
+func (s *site) endWindowInMaintenanceMode() { s.endWindowAfterReboot(0) }
+
+// endWindowWithoutNova leaves that request to a supervisor, after the host's grace period.
+func (s *site) endWindowWithoutNova() { s.endWindowAfterReboot(namingTime) }
+
+func (s *site) endWindowAfterReboot(novaOutage time.Duration) {
+	h := s.computes[0]
+	s.leave(h, cluster.Rebooting, func() {
+		s.setPower(h, false, 0)
+		s.setPower(h, true, time.Minute)
+	})
+	_ = s.setVeto(vetoOf(maintenanceMode, ""), true)
+	s.beginMaintenance(h)
+	time.Sleep(unlistedLimit)
+	s.locked(func() { s.novaDownUntil = time.Now().Add(novaOutage) })
+	s.endMaintenance("end", h)
+	time.Sleep(namingTime + time.Minute)
+	if len(s.downInstances()) == 0 {
+		s.violate("the guests of %s have been started", h.name)
+	}
 }
