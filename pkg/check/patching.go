@@ -6,7 +6,7 @@ import "slices"
 // fences the host (a regression that 2.1.6 fixes, according to Pacemaker's ChangeLog).
 const fencesOnRestart = "2.1.5"
 
-// checkPatching reports a cluster in which a restart of pacemaker_remote probably powers a compute host off.
+// checkPatching reports a cluster in which a restart of pacemaker_remote probably gets a compute host fenced.
 //
 // It is only a hint, because the check cannot see the compute hosts' version or their drop-ins. No
 // precaution would clear a warning, and a permanent exit code 6 would hide the warnings that an operator can fix.
@@ -17,7 +17,7 @@ func (ck *checker) checkPatching(c Cluster, h computeHosts) {
 	}
 	ck.add(Hint, Patching, "",
 		"The cluster runs Pacemaker "+version+". If a compute host has that version too, restarting its "+
-			"pacemaker_remote powers the host off, unless the host is parked. Package and library updates can restart it",
+			"pacemaker_remote gets the host fenced, unless the host is parked. Package and library updates can restart it",
 		"install nova-evac-compute on every compute host, or run 'nova-evac maintenance' before you patch one: "+
 			"docs/patching.md")
 }

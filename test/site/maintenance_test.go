@@ -46,7 +46,7 @@ func TestMaintenanceOnDebian12(t *testing.T) {
 		[]step{
 			{"a site", buildLargeSite, nil},
 			{"a host without the package is patched", patchWithoutPackage, nil},
-			{"it is patched without maintenance", patchWithoutMaintenance, []string{withoutPackage}},
+			{"it is patched without maintenance", patchWithoutMaintenance, nil},
 		},
 		daysOfHosts(withPackage),
 		lostControllerSteps))

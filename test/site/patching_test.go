@@ -1,9 +1,6 @@
 package site
 
-import (
-	"errors"
-	"strings"
-)
+import "strings"
 
 // Pacemaker 2.1.5 fences a host whose pacemaker_remote restarts, unless the host is parked.
 
@@ -28,17 +25,16 @@ func patchWithoutPackage(s *site) {
 	s.awaitService(host)
 }
 
-// patchWithoutMaintenance shows that the hint is true, and that the host is monitored again after its maintenance.
+// patchWithoutMaintenance shows that the hint is true, and that the host is monitored again after its maintenance. Only
+// the site's sparing keeps the power on.
 func patchWithoutMaintenance(s *site) {
 	const host = withoutPackage
-	s.migrateAll(host, "compute-3") // its local disk would be lost
-	s.run(host, runDetached+"systemctl restart pacemaker_remote")
-	s.await(host+" to be powered off", func() error {
-		if s.powerCuts()[host] == s.cutsBefore[host] {
-			return errors.New("it has not been fenced")
-		}
-		return nil
+	const wasFenced = "stonith_admin --history " + host + ` --output-as xml | grep 'status="success"'`
+	s.run("ctl1", "! "+wasFenced)
+	s.expectNoEvacuation(func() {
+		s.run(host, runDetached+"systemctl restart pacemaker_remote")
+		s.awaitScript("Pacemaker to fence "+host, "ctl1", wasFenced)
+		s.awaitConnection(host)
+		s.awaitService(host)
 	})
-	s.awaitBoot(host)
-	s.awaitService(host)
 }
