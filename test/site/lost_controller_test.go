@@ -49,6 +49,8 @@ func powerOffDuringLinkFailure(s *site) {
 // restartRemoteDuringFailedFencing bans a connection that Pacemaker still has as running on the lost controller. The
 // host's guests run, so the ban must not get it fenced.
 func restartRemoteDuringFailedFencing(s *site) {
+	s.migrateAll(lostController, "compute-3") // it is evacuated, which would cost its local disk
+	s.addInstances(batchOn(lostController))
 	s.moveConnection(withPackage, lostController)
 	s.must(s.BreakIPMI(s.Context(), lostController, lab.Silent, time.Hour))
 	s.switchPower("off", lostController)
