@@ -88,7 +88,8 @@ func twoHostsAndAnOwnerDie(c *cluster) {
 	c.must(c.WaitOnline(c.Context()))
 }
 
-// databaseIsDown has Nova miss the end of as many rebuilds as there are slots. It shows most of them for ever.
+// databaseIsDown has Nova miss the end of as many rebuilds as there are slots. It shows them for ever. No earlier
+// scenario of its lab may freeze the database.
 func databaseIsDown(c *cluster) {
 	const host = "compute-1"
 	ids := c.boot(slots+4, host)
@@ -110,6 +111,14 @@ func databaseIsDown(c *cluster) {
 	release()
 	running(slots)
 	c.awaitStatusText(host, "database")
+	// If the database returns while nova-compute handles its error, Nova records the rebuild as failed.
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "nova-compute to give up each rebuild", func(context.Context) error {
+		lost, err := c.LostToTheDatabase(computes...)
+		if err == nil && lost < slots {
+			err = fmt.Errorf("it has given up %d", lost)
+		}
+		return err
+	}))
 	c.must(c.Thaw("database"))
 	stuck := c.guests()
 	running(len(ids)) // the overdue rebuilds have given up their slots
@@ -118,9 +127,8 @@ func databaseIsDown(c *cluster) {
 	}
 	c.Logf("an operator is asked %v after the rebuilds began", time.Since(began).Round(time.Second))
 	c.awaitOwner(host, len(ids)-slots)
-	// Nova records some as failed, if the database is back in time for that.
 	c.awaitHost(host, 2*time.Minute, "all others to be overdue", func(h status.Host) bool {
-		return strings.Contains(" "+h.WaitingFor, fmt.Sprintf(" %d rebuild", slots-h.Failed))
+		return strings.Contains(" "+h.WaitingFor, fmt.Sprintf(" %d rebuilds", slots))
 	})
 
 	// The guests run, although Nova does not know. Even a retry must not start them on a second host.

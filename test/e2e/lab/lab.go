@@ -460,6 +460,20 @@ func (l *Lab) apiLog() []byte {
 	return out
 }
 
+// LostToTheDatabase counts the requests that the real nova-compute of these hosts has given up since the lab's start,
+// because the database was frozen.
+func (l *Lab) LostToTheDatabase(hosts ...string) (requests int, err error) {
+	givenUp := regexp.MustCompile(`Exception during message handling: .*this account is locked`)
+	for _, host := range hosts {
+		out, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/log", host+".log"))
+		if err != nil {
+			return 0, fmt.Errorf("read the log of %s: %w", host, err)
+		}
+		requests += len(givenUp.FindAll(out, -1))
+	}
+	return requests, nil
+}
+
 // GuestStartTimes returns when the guests that run on a host of the real Nova were started, by Nova's clock,
 // however late Nova has learned of it.
 func (l *Lab) GuestStartTimes(host string) (map[string]time.Time, error) {
