@@ -13,7 +13,7 @@ type Action struct {
 	Updated time.Time
 	// Failed is true if any of its events has failed.
 	Failed bool
-	// Events are in the order of their start.
+	// Events are newest first (nova/db/main/api.py, action_events_get).
 	Events []nova.ActionEvent
 }
 
@@ -39,8 +39,11 @@ func (c *Cloud) begin(a *action, name, host string) *nova.ActionEvent {
 	return e
 }
 
-// finish ends an event; an empty failure is success.
-func (c *Cloud) finish(a *action, e *nova.ActionEvent, failure string) {
+// finish writes the result of a step; an empty failure is success. Nova writes it into the action's first event of that
+// name, so a repeated step's own event never ends. A success leaves the details of an earlier failure
+// (nova/db/main/api.py, action_event_finish).
+func (c *Cloud) finish(a *action, step *nova.ActionEvent, failure string) {
+	e := a.events[slices.IndexFunc(a.events, func(e *nova.ActionEvent) bool { return e.Name == step.Name })]
 	a.Updated = seconds(c.now)
 	e.Finished, e.Result = a.Updated, "Success"
 	if failure != "" {
@@ -60,6 +63,7 @@ func (c *Cloud) Actions(id string, deleted bool) ([]Action, error) {
 	for _, a := range slices.Backward(i.actions) {
 		one := a.Action
 		one.Events = each(a.events, func(e *nova.ActionEvent) nova.ActionEvent { return *e })
+		slices.Reverse(one.Events)
 		actions = append(actions, one)
 	}
 	return actions, nil

@@ -199,10 +199,10 @@ func TestARebuildFailsAndIsSentAgain(t *testing.T) { // D
 		}
 	}
 	s.is("actions, newest first", strings.Join(events, "\n"), strings.Join([]string{
-		"evacuate failed=false rebuild_server Success ",
 		"evacuate failed=false compute_rebuild_instance Success ",
-		"evacuate failed=true rebuild_server Success ",
+		"evacuate failed=false rebuild_server Success ",
 		"evacuate failed=true compute_rebuild_instance Error boom",
+		"evacuate failed=true rebuild_server Success ",
 	}, "\n"))
 }
 

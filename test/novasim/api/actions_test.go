@@ -34,16 +34,16 @@ func TestActions(t *testing.T) {
 		return strings.Join(all, "\n")
 	}
 	s.is("newest first", events("2.84"), strings.Join([]string{
-		"evacuate <nil> rebuild_server Success controller <nil>",
 		"evacuate <nil> compute_rebuild_instance Success compute-2 <nil>",
-		"evacuate Error rebuild_server Success controller <nil>",
+		"evacuate <nil> rebuild_server Success controller <nil>",
 		"evacuate Error compute_rebuild_instance Error compute-2 boom",
+		"evacuate Error rebuild_server Success controller <nil>",
 	}, "\n"))
 	s.is("below 2.62", events("2.61"), strings.Join([]string{
-		"evacuate <nil> rebuild_server Success <nil> <nil>",
 		"evacuate <nil> compute_rebuild_instance Success <nil> <nil>",
-		"evacuate Error rebuild_server Success <nil> <nil>",
+		"evacuate <nil> rebuild_server Success <nil> <nil>",
 		"evacuate Error compute_rebuild_instance Error <nil> <nil>",
+		"evacuate Error rebuild_server Success <nil> <nil>",
 	}, "\n"))
 	s.is("an unknown one", said(s.do("GET", "/v2.1/servers/"+id+"/os-instance-actions/req-x", "")),
 		"404 itemNotFound: Action req-x not found")
