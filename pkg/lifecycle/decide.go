@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // skippedRecheckInterval is the interval at which the skipped instances of a powered-off host are checked again.
@@ -98,13 +99,19 @@ func (h *State) recheckIsDue() bool {
 	return min(idle, h.Now.Sub(h.Tried.MovableCheck)) >= skippedRecheckInterval
 }
 
-// arrivalCheckIsDue reports whether to look for late arrivals on an evacuated host that is recorded as on, and has not
-// come up even after a second power-on: the cluster's reboot has left it dead. Any other host is checked before its
-// release, or returns to service with them. The evacuation treats the host as on, so it needs another fencing.
+// arrivalCheckIsDue reports whether to look for late arrivals on an evacuated host that is recorded as on, and is dead.
+// Any other host is checked before its release, or returns to service with them. The evacuation treats the host as on,
+// so it needs another fencing.
 func (h *State) arrivalCheckIsDue() bool {
 	evacuated := h.Unreleased && !h.IsColdStart() && h.Request == ""
+	sinceCheck := h.Now.Sub(h.Tried.ArrivalCheck)
+	// Such a host is not probed. The CIB may have lost its latest fencing, so the time of its death is unknown.
+	if h.Power == record.ComputeRunning {
+		return evacuated && h.ComputeSilent && sinceCheck >= timing.RPCResponseTimeout
+	}
+	// The cluster's reboot has left it dead, and so has a second power-on.
 	staysDead := h.longUnreachable() && h.Now.Sub(h.UnreachableSince) >= 2*powerOnTimeout
-	return evacuated && staysDead && h.Now.Sub(h.Tried.ArrivalCheck) >= skippedRecheckInterval
+	return evacuated && staysDead && sinceCheck >= skippedRecheckInterval
 }
 
 // planEvacuation claims the host for its evacuation. If no owner has polled Nova yet, the action is Begin, which

@@ -41,3 +41,27 @@ func TestLateArrivalOnAHostThatStaysDead(t *testing.T) {
 		})
 	}
 }
+
+// The CIB goes back to an earlier fencing, which the host's nova-compute had survived.
+func TestLateArrivalOnADeadHostThatIsRecordedAsRunning(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, h *fakePower) {
+		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+		w.must(err)
+		w.start("ctl1")
+		w.must(w.cloud.LiveMigrate(ids[0], "compute-1", "req-operator"))
+		time.Sleep(11 * time.Second)
+		w.must(h.fenceHost("compute-1"))
+		older := w.record()
+		older.Power = record.ComputeRunning
+		w.records.Restore(map[string]string{"compute-1": older.Encode()})
+		w.awaitRecord("evacuated", func(r record.Record) bool { return !r.Unfinished() && r.Total == 0 })
+		time.Sleep(3 * time.Minute)
+		if r := w.record(); r.Total != 1 || r.Status.Urgency != record.ActionRequired ||
+			!strings.Contains(r.Status.String(), "nova-evac host --fence compute-1") {
+			t.Fatalf("nobody is told of the instance: %s", r.Encode())
+		}
+		w.must(h.fenceHost("compute-1"))
+		time.Sleep(time.Minute)
+		w.requireRunningUnharmed(1)
+	})
+}
