@@ -80,6 +80,8 @@ type Options struct {
 	DefaultToken bool
 	// Meter has the real Nova count its work, and turns its periodic tasks off: see [Lab.Work].
 	Meter bool
+	// LogsNotifications has the real Nova write all its notifications to its logs: see [Lab.Notifications].
+	LogsNotifications bool
 	// CloudOnly leaves out all nodes. Such a lab can be up beside another one with a real Nova.
 	CloudOnly bool
 	// Guests gives the real Nova real guests on libvirt, and says where their disks are: LocalDisks, SharedDisks
@@ -156,6 +158,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.DefaultToken {
 		l.env = append(l.env, "NOVA_EVAC_TOKEN=3650")
+	}
+	if o.LogsNotifications {
+		l.env = append(l.env, "NOTIFICATION_DRIVER=log")
 	}
 	if o.Meter {
 		l.env = append(l.env, "LAB_METER="+l.meters())
@@ -439,6 +444,11 @@ func (l *Lab) Requests() (requests []string) {
 // Actions is how many of those requests were actions on a server, such as evacuations. Refused ones count, too.
 func (l *Lab) Actions(server string) int {
 	return bytes.Count(l.apiLog(), []byte("/servers/"+server+`/action HTTP/1.1" status: `))
+}
+
+// Notifications is how many notifications the real nova-api has sent, with [Options.LogsNotifications].
+func (l *Lab) Notifications() int {
+	return bytes.Count(l.apiLog(), []byte(" oslo.messaging.notification."))
 }
 
 // NovaSessions returns the session IDs of the real Nova's services. Each service leads a session, with its workers.

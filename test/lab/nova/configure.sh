@@ -113,7 +113,10 @@ lock_path = $RUN/lock
 heartbeat_timeout_threshold = $BROKER_HEARTBEAT
 $CLUSTER
 [oslo_messaging_notifications]
-driver = noop
+driver = ${NOTIFICATION_DRIVER:-noop}
+${NOTIFICATION_DRIVER:+[notifications]
+notification_format = both
+notify_on_state_change = vm_and_task_state}
 [key_manager]
 backend = nova.keymgr.conf_key_mgr.ConfKeyManager
 fixed_key = 0000000000000000000000000000000000000000000000000000000000000000
