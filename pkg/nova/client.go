@@ -46,6 +46,8 @@ type Client struct {
 	skew     skewTracker
 	faults   Faults
 
+	forbidden atomic.Pointer[session] // the last one with which Nova's policy has refused an evacuation
+
 	hypervisors sync.Map // cache of Hypervisor by host
 	providers   sync.Map // cache of host name by resource provider ID
 	evacuated   sync.Map // the hosts that are known to have evacuation records

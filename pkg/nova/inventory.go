@@ -35,8 +35,8 @@ func (c *Client) Roles(ctx context.Context) ([]string, error) {
 	return names, nil
 }
 
-// maxProbes is how many instances MayShowOtherProjects tries. It needs more than one only if an instance was just
-// deleted or moved.
+// maxProbes is how many instances MayShowOtherProjects and MayEvacuate try. They need more than one only if an instance
+// was just deleted or moved.
 const maxProbes = 3
 
 // MayShowOtherProjects returns an error if our user cannot fetch an instance of another project by its id. It tries

@@ -31,11 +31,18 @@ func halfLife(token tokens.CreateResult, requested time.Time) time.Time {
 	return requested.Add(times.Expires.Sub(times.Issued) / 2)
 }
 
-// refreshToken replaces a token that is past its half-life. If that fails, the client keeps the token: an evacuation
-// that may fail is better than none.
+// isDue reports whether a session's token is past its half-life, or may lack a role that the user has got since. Nova
+// and Keystone both cache the roles of a token, for five and ten minutes by default.
+func (c *Client) isDue(s *session, now time.Time) bool {
+	isOld := !s.halfLife.IsZero() && !now.Before(s.halfLife)
+	return isOld || s == c.forbidden.Load()
+}
+
+// refreshToken replaces a token that is due. If that fails, the client keeps the token: an evacuation that may fail is
+// better than none.
 func (c *Client) refreshToken(ctx context.Context) {
 	s, now := c.session.Load(), time.Now()
-	if s == nil || s.halfLife.IsZero() || now.Before(s.halfLife) {
+	if s == nil || !c.isDue(s, now) {
 		return
 	}
 	if next := c.refresh.Load(); next != nil && now.Before(*next) {

@@ -13,6 +13,8 @@ type token struct {
 	admin   bool
 	// confined is true for the user Evacuator.
 	confined bool
+	// mayEvacuate is true if it has the role that Policy.Reserved requires.
+	mayEvacuate bool
 }
 
 // Member is the user that is no administrator.
@@ -78,6 +80,7 @@ func (s *Server) authenticate(r *request) (any, error) {
 		return unauthorized(r.base), nil
 	}
 	t := token{expires: r.now.Add(s.cfg.TokenLifetime), admin: (admin || evacuator) && scoped, confined: evacuator}
+	t.mayEvacuate = admin && s.policy.Granted
 	// The id does not depend on the seed: a token of an earlier cloud must not be valid in this one.
 	id := "gAAAAA" + rand.Text()
 	s.tokens[id] = t
@@ -94,7 +97,11 @@ func (s *Server) authenticate(r *request) (any, error) {
 	}
 	if scoped {
 		answer["project"] = named{ID: adminProject, Name: s.cfg.Project, Domain: &domain}
-		answer["roles"] = []named{{ID: "r-" + role, Name: role}}
+		roles := []named{{ID: "r-" + role, Name: role}}
+		if t.mayEvacuate {
+			roles = append(roles, named{ID: "r-evacuator", Name: "evacuator"})
+		}
+		answer["roles"] = roles
 		answer["catalog"] = s.catalog(r.base)
 	}
 	headers := map[string]string{"X-Subject-Token": id}

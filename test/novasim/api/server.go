@@ -66,6 +66,7 @@ type state struct {
 	counts  map[string]int
 	sent    []Sent
 	missing []string
+	policy  Policy
 }
 
 // New makes the surface of a cloud.
@@ -221,6 +222,9 @@ func (s *Server) serve(kind string, handle handler) http.HandlerFunc {
 		kind := kind
 		if kind == "action" && isEvacuation(body) {
 			kind = "evacuate"
+		}
+		if kind == "evacuate" && isProbe(body) {
+			kind = "probe"
 		}
 		f, latency := s.strike(kind, hr.URL)
 		if latency > 0 {
