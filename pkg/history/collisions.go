@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -16,31 +17,30 @@ func (i Instance) Collision() (hosts []string) {
 	if i.Last == nil || i.Last.Events.Started.IsZero() {
 		return nil
 	}
-	if i.Last.Events.Rebuilds > 1 {
-		hosts = append(hosts, i.Last.Events.OtherHost)
-	}
 	for _, e := range i.Evacuations {
 		if i.reader.sinceFencing(e) && e.isLateBeside(*i.Last) {
-			hosts = append(hosts, e.Events.Host)
+			hosts = append(hosts, e.Events.hosts()...)
 		}
 	}
-	if len(hosts) == 0 {
+	if len(hosts) == 0 && !i.Last.Events.isDoubled() {
 		return nil
 	}
-	hosts = append(hosts, i.Last.Events.Host)
+	hosts = append(hosts, i.Last.Events.hosts()...)
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
 }
 
-// isLateBeside reports whether e had waited for so long that it was retried, and has then proceeded beside the retry.
+// isLateBeside reports whether e, or a copy of it, has proceeded beside its retry. A single request must have waited for
+// so long that it was retried as lost.
 func (e Evacuation) isLateBeside(retry Evacuation) bool {
 	events := e.Events
-	began := events.Started
+	began := cmp.Or(events.LastStarted, events.Started)
 	if began.IsZero() && events.Err == "" { // it may be about to
 		began = events.Taken
 	}
-	wasLate := e.ID < retry.ID && began.Sub(e.Created) >= redeliveryTimeout
-	return wasLate && (!began.Before(retry.Created) || events.FailedAt.After(retry.Created))
+	wasLate := began.Sub(e.Created) >= redeliveryTimeout || events.isDoubled()
+	hasOverlapped := !began.Before(retry.Created) || events.FailedAt.After(retry.Created)
+	return e.ID < retry.ID && wasLate && hasOverlapped
 }
 
 // WasRetriedAsLost reports whether the records of an instance's evacuations from one host show the retry of a request
@@ -53,26 +53,31 @@ func WasRetriedAsLost(records []nova.Migration) bool {
 	})
 }
 
-// SecondGuest returns a host other than host on which one of two colliding evacuations has started a guest, or "".
-// operations are those of the instance, newest first.
-func SecondGuest(host string, operations []nova.Operation) string {
+// SecondGuests returns the hosts other than host on which one of several colliding evacuations may have started a guest,
+// in order. Each host that has begun a doubled request is among them. operations are those of the instance, newest
+// first.
+func SecondGuests(host string, operations []nova.Operation) (others []string) {
 	var guests []nova.ActionEvent // of older requests
 	for _, o := range slices.Backward(operations) {
 		for _, step := range o.Steps {
-			if o.Name != "evacuate" || step.Result != "Success" && !FailedAfterSpawn(step.Details) {
+			if o.IsDoubledEvacuation() {
+				others = append(others, step.Host)
+			}
+			hasStartedGuest := step.Result == "Success" || FailedAfterSpawn(step.Details)
+			if o.Name != "evacuate" || !hasStartedGuest {
 				continue
 			}
 			for _, older := range guests {
-				switch {
-				case older.Host == step.Host, !older.Finished.After(o.Started):
-				case older.Host == host:
-					return step.Host
-				case step.Host == host:
-					return older.Host
+				hasOverlapped := older.Finished.After(o.Started)
+				isOneOnHost := older.Host == host || step.Host == host
+				if hasOverlapped && isOneOnHost {
+					others = append(others, older.Host, step.Host)
 				}
 			}
 			guests = append(guests, step)
 		}
 	}
-	return ""
+	others = slices.DeleteFunc(others, func(other string) bool { return other == host || other == "" })
+	slices.Sort(others)
+	return slices.Compact(others)
 }

@@ -148,3 +148,21 @@ func TestAnOutageDoesNotStretchTheTimeOfARebuild(t *testing.T) {
 		}
 	}
 }
+
+// The last result is that of a rebuild without a guest, and hides how the other one has ended.
+func TestEachHostOfADoubledRequestMayHaveAGuest(t *testing.T) {
+	s := afterControllerLoss(nova.RebuildEvents{Conductors: 2, Rebuilds: 2, Host: "d1", OtherHosts: []string{"d2"},
+		Started: second(12), LastStarted: second(251), Failed: true, FailedAt: second(240), Failure: lostTheRace})
+	s.Evacuations[0].Status, s.Evacuations[0].Dest, s.Evacuations[0].Updated = nova.StatusFailed, "d1", second(240)
+	s.Servers[0].VMState, s.Servers[0].TaskState, s.Servers[0].Fault = vmError, "", lostTheRace
+	i := Read(s).Instances[0]
+	if others := i.OtherGuestHosts("d1"); i.Guest.Host != "d1" || !slices.Equal(others, []string{"d2"}) {
+		t.Errorf("guests on %q and %q, want d1 and d2", i.Guest.Host, others)
+	}
+
+	s.Evacuations = append(s.Evacuations, accepted(2, 250))
+	s.Events[2] = nova.RebuildEvents{Rebuilds: 1, Host: "d1", Started: second(252)}
+	if got := Read(s).Instances[0].Collision(); !slices.Equal(got, []string{"d1", "d2"}) {
+		t.Errorf("beside a retry: a collision on %q, want d1 and d2", got)
+	}
+}

@@ -3,6 +3,7 @@ package nova
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -56,16 +57,19 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 	}{
 		{"sent, taken and ended", at(32, 37), rebuiltAnswer, "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
-				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Ended: at(32, 40)}},
+				Rebuilds: 1, Started: at(32, 38), LastStarted: at(32, 38),
+				Host: "compute-3", Ended: at(32, 40)}},
 		{"failed", at(32, 37), strings.ReplaceAll(rebuiltAnswer, `"2026-11-24T01:32:40.000000", "result": "Success"`,
 			`"2026-11-24T01:32:40.000000", "result": "Error"`), "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
-				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Failed: true, FailedAt: at(32, 40)}},
+				Rebuilds: 1, Started: at(32, 38), LastStarted: at(32, 38),
+				Host: "compute-3", Failed: true, FailedAt: at(32, 40)}},
 		{"failed, and Nova says why", at(32, 37), strings.NewReplacer(
 			`"2026-11-24T01:32:40.000000", "result": "Success"`, `"2026-11-24T01:32:40.000000", "result": "Error"`,
 			`"hostId": "af36", "details": null`, `"details": "RemoteError"`).Replace(rebuiltAnswer), "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
-				Rebuilds: 1, Started: at(32, 38), Host: "compute-3", Failed: true, FailedAt: at(32, 40), Failure: "RemoteError"}},
+				Rebuilds: 1, Started: at(32, 38), LastStarted: at(32, 38),
+				Host: "compute-3", Failed: true, FailedAt: at(32, 40), Failure: "RemoteError"}},
 		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37)}},
 		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42",
@@ -136,5 +140,51 @@ func TestEachRequestToEvacuateIsToldWithItsEnd(t *testing.T) {
 				t.Error(err, diff)
 			}
 		})
+	}
+}
+
+// logOf returns a log with one action. events are oldest first.
+func logOf(action string, events ...ActionEvent) ActionLog {
+	slices.Reverse(events)
+	return ActionLog{[]Action{{Name: action}}, func(int) ([]ActionEvent, error) { return events, nil }}
+}
+
+func atSecond(n int) time.Time { return time.Date(2026, 11, 24, 1, 0, n, 0, time.UTC) }
+
+// The rebuild on d1 has succeeded, and one of the copies has then written its failure over that.
+func TestADoubledRequestNamesEachDestination(t *testing.T) {
+	log := logOf("evacuate",
+		ActionEvent{Name: conductorEvent, Started: atSecond(1), Finished: atSecond(31), Result: "Error", Details: "No host"},
+		ActionEvent{Name: rebuildEvent, Host: "d1", Started: atSecond(2), Finished: atSecond(25), Result: "Error"},
+		ActionEvent{Name: conductorEvent, Started: atSecond(10)},
+		ActionEvent{Name: rebuildEvent, Host: "d2", Started: atSecond(11)},
+		ActionEvent{Name: rebuildEvent, Host: "d3", Started: atSecond(21)})
+	events, _ := log.RebuildEvents(atSecond(0))
+	want := RebuildEvents{Conductors: 2, Taken: atSecond(10), Rebuilds: 3, Host: "d1", OtherHosts: []string{"d2", "d3"},
+		Started: atSecond(2), LastStarted: atSecond(21), Failed: true, FailedAt: atSecond(25)}
+	if diff := cmp.Diff(want, events); diff != "" {
+		t.Error(diff)
+	}
+	if all, _ := log.Evacuations(time.Time{}); all[0].Dest != "d1" || !slices.Equal(all[0].OtherDests, want.OtherHosts) {
+		t.Errorf("the evacuations are %+v", all)
+	}
+}
+
+// d1 has refused the resize, and d2 has accepted it. Its message for the source may still be queued.
+func TestARepeatedStepEndsWithTheFirstEvent(t *testing.T) {
+	const prepare = "compute_prep_resize"
+	for firstEnded, wantEnded := range map[int]bool{5: false, 15: true} {
+		log := logOf("resize",
+			ActionEvent{Name: prepare, Host: "d1", Started: atSecond(1), Finished: atSecond(firstEnded), Result: "Success"},
+			ActionEvent{Name: prepare, Host: "d2", Started: atSecond(10)})
+		operations, _ := log.Operations()
+		awaits, _ := log.AwaitsCompute("resize")
+		pending, _ := log.PendingActions("source")
+		if operations[0].Succeeded() != wantEnded || awaits != wantEnded || (len(pending) == 1) != wantEnded {
+			t.Errorf("first event ended at %d: got %+v, awaits a compute: %v, pending: %v", firstEnded, operations, awaits, pending)
+		}
+		if first := operations[0].Steps[0].Host; first != "d1" {
+			t.Errorf("the first step is on %s, want d1", first)
+		}
 	}
 }

@@ -17,7 +17,7 @@ func (c *Client) Migrations(ctx context.Context, host string, since time.Time) (
 // Operation is an action with the steps that nova-computes have taken for it.
 type Operation struct {
 	Action
-	// Steps are the events of nova-computes. There are none while the request is queued, or if it was lost.
+	// Steps are the events of nova-computes, oldest first. There are none while the request is queued, or if it was lost.
 	Steps []ActionEvent
 }
 
@@ -28,7 +28,7 @@ const MaxOperations = 20
 func (a ActionLog) Operations() ([]Operation, error) {
 	var all []Operation
 	for n, one := range a.Actions[:min(len(a.Actions), MaxOperations)] {
-		events, err := a.Events(n)
+		events, err := a.steps(n)
 		if err != nil {
 			return nil, err
 		}
@@ -51,6 +51,10 @@ func (c *Client) Operations(ctx context.Context, id string) ([]Operation, error)
 	}
 	return log.Operations()
 }
+
+// IsDoubledEvacuation reports whether several destinations have begun one request. The result of each step may then be
+// that of another.
+func (o Operation) IsDoubledEvacuation() bool { return o.Name == "evacuate" && len(o.Steps) > 1 }
 
 // Succeeded reports whether a nova-compute has begun the operation, and all its steps have ended well.
 func (o Operation) Succeeded() bool {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
 // A request that was retried as lost may still arrive, long after its instance was found working. It then puts the
@@ -60,13 +61,21 @@ func (t *Tracker) checkRetried(ctx context.Context, h *trackedHost) {
 		}
 		r := Result{State: Starting, Instance: id, Name: server.Name, Host: server.Host}
 		operations, _ := timed(ctx, t.Nova.Operations, id)
-		if other := history.SecondGuest(server.Host, operations); other != "" {
-			r.State, r.Cause, r.Subject = NeedsLook, SecondGuest, other
+		if others := history.SecondGuests(server.Host, sinceFirst(h.retried[id], operations)); len(others) > 0 {
+			r.State, r.Cause, r.Subject = NeedsLook, SecondGuest, strings.Join(others, " and ")
 		}
 		if r.State == NeedsLook || server.VMState == "error" {
 			h.reopen(r)
 		}
 	}
+}
+
+// sinceFirst drops the operations from before the first of some evacuations: they belong to earlier failures.
+func sinceFirst(evacuations []nova.Migration, operations []nova.Operation) []nova.Operation {
+	first := slices.MinFunc(evacuations, func(a, b nova.Migration) int { return a.Created.Compare(b.Created) })
+	// An action begins before its record is created, by as long as nova-api takes.
+	since := first.Created.Add(-timing.RPCResponseTimeout)
+	return slices.DeleteFunc(slices.Clone(operations), func(o nova.Operation) bool { return o.Started.Before(since) })
 }
 
 // reopen makes r the open result of its instance, unless an operator has dismissed one.

@@ -23,6 +23,12 @@ func TestALateRequestReopensAVerification(t *testing.T) {
 		return nova.Operation{Action: nova.Action{Name: "evacuate", Started: t0.Add(requested * time.Minute)},
 			Steps: []nova.ActionEvent{{Host: host, Result: "Success", Finished: t0.Add(ended * time.Minute)}}}
 	}
+	// The copy's success has replaced the failure of the late request, whose host is the instance's.
+	doubled := func(requested time.Duration) nova.Operation {
+		o := evacuation("new", requested, requested+9)
+		o.Steps = append(o.Steps, nova.ActionEvent{Host: "other"})
+		return o
+	}
 	for name, c := range map[string]struct {
 		state, task string
 		operations  []nova.Operation
@@ -33,6 +39,10 @@ func TestALateRequestReopensAVerification(t *testing.T) {
 		"it leaves an error, and a task": {state: "error", task: "rebuilding", want: InError},
 		"it starts a second guest": {state: "active", want: SecondGuest,
 			operations: []nova.Operation{evacuation("other", 4, 5), evacuation("new", 0, 9)}},
+		"its copy goes to another host": {state: "active", want: SecondGuest,
+			operations: []nova.Operation{evacuation("new", 4, 5), doubled(0)}},
+		"a request of an earlier failure was doubled": {state: "active",
+			operations: []nova.Operation{evacuation("new", 4, 5), doubled(-60)}},
 		"the next host is evacuated too": {state: "active",
 			operations: []nova.Operation{evacuation("new", 8, 9), evacuation("other", 4, 5)}},
 	} {

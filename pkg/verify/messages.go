@@ -53,8 +53,9 @@ func (r Result) Explain() Explanation {
 			[]string{"To see the fault: openstack server show -c fault " + id}}
 	case SecondGuest:
 		other := cmp.Or(r.Subject, "another host")
-		return Explanation{fmt.Sprintf("DANGER: evacuations have started guests on both %s and %s.", host, other),
-			"A request has arrived after its retry. Two guests corrupt their disk.",
+		return Explanation{fmt.Sprintf("DANGER: beside its guest on %s, an evacuation may have started one on %s.",
+			host, other),
+			"A request has arrived after its retry, or twice. Two guests corrupt their disk.",
 			[]string{fmt.Sprintf("To end the one that Nova does not know, on %s: virsh destroy %s", other, id), console}}
 	case PortUnbound:
 		return Explanation{fmt.Sprintf("No network: port %s is not bound to %s.", subject, host),

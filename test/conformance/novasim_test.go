@@ -72,7 +72,7 @@ func simulated(t *testing.T, microversion string) {
 		},
 		Freeze: func(service string) error { return freeze(service, "freeze") },
 		Thaw:   func(service string) error { return freeze(service, "thaw") },
-		Volume: cloud.SetVolume, SoftDelete: cloud.SoftDelete,
+		Volume: cloud.SetVolume, SoftDelete: cloud.SoftDelete, Redeliver: cloud.Redeliver,
 		DeadCell: func(order string) error {
 			cloud.SetSecondCell(novasim.Cell{Hosts: []string{lab.HostOfDeadCell}, Older: order == "first", Down: order != "none"})
 			return nil

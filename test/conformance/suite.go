@@ -54,6 +54,8 @@ type Cloud struct {
 	Knob func(host, knob, value string) error
 	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
 	SoftDelete func(server string) error
+	// Redeliver has a conductor take a copy of a server's last evacuation request, and send it to a host.
+	Redeliver func(server, host string) error
 	// DeadCell gives the cloud a second cell with the host [lab.HostOfDeadCell], whose database refuses connections.
 	// Nova queries it "first" or "last". "none" removes it.
 	DeadCell func(order string) error
@@ -118,6 +120,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"a server deleted in flight takes its record with it", (*suite).deleted},
 		{"a destination that dies leaves its evacuation open for ever", (*suite).destinationDies},
 		{"a second evacuation in flight makes two guests of one server", (*suite).sentTwice},
+		{"a request that is delivered twice has both results in its first event", (*suite).deliveredTwice},
 		{"a conductor that was frozen does all that was accepted meanwhile, and an evacuation that was sent twice fails",
 			(*suite).frozenConductor},
 		{"an evacuation accepted while the scheduler is frozen is lost without a word", (*suite).frozenScheduler},

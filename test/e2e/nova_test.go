@@ -36,7 +36,7 @@ func (c *cluster) conformanceCloud() conformance.Cloud {
 	return conformance.Cloud{Keystone: c.CloudURL() + "/v3", User: lab.User, Password: lab.Password, Project: lab.Project, HTTP: c.HTTP(),
 		Boot: c.Boot, Group: c.BootGroup, Kill: c.ComputeKill, Start: c.ComputeStart, Stop: c.ComputeStop, Freeze: c.Freeze,
 		Thaw: c.Thaw, Volume: c.SetVolumeStatus, Knob: c.SetKnob, Guests: c.Guests, SoftDelete: c.SoftDelete,
-		DeadCell: c.DeadCell, ListsFaults: os.Getenv("API_DATABASE") == "nova"}
+		Redeliver: c.Redeliver, DeadCell: c.DeadCell, ListsFaults: os.Getenv("API_DATABASE") == "nova"}
 }
 
 // TestClusterWithRealNova has neither the gate nor access to the broker, unless a scenario turns them on.

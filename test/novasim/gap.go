@@ -117,6 +117,22 @@ func (c *Cloud) route(a *attempt) {
 	}
 }
 
+// Redeliver has a conductor take a copy of an instance's last evacuation request, and send it to a host.
+func (c *Cloud) Redeliver(id, host string) error {
+	defer c.lock()()
+	i, err := c.instance(id)
+	if err != nil {
+		return err
+	}
+	if len(i.attempts) == 0 {
+		return Refuse(400, "Instance %s has had no evacuation.", id)
+	}
+	last := i.attempts[len(i.attempts)-1]
+	c.route(&attempt{instance: i, target: host, vmState: last.vmState, record: last.record, action: last.action,
+		cause: last.cause})
+	return nil
+}
+
 // revertTask ends an attempt as reverts_task_state does after a timeout (nova/compute/manager.py).
 func (c *Cloud) revertTask(a *attempt) {
 	if a.fate == DroppedAfterEvent {

@@ -612,6 +612,11 @@ func (l *Lab) SoftDelete(server string) error {
 	return l.Control(context.Background(), "soft-delete", server)
 }
 
+// Redeliver has the real Nova take a copy of a server's last evacuation request, and send it to a host.
+func (l *Lab) Redeliver(server, host string) error {
+	return l.Control(context.Background(), "redeliver", server, host)
+}
+
 // LastHeartbeat returns when Nova last heard from a host's nova-compute. It asks Nova's database,
 // and so works while the API is down.
 func (l *Lab) LastHeartbeat(ctx context.Context, host string) (time.Time, error) {
