@@ -83,7 +83,9 @@ type Primitive struct {
 	// ParameterSets is set for a fence device whose Parameters may differ from Pacemaker's. See Config.StandIn.
 	ParameterSets *ParameterSets
 
-	cachedTargets *targets // set by Parse for a fence device
+	// Parse sets these for a fence device.
+	cachedTargets   *targets
+	hasPlainHostMap bool
 }
 
 // Operation is a configured action of a resource.

@@ -223,6 +223,42 @@ func TestDuration(t *testing.T) {
 	}
 }
 
+// deviceWithMap returns a fence device with a host map, on a cluster with a feature set.
+func deviceWithMap(t *testing.T, featureSet, hostMap string) Primitive {
+	c, err := Parse([]byte(`<cib crm_feature_set="` + featureSet + `"><configuration><resources>
+		<primitive id="pdu" class="stonith" type="fence_apc"><instance_attributes id="a">
+		<nvpair id="m" name="pcmk_host_map" value="` + hostMap + `"/>
+		</instance_attributes></primitive></resources></configuration></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c.OfType("fence_apc")[0]
+}
+
+func TestHostMapHasNoEscapesFromPacemaker302(t *testing.T) {
+	for text, want := range map[string]map[string]string{
+		"a:fd00::21;c=d e:1,2;": {"a": "fd00::21", "c": "d", "e": "1,2"},
+		`a:b\:1`:                {"a": `b\:1`},
+		`a:b\;c:d`:              {"a": `b\`, "c": "d"},
+		"a;b:;:c:d":             {},
+	} {
+		device := deviceWithMap(t, "3.20.5", text)
+		if got, _ := device.HostMap(); !reflect.DeepEqual(got, want) || len(device.Targets()) != len(want) {
+			t.Errorf("%q: got %v and the targets %v, want %v", text, got, device.Targets(), want)
+		}
+	}
+}
+
+func TestHostMapEntryIsReadBack(t *testing.T) {
+	const plug = `fd00::21=a\b`
+	for _, featureSet := range []string{"3.16.1", "3.20.1", "3.20.5"} {
+		entry := Config{FeatureSet: featureSet}.HostMapEntry("a", plug)
+		if got := deviceWithMap(t, featureSet, entry).Plug("a"); got != plug {
+			t.Errorf("%s: %q gives the plug %q, want %q", featureSet, entry, got, plug)
+		}
+	}
+}
+
 func TestHostMap(t *testing.T) {
 	for text, want := range map[string]map[string]string{
 		"a:b;c:d":     {"a": "b", "c": "d"},
@@ -236,7 +272,7 @@ func TestHostMap(t *testing.T) {
 		"":            {},
 		" ;a:b;\tc:d": {"a": "b", "c": "d"},
 	} {
-		if got, _ := HostMap(text); !reflect.DeepEqual(got, want) {
+		if got, _ := deviceWithMap(t, "3.20.1", text).HostMap(); !reflect.DeepEqual(got, want) {
 			t.Errorf("%q is %v", text, got)
 		}
 	}

@@ -117,6 +117,7 @@ func (r *parser) primitive(x *Element, clone, group string) Primitive {
 		p.GroupMeta = r.values(r.byID[group].Find("meta_attributes"))
 	}
 	if p.IsFenceDevice() {
+		p.hasPlainHostMap = r.hasPlainHostMaps()
 		p.cachedTargets = p.targets()
 		p.ParameterSets = r.parameterSets(x, clone, group)
 	}

@@ -69,21 +69,42 @@ func isoDuration(text string) (time.Duration, bool) {
 	return time.Duration(7*weeks+days)*24*time.Hour + clock, err == nil
 }
 
-// hostMapEntry matches an entry of a pcmk_host_map: a node, and the device's name for it. A backslash escapes the next
-// character.
-var hostMapEntry = regexp.MustCompile(`((?:\\.|[^\\:=;\s])+)[:=]((?:\\.|[^\\:=;\s])+)(?:[;\s]|$)`)
+// These match an entry of a pcmk_host_map: a node, and the device's name for it (Pacemaker, build_port_aliases). Before
+// Pacemaker 3.0.2, a backslash escapes the next character. From then on it is an ordinary one, and the node ends at the
+// first colon or equals sign.
+var (
+	escapedHostMapEntry = regexp.MustCompile(`((?:\\.|[^\\:=;\s])+)[:=]((?:\\.|[^\\:=;\s])+)(?:[;\s]|$)`)
+	plainHostMapEntry   = regexp.MustCompile(`(?:^|[;\s])([^:=;\s]+)[:=]([^;\s]+)`)
+)
 
-// HostMap parses a pcmk_host_map (Pacemaker, build_port_aliases). plugs holds the device's name for each node, and
-// nodes lists the nodes in their original order.
-func HostMap(text string) (plugs map[string]string, nodes []string) {
-	unescape := strings.NewReplacer(`\\`, `\`, `\`, "").Replace
+// hasPlainHostMaps reports whether the cluster runs Pacemaker 3.0.2 or later, whose host maps have no escapes.
+func (c Config) hasPlainHostMaps() bool { return c.FeatureSetAtLeast(3, 20, 5) }
+
+// hostMapSyntax matches the characters that a plug has to escape before Pacemaker 3.0.2.
+var hostMapSyntax = regexp.MustCompile(`[\\:=;\s]`)
+
+// HostMapEntry returns the entry of a pcmk_host_map that gives a node its plug on this cluster.
+func (c Config) HostMapEntry(node, plug string) string {
+	if !c.hasPlainHostMaps() {
+		plug = hostMapSyntax.ReplaceAllString(plug, `\$0`)
+	}
+	return node + ":" + plug
+}
+
+// HostMap parses a fence device's pcmk_host_map. plugs holds the device's name for each node, and nodes lists the nodes
+// in their original order.
+func (p Primitive) HostMap() (plugs map[string]string, nodes []string) {
+	pattern, unescape := escapedHostMapEntry, strings.NewReplacer(`\\`, `\`, `\`, "")
+	if p.hasPlainHostMap {
+		pattern, unescape = plainHostMapEntry, strings.NewReplacer()
+	}
 	plugs = map[string]string{}
-	for _, entry := range hostMapEntry.FindAllStringSubmatch(text, -1) {
-		node := unescape(entry[1])
+	for _, entry := range pattern.FindAllStringSubmatch(p.Parameters["pcmk_host_map"], -1) {
+		node := unescape.Replace(entry[1])
 		if _, seen := plugs[node]; !seen {
 			nodes = append(nodes, node)
 		}
-		plugs[node] = unescape(entry[2])
+		plugs[node] = unescape.Replace(entry[2])
 	}
 	return plugs, nodes
 }
@@ -136,9 +157,9 @@ type targets struct {
 	foldedPlugs map[string]string
 }
 
-func parseTargets(hostMap, hostList string) *targets {
+func (p Primitive) parseTargets(hostMap, hostList string) *targets {
 	t := &targets{hostMap: hostMap, hostList: hostList, named: map[string]bool{}, foldedPlugs: map[string]string{}}
-	t.plugs, t.nodes = HostMap(hostMap)
+	t.plugs, t.nodes = p.HostMap()
 	listed := map[string]bool{}
 	for _, node := range t.nodes {
 		listed[node], t.foldedPlugs[strings.ToLower(node)] = true, t.plugs[node]
@@ -161,7 +182,7 @@ func (p Primitive) targets() *targets {
 	if t := p.cachedTargets; t != nil && t.hostMap == hostMap && t.hostList == hostList {
 		return t
 	}
-	return parseTargets(hostMap, hostList)
+	return p.parseTargets(hostMap, hostList)
 }
 
 // Targets returns the nodes that a fence device's host map and host list name, in order.

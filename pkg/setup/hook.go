@@ -68,7 +68,7 @@ func (b *builder) newHook(id string) {
 	var plugs []string
 	for _, c := range b.computes {
 		if slices.Contains(b.protected, c.node) {
-			plugs = append(plugs, c.node+":"+c.host)
+			plugs = append(plugs, b.cfg.HostMapEntry(c.node, c.host))
 		}
 	}
 	if len(plugs) == 0 {
@@ -110,7 +110,7 @@ func (b *builder) hookTargets(p cibconfig.Primitive) []string {
 func (b *builder) planHostMap(hook cibconfig.Primitive, isOnlyHook bool) {
 	const parameter = "pcmk_host_map"
 	value := hook.Parameters[parameter]
-	plugs, nodes := cibconfig.HostMap(value)
+	plugs, nodes := hook.HostMap()
 	changed := false
 	isDynamic := hook.HostCheck() == cibconfig.CheckDynamic || hook.HostCheck() == cibconfig.CheckNone
 	for _, c := range b.computes {
@@ -130,7 +130,7 @@ func (b *builder) planHostMap(hook cibconfig.Primitive, isOnlyHook bool) {
 	if kept := b.withoutRemoved(nodes); changed || len(kept) < len(nodes) {
 		var entries []string
 		for _, node := range kept {
-			entries = append(entries, node+":"+plugs[node])
+			entries = append(entries, b.cfg.HostMapEntry(node, plugs[node]))
 		}
 		value = strings.Join(entries, ";")
 	}

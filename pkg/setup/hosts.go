@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 )
@@ -81,7 +80,7 @@ func (b *builder) findComputes() {
 // plug returns the hook's name for a node. mapped is true if that name comes from the hook's host map.
 func (b *builder) plug(node string) (name string, mapped bool) {
 	for _, hook := range b.cfg.OfType(hookType) {
-		_, nodes := cibconfig.HostMap(hook.Parameters["pcmk_host_map"])
+		_, nodes := hook.HostMap()
 		if slices.ContainsFunc(nodes, func(n string) bool { return strings.EqualFold(n, node) }) {
 			return hook.Plug(node), true
 		}

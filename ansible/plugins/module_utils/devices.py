@@ -68,10 +68,12 @@ def has_script(path: str, secret: str) -> bool:
     return os.path.exists(path) and Path(path).read_text(encoding="utf-8") == script_for(secret)
 
 
-def parameters_of(device: bmc.Device) -> dict[str, str]:
+def parameters_of(device: bmc.Device, has_plain_host_maps: bool) -> dict[str, str]:
     """Returns the device's parameters in the CIB."""
     options = dict(device.options)
     plug = options.pop("plug", "")
+    if not has_plain_host_maps:
+        plug = re.sub(r"[\\:=;\s]", r"\\\g<0>", plug)
     target = {"pcmk_host_map": f"{device.node}:{plug}"} if plug else {"pcmk_host_list": device.node}
     return {**target, **options, **{f"{name}_script": script_of(device, name) for name in device.secrets}}
 
@@ -89,12 +91,23 @@ class Cluster:
         pairs = primitive.iterfind("instance_attributes/nvpair")
         return {OLD_NAMES.get(p.attrib["name"], p.attrib["name"]): p.get("value", "") for p in pairs}
 
+    def has_plain_host_maps(self) -> bool:
+        """Pacemaker 3.0.2, whose feature set is 3.20.5, has dropped the escapes of pcmk_host_map."""
+        return [int(number) for number in re.findall(r"\d+", self.cib.get("crm_feature_set", ""))] >= [3, 20, 5]
+
+    def host_map(self, value: str) -> dict[str, str]:
+        """Parses a pcmk_host_map."""
+        if self.has_plain_host_maps():
+            return dict(re.findall(r"(?:^|[;\s])([^:=;\s]+)[:=]([^;\s]+)", value))
+        entries = re.findall(r"([^:=;\s]+)[:=]((?:\\.|[^\\:=;\s])+)(?:[;\s]|$)", value)
+        return {node: plug.replace("\\", "") for node, plug in entries}
+
     def plugs(self, primitive: Element) -> dict[str, str]:
         """Returns the nodes that a device names, each with its plug or an empty text."""
         values = self.parameters(primitive)
-        mapped = [re.split("[:=]", entry + ":") for entry in re.split(r"[\s;]+", values.get("pcmk_host_map", ""))]
+        mapped = self.host_map(values.get("pcmk_host_map", ""))
         plugs = {node: "" for node in re.split(r"[\s,;]+", values.get("pcmk_host_list", ""))}
-        return {node: plug for node, plug in {**plugs, **{e[0]: e[1] for e in mapped}}.items() if node}
+        return {node: plug for node, plug in {**plugs, **mapped}.items() if node}
 
     def as_device(self, primitive: Element, node: str) -> bmc.Device:
         agent, options = primitive.get("type", ""), self.parameters(primitive)

@@ -266,8 +266,8 @@ class Site:
         for device in devices:
             own = cluster.own(device)
             if own is None:
-                resources.append(new_primitive(device))
-            elif device in self.working and (patch := correction(own, device)) is not None:
+                resources.append(new_primitive(cluster, device))
+            elif device in self.working and (patch := correction(cluster, own, device)) is not None:
                 is_retargeted = not is_same_target(cluster.as_device(own, device.node), device)
                 if is_retargeted and has_record(cluster.cib, device.node):
                     raise Failure(f"{device.node} is being recovered, so its fence device is not corrected.")
@@ -315,22 +315,23 @@ def wrong_system(device: bmc.Device, systems: list[System], owners: dict[bytes, 
     return None
 
 
-def new_primitive(device: bmc.Device) -> Element:
+def new_primitive(cluster: Cluster, device: bmc.Device) -> Element:
     name = new_id(device)
     primitive = Element("primitive", {"id": name, "class": "stonith", "type": device.agent, "description": OWN_DEVICE})
     attributes = SubElement(primitive, "instance_attributes", id=f"{name}-params")
-    for key, value in parameters_of(device).items():
+    for key, value in parameters_of(device, cluster.has_plain_host_maps()).items():
         SubElement(attributes, "nvpair", id=f"{name}-{key}", name=key, value=value)
     SubElement(SubElement(primitive, "operations"), "op", id=f"{name}-monitor", name="monitor", interval="60s",
                timeout="20s")
     return primitive
 
 
-def correction(own: Element, device: bmc.Device) -> Element | None:
+def correction(cluster: Cluster, own: Element, device: bmc.Device) -> Element | None:
     """Returns what cibadmin has to merge into a device. Other parameters stay, unless they choose the machine."""
     name, current = own.attrib["id"], Cluster.parameters(own)
     obsolete = {key: "" for key in (*SELECTORS, "pcmk_host_map") if current.get(key)}
-    wanted = {k: v for k, v in {**obsolete, **parameters_of(device)}.items() if current.get(k) != v}
+    parameters = parameters_of(device, cluster.has_plain_host_maps())
+    wanted = {k: v for k, v in {**obsolete, **parameters}.items() if current.get(k) != v}
     if not wanted and own.get("type") == device.agent:
         return None
     patch = Element("primitive", id=name, type=device.agent)

@@ -78,7 +78,7 @@ class Devices(unittest.TestCase):
     def test_correction_has_no_secret_and_no_other_parameter(self):
         s, cib = site_of(machine("a", "192.0.2.1", cipher=17)), cluster(ipmi("192.0.2.2"))
         s.complete_options(cib)
-        patch = fencing.correction(cib.own(s.devices[0]), s.devices[0])
+        patch = fencing.correction(cib, cib.own(s.devices[0]), s.devices[0])
         self.assertEqual({pair.get("name"): pair.get("value") for pair in patch.iter("nvpair")}, {
             "ip": "192.0.2.1", "ipport": "623", "lanplus": "1", "username": "fence", "cipher": "17",
             "password_script": "/etc/nova-evac/fencing/a-1-1-password"})
@@ -92,6 +92,14 @@ class Devices(unittest.TestCase):
             s.complete_options(cib)
             got = [s.devices[0].options.get(name) for name in ("ip", "lanplus", "target", "cipher", "password_script")]
             self.assertEqual(got, [ip, "0", target, "17", None])
+
+    def test_a_host_map_has_the_syntax_of_the_clusters_pacemaker(self):
+        outlet = {"agent": "fence_apc_snmp", "ip": "192.0.2.8", "plug": "1:7"}
+        for feature_set, host_map in [("3.20.1", r"a:1\:7"), ("3.20.5", "a:1:7")]:
+            cib = cluster()
+            cib.cib.set("crm_feature_set", feature_set)
+            device = fencing.new_primitive(cib, site_of(machine("a", "192.0.2.1", levels=[[outlet]])).devices[1])
+            self.assertEqual((cib.parameters(device)["pcmk_host_map"], cib.plugs(device)), (host_map, {"a": "1:7"}))
 
     def test_retries_agree_with_setup(self):
         outlet = {"agent": "fence_apc_snmp", "ip": "192.0.2.8", "plug": 7, "pcmk_off_retries": 20}
