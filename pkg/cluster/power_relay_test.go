@@ -47,7 +47,8 @@ func TestOtherControllersAreAskedOncePerQuery(t *testing.T) {
 		asker := c.serve(t, "ctl1")
 		c.serve(t, "ctl2", PowerSilent, PowerUnknown, ReportedOn)
 		c.serve(t, "ctl3", ReportedOff, PowerSilent, PowerSilent)
-		if time.Sleep(time.Minute); c.reads.Load() != 3 {
+		time.Sleep(time.Minute + relayInterval/2) // on the servers' own tick, the scheduler would decide who sees a query
+		if c.reads.Load() != 3 {
 			t.Errorf("three idle supervisors have polled %d times", c.reads.Load())
 		}
 		for n, want := range []PowerStatus{ReportedOff, PowerSilent, ReportedOn} {
