@@ -37,6 +37,14 @@ func (l Line) Check() error {
 // killTime is how long a killed program may take to end.
 const killTime = time.Second
 
+// killWithChildren has the end of a command's context kill all that the command has started. If only a script were
+// killed, the program that it waits for would go on.
+func killWithChildren(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	cmd.WaitDelay = killTime
+}
+
 // Run runs the program. When ctx ends or the limit is over, it kills the program and all that the program has started.
 // env has variables for the program, besides those of Environ. It returns the last lines that the program has printed,
 // on either stream. An error has the last one.
@@ -45,10 +53,7 @@ func (l Line) Run(ctx context.Context, limit time.Duration, env ...string) (line
 	defer cancel()
 	cmd := exec.CommandContext(running, l[0], l[1:]...)
 	cmd.Env = append(Environ(), env...)
-	// If only a script were killed, the program that it waits for would go on.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = killTime
+	killWithChildren(cmd)
 	var said tail
 	cmd.Stdout, cmd.Stderr = &said, &said
 	err = cmd.Run()

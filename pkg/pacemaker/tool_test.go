@@ -121,3 +121,10 @@ func TestTheEnvironmentOfAFenceAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestAFenceAgentRunsAsUnderTheFencer(t *testing.T) {
+	t.Setenv("PCMK_service", "pacemaker-execd")
+	if out, _, _ := RunAgent(t.Context(), Timeout, "sh", "printenv PCMK_service"); string(out) != "pacemaker-fenced\n" {
+		t.Errorf("PCMK_service: got %q, want pacemaker-fenced", out)
+	}
+}
