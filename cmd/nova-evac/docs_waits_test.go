@@ -20,22 +20,23 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 	waits := []struct{ when, wait string }{
 		{"one or two hosts", spellWait(silence.DefaultTimeout)},
 		{"three or more", spellWait(timing.GoneTime)},
-		{"has returned", unexportedMinutes(t, "pkg/losthosts/spared.go", "stragglerTime")},
+		{"only Nova", unexportedWait(t, "pkg/losthosts/classify.go", "gracePeriod")},
+		{"has returned", unexportedWait(t, "pkg/losthosts/spared.go", "stragglerTime")},
 		{"has left cleanly", spellWait(timing.GoneTime)},
 		{"a second host", spellWait(timing.DownDetection)},
 		{"api_timeout", spellWait(nova.DefaultTimeout)},
 		{"a controller is lost", spellWait(history.MaxGap)},
 		{"a request has died", spellWait(history.MaxTransitTime)},
 		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
-		{"keep failing", unexportedMinutes(t, "pkg/evacuate/give_up.go", "alertAfter")},
-		{"still fail", unexportedMinutes(t, "pkg/evacuate/give_up.go", "giveUpAfter")},
+		{"keep failing", unexportedWait(t, "pkg/evacuate/give_up.go", "alertAfter")},
+		{"still fail", unexportedWait(t, "pkg/evacuate/give_up.go", "giveUpAfter")},
 		{"an API fails", spellWait(record.Patience)},
 		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},
 		{"does not boot", spellWait(timing.MaxBoot)},
 		{"announces a reboot", spellWait(timing.NormalBoot)},
 		{"a gate", spellWait(timing.BootRecordWait)},
 		{"guests are off", spellWait(history.RecentBoot)},
-		{"fence devices fail", unexportedMinutes(t, "pkg/losthosts/unfenceable.go", "deviceGrace")},
+		{"fence devices fail", unexportedWait(t, "pkg/losthosts/unfenceable.go", "deviceGrace")},
 	}
 	_, table, _ := strings.Cut(pages(t)["docs/reference/waits.md"], "---|\n")
 	rows := regexp.MustCompile(`(?m)^\| (.*?) \| (?:up to )?(.*?) \|`).FindAllStringSubmatch(table, -1)
@@ -57,16 +58,16 @@ func spellWait(d time.Duration) string {
 	return fmt.Sprintf("%g s", d.Seconds())
 }
 
-// unexportedMinutes reads a constant from its file, so that no package has to export one only for the manual.
-func unexportedMinutes(t *testing.T, file, name string) string {
+// unexportedWait reads a constant from its file, so that no package has to export one only for the manual.
+func unexportedWait(t *testing.T, file, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(repository, file))
 	if err != nil {
 		t.Fatal(err)
 	}
-	match := regexp.MustCompile(`\b` + name + ` += (\d+) \* time\.Minute\n`).FindSubmatch(text)
+	match := regexp.MustCompile(`\b` + name + ` += (\d+) \* time\.(Minute|Second)\n`).FindSubmatch(text)
 	if match == nil {
-		t.Fatalf("%s has no constant %s in minutes", file, name)
+		t.Fatalf("%s has no constant %s in minutes or seconds", file, name)
 	}
-	return string(match[1]) + " min"
+	return string(match[1]) + map[string]string{"Minute": " min", "Second": " s"}[string(match[2])]
 }

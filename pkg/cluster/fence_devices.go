@@ -133,7 +133,7 @@ func (Recovery) AgentError(ctx context.Context, id, node string) string {
 	if !usable {
 		return ""
 	}
-	_, stderr, _ := pacemaker.RunAgent(ctx, statusTimeout, device.Type, input)
+	_, stderr, _ := pacemaker.RunAgent(ctx, deviceTime(c, device), device.Type, input)
 	return agentError(string(stderr), append(secrets, secretsOf(ctx, device)...))
 }
 

@@ -34,7 +34,7 @@ type PowerRelay struct {
 // NewPowerRelay returns the relay of this controller.
 func NewPowerRelay() PowerRelay {
 	machine, _ := os.Hostname() // it only keeps a controller from repeating its own query
-	return PowerRelay{machine, Attribute.Values, Attribute.Set, putNote, Recovery{}.PowerStatus}
+	return PowerRelay{machine, Attribute.Values, Attribute.Set, putNote, askPowerNow}
 }
 
 // Ask returns the first report of another controller, or PowerSilent when ctx ends.

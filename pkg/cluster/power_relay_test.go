@@ -52,7 +52,7 @@ func TestOtherControllersAreAskedOncePerQuery(t *testing.T) {
 			t.Errorf("three idle supervisors have polled %d times", c.reads.Load())
 		}
 		for n, want := range []PowerStatus{ReportedOff, PowerSilent, ReportedOn} {
-			ctx, cancel := context.WithTimeout(t.Context(), statusTimeout)
+			ctx, cancel := context.WithTimeout(t.Context(), UsualDeviceTime)
 			if got := asker.Ask(ctx, "n1"); got != want {
 				t.Errorf("query %d: got %d, want %d", n+1, got, want)
 			}

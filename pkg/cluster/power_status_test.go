@@ -3,6 +3,7 @@ package cluster
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
@@ -87,4 +88,34 @@ func TestADeviceThatCannotReportIsNotSilent(t *testing.T) {
 	expectUnknown("external/ipmi")
 	f.says("stonith_admin", `<resource-agent><actions><action name="off"/></actions></resource-agent>`, 0, "")
 	expectUnknown("fence_relay")
+}
+
+func TestADeviceHasTheLongestOfItsTimeouts(t *testing.T) {
+	for name, c := range map[string]struct {
+		parameter, value, monitor, opDefault string
+		seconds                              time.Duration
+	}{
+		"the defaults":            {seconds: 20},
+		"lower ones":              {"pcmk_off_timeout", "5", "10s", "", 20},
+		"the monitor's":           {"", "", "1min", "", 60},
+		"that of all operations":  {"", "", "", "90s", 90},
+		"which the monitor's end": {"", "", "30s", "90s", 30},
+		"the fencer's monitor":    {"pcmk_monitor_timeout", "45s", "30s", "", 45},
+		"its status":              {"pcmk_status_timeout", "45", "", "", 45},
+		"its cut":                 {"pcmk_off_timeout", "120s", "60s", "", 120},
+		"its power-on":            {"pcmk_on_timeout", "120s", "", "", 20},
+		"a typing error":          {"pcmk_off_timeout", "long", "", "", 20},
+	} {
+		device := cibconfig.Primitive{ID: "bmc", Class: "stonith", Type: "fence_ipmilan",
+			Parameters: map[string]string{c.parameter: c.value},
+			Operations: []cibconfig.Operation{{Name: "monitor", Interval: "60s", Timeout: c.monitor}}}
+		hook := cibconfig.Primitive{ID: "hook", Class: "stonith", Type: cibconfig.Hook,
+			Parameters: map[string]string{"pcmk_off_timeout": "300"}}
+		config := cibconfig.Config{Primitives: []cibconfig.Primitive{device, hook},
+			Levels:     []cibconfig.Level{{Target: "n1", Devices: []string{"bmc", "hook"}}},
+			OpDefaults: map[string]string{"timeout": c.opDefault}, Properties: map[string]string{"stonith-timeout": "200s"}}
+		if got := PowerTime(config, "n1"); got != c.seconds*time.Second {
+			t.Errorf("%s: got %v, want %d s", name, got, c.seconds)
+		}
+	}
 }

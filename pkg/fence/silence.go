@@ -26,11 +26,11 @@ const publishTimeout = 5 * time.Second
 func (s Silence) decide(ctx context.Context, p Protocol, node string, timeout time.Duration) (
 	rule silence.Rule, isMember bool) {
 	began, hasGracePeriod := time.Now(), false
-	rule, evidence := silence.Await(ctx, s.Cluster, node, timeout, func() {
+	rule, evidence := silence.Await(ctx, s.Cluster, node, timeout, func(until time.Time) {
 		ctx, cancel := context.WithTimeout(ctx, publishTimeout)
 		defer cancel()
 		hasGracePeriod = true
-		if err := s.Publish(ctx, node, GracePeriod{Hosts: 1, Since: began, Until: began.Add(timeout)}.String()); err != nil {
+		if err := s.Publish(ctx, node, GracePeriod{Hosts: 1, Since: began, Until: until}.String()); err != nil {
 			p.warn("publish the grace period for 'nova-evac status': %v", err)
 		}
 	})

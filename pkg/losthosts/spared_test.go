@@ -19,7 +19,7 @@ func silentHosts(format string, n int, power cluster.PowerStatus) (hosts subject
 		name := fmt.Sprintf(format, i+1)
 		h := host{Memory: &Memory{}, name: name, cover: cluster.Cover{Plug: name}, now: noon.Add(time.Minute), acts: true}
 		h.sparedAt = noon
-		h.verdict = silence.Verdict{Outcome: silence.SparedSilent, Power: power, Since: noon.Add(-5 * time.Second)}
+		h.verdict = silence.Verdict{Outcome: silence.SparedSilent, Power: power, Since: noon.Add(-5 * time.Second), At: noon}
 		hosts = append(hosts, h)
 	}
 	return hosts
@@ -27,12 +27,14 @@ func silentHosts(format string, n int, power cluster.PowerStatus) (hosts subject
 
 func TestTheAdviceForSilentHostsFollowsTheirBMCs(t *testing.T) {
 	noBMC := silence.Verdict{Outcome: silence.SparedSilent, Power: cluster.PowerSilent, Since: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
+	heard := silence.Verdict{Outcome: silence.SparedAlive, Power: cluster.ReportedOn, Since: noBMC.Since}
 	for name, c := range map[string]struct {
 		power            cluster.PowerStatus
 		second           *silence.Verdict
 		problem, command string
 	}{
-		"they answer":        {cluster.ReportedOn, nil, "The power is on.", "--fence c1 c2"},
+		"they answer":        {cluster.ReportedOn, nil, "The power was on at 12:00:00.", "--fence c1 c2"},
+		"one was last heard": {cluster.ReportedOn, &heard, "may well be running.", "--fence c1 c2"},
 		"they are silent":    {cluster.PowerSilent, nil, "a power failure.", "--i-have-powered-it-off c1 c2"},
 		"they cannot report": {cluster.PowerUnknown, nil, "may well be running.", "--fence c1 c2"},
 		"one is silent":      {cluster.ReportedOn, &noBMC, "a power failure.", "--i-have-powered-it-off c2"},
@@ -61,6 +63,7 @@ func TestTheMessageAboutSilentHostsHasRoomForLongNames(t *testing.T) {
 				hosts[0].verdict.Power = power
 				wording.CheckMessage(t, hosts.areSilent())
 				wording.CheckMessage(t, hosts.wereNeverReached())
+				wording.CheckMessage(t, subjectOf(hosts, hosts[0]).areOnlyHeard())
 
 				h := &hosts[0] // it is overdue, with the longest veto
 				h.novaAnswered, h.nova.State, h.nova.Service.Host = true, hostname.Unique, h.name

@@ -32,7 +32,7 @@ func TestFencingIsOfferedFirstWhereItCanWork(t *testing.T) {
 			if !found || strings.Contains(before, "nova-evac host --fence "+name) != c.offered {
 				t.Errorf("status says: %s", text)
 			}
-			wording.CheckMessage(t, h.withFencingOffer(c.stand, c.stand.fencingMessage(name, name, 12)))
+			wording.CheckMessage(t, h.withFencingOffer(c.stand, c.stand.fencingMessage(name, name, 12, "")))
 		})
 	}
 }

@@ -41,6 +41,9 @@ func TestAlerts(t *testing.T) {
 		fencingOff = `nova_evac_unprotected{host="*",cause="fencing_off"}`
 	)
 	up := func(cluster string) samples { return onAll(cluster, "up", "1x100") }
+	heard := func(cluster, host, values string) samples {
+		return onAll(cluster, fmt.Sprintf(`nova_evac_unfenced_host_instances{host=%q,cause="not_monitored"}`, host), values)
+	}
 	var tests []object
 	for name, c := range map[string]struct {
 		series []samples
@@ -93,6 +96,10 @@ func TestAlerts(t *testing.T) {
 		"one host cannot": {
 			[]samples{up(""), onAll("", `nova_evac_unprotected{host="c1",cause="unfenceable"}`, "1x19")},
 			firing{"10m": "HostsAtRisk"}},
+		"only Nova hears from a host, and later from three": {
+			[]samples{up("a"), up("b"), heard("a", "c1", "4x30"), heard("a", "c2", "_x10 4x20"), heard("a", "c3", "_x10 0x20"),
+				heard("b", "c1", "4x30")},
+			firing{"5m": "GuestsMayHang/a GuestsMayHang/b", "15m": "HostsCutOff/a GuestsMayHang/b"}},
 		"all are stuck": {[]samples{up(""), onAll("", "nova_evac_healthy", "0x20")}, firing{"10m": "Unhealthy"}},
 		"one of two clusters has no quorum": {
 			[]samples{up("a"), up("b"), onAll("a", "nova_evac_quorum", "1x20"), onAll("b", "nova_evac_quorum", "0x20"),
@@ -183,7 +190,7 @@ func TestAlertsKeepTheirNames(t *testing.T) {
 	for _, name := range strings.Fields(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
 		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
-		CannotFence`) {
+		CannotFence GuestsMayHang HostsCutOff`) {
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
 			t.Errorf("NovaEvac%s is gone", name)
 		}

@@ -2,6 +2,7 @@ package silence
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/test/golden"
@@ -45,6 +46,7 @@ func TestTheRulesForARemoteNode(t *testing.T) {
 		{func(e *Evidence) { e.Silent = 3 }, SparedSilent},
 		{func(e *Evidence) { e.Earlier.Outcome = SparedNoDevice }, SparedNoDevice},
 		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
+		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
@@ -59,8 +61,23 @@ func TestTheRulesForAFullMember(t *testing.T) {
 		{func(e *Evidence) { e.InCorosync, e.UncleanOnline = true, true }, Undecided},
 		{func(e *Evidence) { e.Power = cluster.ReportedOff }, Cut},
 		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
+		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
+}
+
+func TestNoCutRestsOnAnOldAnswer(t *testing.T) {
+	for _, power := range []cluster.PowerStatus{cluster.ReportedOn, cluster.ReportedOff, cluster.PowerUnknown} {
+		for _, isMember := range []bool{false, true} {
+			e := Evidence{Facts: Facts{Member: isMember}, Silent: 1, TimedOut: true, PowerAsked: true, Power: power}
+			e.PowerAge = 25 * time.Second
+			fresh := Decide(e).Outcome
+			e.PowerAge++
+			if old := Decide(e).Outcome; fresh != Cut || old != Undecided || e.fallback().Outcome == Cut {
+				t.Errorf("%+v: got %q in time, then %q, and at last %q", e, fresh, old, e.fallback().Outcome)
+			}
+		}
+	}
 }
 
 func TestHowManySilentHostsAreSpared(t *testing.T) {

@@ -95,7 +95,8 @@ const (
 	Lost Cause = "lost"
 	// Silent: the host is unreachable, and keeps its power because the network may have failed.
 	Silent Cause = "silent"
-	// NotMonitored: Nova has the host up, but Pacemaker would not detect its failure.
+	// NotMonitored: Nova has the host up, but Pacemaker would not detect its failure. In the phase Unfenced, the host was
+	// spared for its heartbeats, and its guests may hang.
 	NotMonitored Cause = "not_monitored"
 	// Parked: the host has left the cluster cleanly, and Pacemaker is kept from connecting to it.
 	Parked Cause = "parked"

@@ -2,6 +2,7 @@ package supervisor_test
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -173,7 +174,7 @@ func TestSparedHostIsFencedAfterTenMinutes(t *testing.T) {
 				time.Sleep(time.Minute)
 				remains := meanwhile(s)
 				time.Sleep(time.Minute)
-				if h := s.shownHost(); h.Cause != status.Silent || !strings.Contains(h.WaitingFor, "The power is on") {
+				if h := s.shownHost(); h.Cause != status.Silent || !strings.Contains(h.WaitingFor, "The power was on") {
 					s.Errorf("%+v", h)
 				}
 				s.expectFencedAfter(remains - time.Minute)
@@ -188,8 +189,8 @@ func TestSparedHostIsLeftAlone(t *testing.T) {
 		meanwhile func(s *sparingSite)
 		want      string
 	}{
-		"it sends heartbeats":       {beats, "unprotected not_monitored"},
-		"it also answers":           {func(s *sparingSite) { beats(s); s.answer("compute-1") }, "unprotected not_monitored"},
+		"it sends heartbeats":       {beats, "unfenced not_monitored"},
+		"it also answers":           {func(s *sparingSite) { beats(s); s.answer("compute-1") }, "unfenced not_monitored"},
 		"an operator disables it":   {func(s *sparingSite) { s.disable("compute-1") }, "unfenced silent"},
 		"its connection is stopped": {func(s *sparingSite) { stopConnection(s.recoveringSite) }, "unfenced silent"},
 		"the rule is turned off": {func(s *sparingSite) {
@@ -361,7 +362,7 @@ func TestSparedAgainAndAgainIsOneEvent(t *testing.T) {
 			s.judge("compute-1", silence.SparedBack)
 			time.Sleep(140 * time.Second)
 		}
-		s.expectEvents(event.Spared, event.Unprotected)
+		s.expectEvents(event.Spared, event.Unfenced)
 	})
 }
 
@@ -423,5 +424,78 @@ func TestSparedHostWithHeartbeatsDelaysNoEvacuation(t *testing.T) {
 		if took := s.firstRequest(); took > 10*time.Second {
 			s.Errorf("the first request came after %v", took)
 		}
+	})
+}
+
+func TestSparedHostWithASlowBMCIsFenced(t *testing.T) {
+	const slow = 90 * time.Second
+	for name, c := range map[string]struct {
+		delays []time.Duration
+		extra  time.Duration
+	}{
+		"each query is slow":                {[]time.Duration{slow}, 2 * slow},
+		"the BMC is away during the second": {[]time.Duration{0, slow, 0}, slow + silence.DefaultTimeout},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newSparingSite(t, func(s *sparingSite) {
+				s.set(func() { s.powerDelays = c.delays })
+				s.cutOff("compute-1")
+				s.expectFencedAfter(goneTimeout + c.extra)
+			})
+		})
+	}
+}
+
+func TestSparedHostsSlowBMCDelaysNoReport(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		s.set(func() { s.powerDelays = []time.Duration{6 * time.Minute} })
+		s.cutOff("compute-1")
+		time.Sleep(goneTimeout + time.Minute)
+		s.cutOff("compute-2")
+		time.Sleep(time.Minute)
+		s.expectListed("compute-1 unfenced silent", "compute-2 unfenced silent")
+	})
+}
+
+// onlyHear has hosts spared whose nova-compute goes on.
+func (s *sparingSite) onlyHear(hosts ...string) {
+	for _, host := range hosts {
+		s.fakePower.set(func() { s.fakePower.probeResults[host] = cluster.Unreachable })
+		s.judge(host, silence.SparedAlive)
+	}
+}
+
+func TestSparedHostWithOnlyHeartbeatsPages(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		s.onlyHear("compute-1", "compute-2") // compute-2 is empty
+		time.Sleep(90 * time.Second)
+		s.expectListed("compute-1 unprotected not_monitored", "compute-2 unprotected not_monitored")
+		time.Sleep(20 * time.Second)
+		s.expectListed("compute-1 unfenced not_monitored", "compute-2 unprotected not_monitored")
+		if text := s.running["ctl2"].Status()[0].WaitingFor; !strings.HasSuffix(text, "host --fence compute-1") {
+			s.Errorf("the advice: %s", text)
+		}
+		time.Sleep(time.Hour)
+		s.expectUntouched()
+		s.bringBack("compute-1", "compute-2")
+		time.Sleep(time.Minute)
+		s.expectListed()
+	})
+}
+
+func TestSparedRackWithOnlyHeartbeatsSharesOnePageWithoutFencing(t *testing.T) {
+	newSparingSite(t, func(s *sparingSite) {
+		s.onlyHear("compute-1")
+		time.Sleep(25 * time.Second) // the next transition
+		s.onlyHear("compute-2", "compute-3")
+		time.Sleep(5 * time.Minute)
+		s.expectListed("compute-1 unfenced not_monitored", "compute-2 unfenced not_monitored", "compute-3 unfenced not_monitored")
+		s.set(func() {
+			pages := slices.DeleteFunc(slices.Clone(s.events), func(e event.Event) bool { return e.Name != event.Unfenced })
+			if len(pages) != 1 || strings.Contains(fmt.Sprint(pages), "--fence") {
+				s.Errorf("want one page without a fencing, got %+v", pages)
+			}
+		})
+		s.expectUntouched()
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -121,18 +122,24 @@ func (c networkLab) silenceBMCs(d time.Duration, hosts ...string) {
 // awaitPage waits for the one page about silent hosts, which has to offer a command.
 func (c networkLab) awaitPage(command string, hosts ...string) {
 	c.Helper()
-	c.must(lab.Wait(c.Context(), 2*time.Minute, "a page", func(context.Context) error {
+	page := c.awaitFirstPage(2 * time.Minute)
+	promise.SilenceAlert.Measured(c, page.Time.Sub(c.began))
+	if page.Cause != status.Silent || !slices.Equal(page.Hosts, hosts) || !strings.Contains(page.Reason, command) {
+		c.Errorf("the page was to offer %q for %v: %+v", command, hosts, page)
+	}
+}
+
+func (c networkLab) awaitFirstPage(limit time.Duration) event.Notification {
+	c.Helper()
+	c.must(lab.Wait(c.Context(), limit, "a page", func(context.Context) error {
 		if len(c.pager.since(c.began)) == 0 {
 			return fmt.Errorf("there is none after %v", time.Since(c.began))
 		}
 		return nil
 	}))
 	page := c.pager.since(c.began)[0]
-	c.Log(page.Reason)
-	promise.SilenceAlert.Measured(c, page.Time.Sub(c.began))
-	if page.Cause != status.Silent || !slices.Equal(page.Hosts, hosts) || !strings.Contains(page.Reason, command) {
-		c.Errorf("the page was to offer %q for %v: %+v", command, hosts, page)
-	}
+	c.Logf("after %v: %s", page.Time.Sub(c.began).Round(time.Second), page.Reason)
+	return page
 }
 
 func (c networkLab) requirePages(n int) {

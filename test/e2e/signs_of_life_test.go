@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,10 +29,11 @@ func TestHostsThatShowLife(t *testing.T) {
 	})
 	c.run("only Nova hears from a rack", func(c networkLab) {
 		c.must(c.CutOff(c.Context(), rack...))
-		for _, host := range rack {
-			c.awaitCause(host, status.NotMonitored)
+		page := c.awaitFirstPage(3 * time.Minute)
+		if page.Cause != status.NotMonitored || !slices.Equal(page.Hosts, rack) || strings.Contains(page.Reason, "--fence") {
+			c.Errorf("the page was to name %v, and to offer no fencing: %+v", rack, page)
 		}
-		c.requirePages(0)
+		c.requirePages(1)
 		c.began = time.Now()
 		c.hang(host) // it is not one of many
 		c.awaitRecovery(2*time.Minute, host)
@@ -61,6 +63,35 @@ func TestHostsThatShowLife(t *testing.T) {
 		c.reconnectAt(0, rack[1:]...)
 		c.followRunbook("arm HOST…", rack[1:]...)
 		c.requireUnharmed(rack[0])
+	})
+}
+
+// TestSlowBMC has a BMC take 22 s for each command. The operator has raised its timeouts, so Pacemaker can fence with it.
+func TestSlowBMC(t *testing.T) {
+	const host, device = "compute-8", "ipmi-compute-8"
+	c := startNetworkLab(t)
+	for _, node := range lab.Controllers {
+		_, err := c.Exec(c.Context(), node, "sh", "-ec",
+			`printf '#!/bin/sh\nsleep 22\nexec ipmitool "$@"\n' >/root/slow-ipmitool; chmod +x /root/slow-ipmitool`)
+		c.must(err)
+	}
+	c.shell(`for op in start-0 monitor-60s; do cibadmin --modify --xml-text "<op id='` + device + `-$op' timeout='60s'/>"; done
+		for p in pcmk_off_timeout=120s pcmk_on_timeout=120s ipmitool_path=/root/slow-ipmitool; do
+			crm_resource --resource ` + device + ` --set-parameter ${p%=*} --parameter-value ${p#*=}
+		done
+		crm_resource --wait`)
+	recovers := func(c networkLab) {
+		c.awaitLateRecord(host, c.began, 4*time.Minute)
+		c.awaitRecovery(time.Minute, host)
+		c.requireUnharmed(host)
+	}
+	c.run("a power cut", func(c networkLab) {
+		c.must(c.Kill(c.Context(), host, "power"))
+		recovers(c)
+	})
+	c.run("a panic", func(c networkLab) {
+		c.hang(host)
+		recovers(c)
 	})
 }
 
