@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/daemon"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -97,6 +98,11 @@ func evacuateManually(c *cli.Context) error {
 	if err := checkPolicy(c, conn.cfg, supervisorRuns); err != nil {
 		return err
 	}
+	if !supervisorRuns {
+		if err := conn.requirePermission(c, names); err != nil {
+			return err
+		}
+	}
 	manual := conn.manualEvacuation()
 	manual.PoweredOff = c.Bool("i-have-powered-it-off")
 	var order []string
@@ -122,6 +128,24 @@ func evacuateManually(c *cli.Context) error {
 		return f.follow(c.Context)
 	}
 	return conn.evacuateLocally(c, f)
+}
+
+// requirePermission refuses if Nova's policy does not let this command's user evacuate the hosts. If Nova does not say,
+// it only warns: a host may have to be fenced while Nova is down.
+func (conn connections) requirePermission(c *cli.Context, hosts []string) error {
+	for _, host := range hosts {
+		err := conn.manualEvacuation().CheckPermission(c.Context, host, conn.nova.MayEvacuate)
+		if nova.IsEvacuationForbidden(err) {
+			return refused("host: Nova's policy %s refuses this command's user, so nothing was fenced or changed. "+
+				"To use the credentials of the nova-evacuate resource, unset the OS_* variables and omit the login "+
+				"options. Otherwise %s", nova.EvacuationPolicy, nova.GrantAdvice)
+		}
+		if err != nil {
+			fmt.Fprintf(c.App.ErrWriter, "nova-evac: it is unknown whether this user may evacuate: %v\n", err)
+			break // the other hosts would wait for the same timeout
+		}
+	}
+	return context.Cause(c.Context)
 }
 
 // supervised reports whether a supervisor is running on any node.

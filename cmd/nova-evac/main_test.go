@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -46,6 +47,7 @@ func TestMain(m *testing.M) {
 //	hangup FILE         sends SIGHUP to the process of a pid file
 //	until N C COMMAND   runs a command until it ends with exit code C, N seconds at most
 //	password NEW        changes the password, and lets no token count any more
+//	policy WORD...      reserved: Nova has the manual's rule for evacuations; granted: the user has its role
 //	cluster             puts cibadmin, crm_mon and attrd_updater into PATH that print cib.xml, mon.xml
 //	                    and clocks. The first two are of a real cluster that is as it should be; to be
 //	                    edited. There is no file clocks at first
@@ -75,7 +77,7 @@ func TestScripts(t *testing.T) {
 			"log_has": logHas, "hangup": hangup, "until": until, "password": password,
 			"cluster": startCluster, "edit": edit, "instances": moreInstances, "room": room, "force_down": forceDown, "disable": disable, "quoted": quoted,
 			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout, "later": later,
-			"untouched": untouched,
+			"untouched": untouched, "policy": policy,
 		},
 	})
 }
@@ -159,6 +161,12 @@ func power(ts *testscript.TestScript, _ bool, args []string) {
 			ts.Fatalf("Nova takes %s for up", args[1])
 		}
 	}
+}
+
+func policy(ts *testscript.TestScript, _ bool, args []string) {
+	cloudOf(ts).api.SetPolicy(api.Policy{
+		Reserved: slices.Contains(args, "reserved"), Granted: slices.Contains(args, "granted"),
+	})
 }
 
 func untouched(ts *testscript.TestScript, _ bool, _ []string) {

@@ -70,6 +70,7 @@ func (ck *checker) checkAccounts(c *Cloud) {
 			ck.addQueryError(a.OtherProjectsErr, Broken, "An instance of another project cannot be fetched",
 				"os_compute_api:servers:show")
 		}
+		ck.checkEvacuationPolicy(a)
 		switch {
 		case errors.Is(a.OtherProjectsErr, nova.ErrNotFound):
 			ck.add(Broken, Policy, subject,

@@ -42,7 +42,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	var recordsErr, disarmedErr, clusterErr error
 	facts.Records, recordsErr = c.Records.Query(ctx)
 	facts.Disarmed, disarmedErr = c.Records.Disarmed(ctx)
-	users := []login{{cfg: c.Config, err: c.ConfigErr, evacuates: true}}
+	users := []login{{cfg: c.Config, err: c.ConfigErr, evacuates: true, needsPolicy: true}}
 	if c.InCluster {
 		var state Cluster
 		state, clusterErr = c.queryCluster(ctx)
@@ -50,7 +50,8 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 			facts.Cluster = &state
 			for _, p := range state.Config.OfType("nova-evacuate") {
 				user := loginOf(p)
-				user.evacuates = true
+				user.evacuates, user.needsPolicy = true, true
+				users[0].needsPolicy = false
 				users = append(users, user)
 				facts.Supervisor = user.cfg.Supervisor
 			}
@@ -73,8 +74,13 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
 	listed := cloud.ListedInstances()
 	for n, u := range users {
-		if account := &cloud.Accounts[n]; u.evacuates && account.Err == nil {
-			account.OtherProjectsErr = clients[n].MayShowOtherProjects(ctx, listed)
+		account := &cloud.Accounts[n]
+		if !u.evacuates || account.Err != nil {
+			continue
+		}
+		account.OtherProjectsErr = clients[n].MayShowOtherProjects(ctx, listed)
+		if u.needsPolicy && account.OtherProjectsErr == nil {
+			account.IsProbed, account.EvacuationErr = true, clients[n].MayEvacuate(ctx, listed)
 		}
 	}
 	facts.Cloud = &cloud
@@ -94,6 +100,9 @@ type login struct {
 	err       error
 	// evacuates is false for the login of a fence device, which only forces hosts down.
 	evacuates bool
+	// needsPolicy is true if Nova's policy has to let the login evacuate. The command's own login needs that only if
+	// there are no supervisors: the policy is meant to refuse an administrator who runs the check.
+	needsPolicy bool
 }
 
 // loginOf returns the login of one of nova-evac's resources or fence devices.
@@ -116,6 +125,7 @@ func distinctLogins(users []login) []login {
 		if n >= 0 {
 			all[n].resources = append(all[n].resources, u.resources...)
 			all[n].evacuates = all[n].evacuates || u.evacuates
+			all[n].needsPolicy = all[n].needsPolicy || u.needsPolicy
 			continue
 		}
 		all = append(all, u)

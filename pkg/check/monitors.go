@@ -124,9 +124,17 @@ var monitorFaults = []monitorFault{
 
 // checkMonitors adds one finding for each cause, however many hosts have it.
 func (ck *checker) checkMonitors(f Facts) {
-	if !f.Supervisor.InstanceMonitor && len(f.Supervisor.Policy.Rules.Restarts) > 0 {
-		ck.add(Warning, Monitors, "restart_rules", "It has no effect without instance_monitor: no crashed guest is restarted",
-			"enable "+monitorUnit+" on the compute hosts, then run 'nova-evac setup --apply --set instance_monitor=yes'")
+	const enable = "enable " + monitorUnit + " on the compute hosts, " +
+		"then run 'nova-evac setup --apply --set instance_monitor=yes'"
+	hasSupervisors := f.Cluster != nil && len(f.Cluster.Config.OfType("nova-evacuate")) > 0
+	switch {
+	case f.Supervisor.InstanceMonitor:
+	case len(f.Supervisor.Policy.Rules.Restarts) > 0:
+		ck.add(Warning, Monitors, "restart_rules",
+			"It has no effect without instance_monitor: no crashed guest is restarted", enable)
+	case hasSupervisors:
+		ck.add(Hint, Monitors, "",
+			"Without instance monitors, an instance that runs on two hosts (split brain) can go unnoticed", enable)
 	}
 	ck.countRestartable(f)
 	switch {

@@ -37,7 +37,7 @@ func TestMonitors(t *testing.T) {
 		want     []string
 		says     string // a part of the first finding
 	}{
-		{"it is off", nil, nil, nil, ""},
+		{"it is off", nil, nil, []string{"hint instance-monitor "}, "--set instance_monitor=yes"},
 		{"rules without it", nil, restarts, []string{warning + "restart_rules"}, "--set instance_monitor=yes"},
 		{"all answer", answers(nil, nil, nil), nil, []string{fine}, "on 3 hosts"},
 		{"one does not run", answers(nil, refused, nil), nil, []string{warning + "compute-2", fine}, "systemctl enable --now"},
