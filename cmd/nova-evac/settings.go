@@ -87,7 +87,10 @@ func trialNotes(cfg config.Config) []string {
 	var notes []string
 	for _, t := range cfg.Trials {
 		live := "A real evacuation uses the supervisors' value, which is unknown here."
-		if t.LiveKnown {
+		switch {
+		case t.LiveKnown && t.Live == "":
+			live = "The cluster does not set " + t.Name + "."
+		case t.LiveKnown:
 			live = fmt.Sprintf("A real evacuation uses the cluster's %s=%q.", t.Name, t.Live)
 		}
 		notes = append(notes, fmt.Sprintf("This is a trial of %s=%q. %s", t.Name, t.Value, live))
