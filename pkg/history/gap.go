@@ -11,7 +11,8 @@ import (
 // A controller that dies takes a conductor and a node of RabbitMQ with it, and closes no connection. Nova's API is back
 // within half a minute, and then accepts requests that its messaging loses for another one to three minutes (seen on
 // Nova 26 and 31). This file tells when that gap has ended. A heartbeat takes the way of an evacuation, through RabbitMQ,
-// a conductor and the database. Single ones get through in the gap too, so only a steady series counts.
+// a conductor and the database. Single ones get through in the gap too, so only a steady series counts. With
+// several cells, a heartbeat takes only the cell's part of that way, and Nova shows nothing of the rest.
 
 const (
 	// MaxGap is how long after a controller's loss requests wait at most.
@@ -37,6 +38,9 @@ type Gap struct {
 	Unheard []string
 	// Steady has, by destination, for how long its heartbeats have been steady.
 	Steady map[string]time.Duration
+	// ResumedAt is the first heartbeat after a pause that each host in Steady was seen to have. It is zero if one of them
+	// has had none.
+	ResumedAt Time
 }
 
 // IsOpen reports whether requests have to wait. Once RabbitMQ has closed the dead connections, one host is enough.
@@ -56,6 +60,10 @@ type beats struct {
 	// stamp is the last updated_at, and seenAt when a list first had it. step is its distance from the one before.
 	stamp, seenAt time.Time
 	step          time.Duration
+	// shownFor is for how long the lists have had that stamp.
+	shownFor time.Duration
+	// resumed is the first stamp after the last pause. A time without lists is none: it shows nothing of the heartbeats.
+	resumed time.Time
 	// stepBeforeLoss is at least the host's report_interval. It is a multiple of that if the lists were far apart.
 	stepBeforeLoss time.Duration
 	// count heartbeats have come in a row, the first of them with the stamp since.
@@ -96,10 +104,18 @@ func (t *GapTracker) Observe(services []nova.Service, clock Clock, now time.Time
 			b = &beats{}
 			t.hosts[s.Host] = b
 		}
-		if s.Partial || s.Updated.Equal(b.stamp) {
+		if s.Partial || isFromMemcached(s.Updated) {
+			continue
+		}
+		if s.Updated.Equal(b.stamp) {
+			b.shownFor = now.Sub(b.seenAt)
 			continue
 		}
 		step := s.Updated.Sub(b.stamp)
+		wasSeenOverdue := !b.stamp.IsZero() && b.shownFor > timing.ReportInterval+beatJitter
+		if wasSeenOverdue && !b.isUsual(step) {
+			b.resumed = s.Updated
+		}
 		if b.count == 0 || !b.isUsual(step) {
 			b.count, b.since = 0, s.Updated
 		}
@@ -109,9 +125,13 @@ func (t *GapTracker) Observe(services []nova.Service, clock Clock, now time.Time
 		if !b.stamp.IsZero() {
 			b.step = step
 		}
-		b.stamp, b.seenAt = s.Updated, now
+		b.stamp, b.seenAt, b.shownFor = s.Updated, now, 0
 	}
 }
+
+// isFromMemcached reports whether a heartbeat has gone straight to memcached, and so proves nothing about RabbitMQ or a
+// conductor. Only such a stamp has a fraction of a second (nova/servicegroup/drivers/mc.py, updated_time).
+func isFromMemcached(stamp time.Time) bool { return stamp.Nanosecond() != 0 }
 
 // isUsual reports whether a heartbeat has followed the last one after the host's interval, which Nova does not show.
 // A longer one than the default has to repeat itself, and to have been seen before the loss.
@@ -126,22 +146,27 @@ func (b *beats) isSteady(listedAt time.Time) bool {
 }
 
 // Gap returns the state of messaging for the destinations among services. It is zero from MaxOverdue after a loss. If
-// Nova keeps heartbeats in memcached, no updated_at is recent, and so no host is awaited.
+// Nova keeps heartbeats in memcached, no host becomes steady: the gap lasts for MaxGap, and no request counts as dead.
 func (t *GapTracker) Gap(services []nova.Service, clock Clock, now time.Time) Gap {
 	if now.Sub(t.loss.Last) > MaxOverdue {
 		return Gap{}
 	}
 	g := Gap{Age: now.Sub(t.loss.Last), Steady: map[string]time.Duration{}}
+	var resumed []time.Time
 	upSince := clock.Time(t.loss.First).Add(-timing.DownDetection)
 	for _, s := range services {
 		switch b := t.hosts[s.Host]; {
 		case !s.Enabled, s.ForcedDown, Stamp(s.Updated).Before(upSince):
 		case b != nil && b.isSteady(t.listedAt):
 			g.Steady[s.Host] = b.stamp.Sub(b.since)
+			resumed = append(resumed, b.resumed)
 		default:
 			g.Unheard = append(g.Unheard, s.Host)
 		}
 	}
 	slices.Sort(g.Unheard)
+	if len(resumed) > 0 {
+		g.ResumedAt = Stamp(slices.MinFunc(resumed, time.Time.Compare))
+	}
 	return g
 }

@@ -2,6 +2,7 @@ package history
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -66,5 +67,54 @@ func TestGap(t *testing.T) {
 				t.Errorf("it opens and closes at %v, want %v", changes, c.want)
 			}
 		})
+	}
+}
+
+// gapAt returns the gap at a second, after a loss at 0 and lists of services at the given seconds. Each host has
+// heartbeats at its seconds, plus fraction.
+func gapAt(end int, lists []int, fraction time.Duration, hosts ...[]int) Gap {
+	var tracker GapTracker
+	var services []nova.Service
+	for _, at := range lists {
+		if at >= 0 {
+			tracker.NoteLoss(second(0))
+		}
+		services = nil
+		for n, beats := range hosts {
+			next, _ := slices.BinarySearch(beats, at+1)
+			services = append(services,
+				nova.Service{Host: strconv.Itoa(n), Enabled: true, Updated: second(beats[next-1]).Add(fraction)})
+		}
+		tracker.Observe(services, Clock{}, second(at))
+	}
+	return tracker.Gap(services, Clock{}, second(end))
+}
+
+func TestGapHasOnlyAPauseThatEachSteadyHostWasSeenToHave(t *testing.T) {
+	const start, end = -120, 400
+	pausing := func(until int) []int { return slices.Concat(every(10, start, 0), every(10, until, end)) }
+	always, unbroken := every(2, start, end), every(10, start, end)
+	for name, c := range map[string]struct {
+		lists, a, b []int
+		want        Time
+	}{
+		"both pause":           {always, pausing(100), pausing(150), Stamp(second(100))},
+		"one never pauses":     {always, pausing(100), unbroken, Time{}},
+		"one is not heard":     {always, pausing(100), pausing(end), Stamp(second(100))},
+		"only the lists pause": {slices.Concat(every(2, start, 0), every(2, 100, end)), unbroken, unbroken, Time{}},
+		"an interval of a minute is no pause after the loss": {always, every(60, start, end), pausing(end), Stamp(second(-60))},
+	} {
+		if got := gapAt(end, c.lists, 0, c.a, c.b).ResumedAt; got != c.want {
+			t.Errorf("%s: resumed at %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+func TestHeartbeatsInMemcachedProveNothing(t *testing.T) {
+	for end, wantOpen := range map[int]bool{290: true, 310: false} {
+		g := gapAt(end, every(2, -60, end), 123456*time.Microsecond, every(10, -60, end))
+		if g.IsOpen() != wantOpen || len(g.Steady) > 0 {
+			t.Errorf("after %d s: got %+v, want it open: %v, and no steady host", end, g, wantOpen)
+		}
 	}
 }

@@ -20,7 +20,8 @@ func afterControllerLoss(events nova.RebuildEvents) Snapshot {
 		Evacuations: []nova.Migration{accepted(1, 10)},
 		Events:      map[int]nova.RebuildEvents{1: events}, Allocations: map[string][]string{"a": {"src"}},
 		FencedControllers: []ControllerFencing{{Conductor: "ctl1.example.org", At: second(30), SeenAt: second(31)}},
-		Gap:               Gap{Age: 270 * time.Second, Steady: map[string]time.Duration{"d1": time.Minute}},
+		Gap: Gap{Age: 270 * time.Second, Steady: map[string]time.Duration{"d1": time.Minute},
+			ResumedAt: Stamp(second(240))},
 	}
 }
 
@@ -39,7 +40,10 @@ func TestWhichRequestHasDiedWithAController(t *testing.T) {
 		return func(s *Snapshot) { s.Allocations["a"] = append(hosts, "src") }
 	}
 	cleared := func(s *Snapshot) { on("d1")(s); s.Servers[0].TaskState, s.Servers[0].Updated = "", second(75) }
-	answered := func(s *Snapshot) { s.Answered = map[string]int{"a": 0} }
+	answered := func(s *Snapshot) { s.Answered = map[string]Answer{"a": {}} }
+	neverPaused := func(s *Snapshot) { answered(s); s.Gap.ResumedAt = Time{} }
+	sentAfterGap := func(s *Snapshot) { answered(s); s.Gap.ResumedAt = Stamp(second(9)) }
+	undelivered := func(s *Snapshot) { sentAfterGap(s); s.Answered["a"] = Answer{IsUndelivered: true} }
 	const waits, anywhere = "waits", ""
 	for name, c := range map[string]struct {
 		events events
@@ -68,18 +72,23 @@ func TestWhichRequestHasDiedWithAController(t *testing.T) {
 			older.Status, older.Dest, older.Updated = nova.StatusPreMigrating, "d1", second(15)
 			s.Evacuations = append(s.Evacuations, older)
 		}, waits},
-		"cleared by an error":             {sent, func(s *Snapshot) { cleared(s); s.Servers[0].VMState = vmError }, waits},
-		"begun":                           {begun, on("d1"), waits},
-		"no event, and nova-api answered": {events{}, answered, anywhere},
-		"no event, and no known answer":   {events{}, on(), waits},
-		"the events are unknown":          {events{}, func(s *Snapshot) { answered(s); s.Events = nil }, waits},
-		"placement is silent":             {dead, func(s *Snapshot) { s.Allocations = nil }, waits},
-		"no fencing":                      {events{}, func(s *Snapshot) { answered(s); s.FencedControllers = nil }, waits},
-		"a fencing long before":           {events{}, func(s *Snapshot) { answered(s); s.FencedControllers[0].At = second(-300) }, waits},
-		"a fencing that is news":          {dead, func(s *Snapshot) { s.FencedControllers[0].SeenAt = second(91) }, waits},
-		"a later loss":                    {dead, func(s *Snapshot) { s.Gap.Age = 209 * time.Second }, waits},
-		"a young request":                 {events{}, func(s *Snapshot) { answered(s); s.Evacuations[0].Created = second(91) }, waits},
-		"too few heartbeats":              {dead, func(s *Snapshot) { s.Gap.Steady["d1"] = 50 * time.Second }, waits},
+		"cleared by an error":                   {sent, func(s *Snapshot) { cleared(s); s.Servers[0].VMState = vmError }, waits},
+		"begun":                                 {begun, on("d1"), waits},
+		"no event, and nova-api answered":       {events{}, answered, anywhere},
+		"no event, and no pause":                {events{}, neverPaused, waits},
+		"no event, sent after the gap":          {events{}, sentAfterGap, waits},
+		"RabbitMQ refused it after the gap":     {events{}, undelivered, anywhere},
+		"in the fenced conductor, and no pause": {dead, neverPaused, anywhere},
+		"cleared, and no pause":                 {sent, func(s *Snapshot) { cleared(s); neverPaused(s) }, "d1"},
+		"no event, and no known answer":         {events{}, on(), waits},
+		"the events are unknown":                {events{}, func(s *Snapshot) { answered(s); s.Events = nil }, waits},
+		"placement is silent":                   {dead, func(s *Snapshot) { s.Allocations = nil }, waits},
+		"no fencing":                            {events{}, func(s *Snapshot) { answered(s); s.FencedControllers = nil }, waits},
+		"a fencing long before":                 {events{}, func(s *Snapshot) { answered(s); s.FencedControllers[0].At = second(-300) }, waits},
+		"a fencing that is news":                {dead, func(s *Snapshot) { s.FencedControllers[0].SeenAt = second(91) }, waits},
+		"a later loss":                          {dead, func(s *Snapshot) { s.Gap.Age = 209 * time.Second }, waits},
+		"a young request":                       {events{}, func(s *Snapshot) { answered(s); s.Evacuations[0].Created = second(91) }, waits},
+		"too few heartbeats":                    {dead, func(s *Snapshot) { s.Gap.Steady["d1"] = 50 * time.Second }, waits},
 		"its retry is lost too": {dead, func(s *Snapshot) {
 			s.Evacuations, s.Events[2] = append(s.Evacuations, accepted(2, 20)), taken(1, "ctl1", 21)
 		}, waits},

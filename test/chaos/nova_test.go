@@ -166,7 +166,7 @@ func (p *process) Services(ctx context.Context) (services []nova.Service, err er
 			services[n].Up, services[n].Updated = false, p.w.novaBegan.Add(-time.Minute)
 		}
 		if (p.w.guards.noWriteStallCheck || p.w.guards.noGap) && !s.ForcedDown {
-			services[n].Updated = p.w.clock(novaClock)()
+			services[n].Updated = p.w.clock(novaClock)().Truncate(time.Second)
 		}
 		hidesClaims := p.w.guards.noTakeover || p.w.guards.noNames // the marker would stand in for either guard
 		if found, ours := record.ParseMarker(s.DisabledReason); hidesClaims && ours && !strings.HasPrefix(found.Claim, p.node.name+"/") {

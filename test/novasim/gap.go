@@ -32,6 +32,9 @@ const (
 	HeldByAPI
 	// HeldByConductor: a living conductor has written its event, and continues after Gap.Delay.
 	HeldByConductor
+	// HeldBeforeEvent: a living conductor waits for a dead connection to its database, and writes its event only after
+	// Gap.Delay. That took up to a quarter of an hour on Nova 26.2 behind HAProxy.
+	HeldBeforeEvent
 	// Late: nova-api answers with 200, and it arrives after Gap.Delay. With Twice, a copy follows half a minute later.
 	Late
 	Twice
@@ -45,6 +48,8 @@ type Gap struct {
 	// Fate decides about a request. underWay is true if Nova had accepted it before the death. It must not call the
 	// cloud.
 	Fate func(request string, underWay bool) Fate
+	// FirstFateAfter is the fate of each instance's first request, if that is sent after the gap has ended.
+	FirstFateAfter Fate
 }
 
 type gap struct {
@@ -86,6 +91,8 @@ func (c *Cloud) livingConductor() string {
 func (c *Cloud) publish(a *attempt) error {
 	if c.isInGap() {
 		a.fate = c.gap.Fate(a.action.Request, false)
+	} else if len(a.instance.attempts) == 1 {
+		a.fate = c.gap.FirstFateAfter
 	}
 	c.after(c.cfg.ScheduleTime, func() { c.route(a) })
 	switch a.fate {
@@ -105,7 +112,9 @@ func (c *Cloud) route(a *attempt) {
 		a.stage = over
 	case Redelivered:
 		c.after(max(c.gap.ends.Sub(c.now), 0), deliver)
-	case HeldByAPI, Late:
+	case HeldByAPI, HeldBeforeEvent:
+		c.hold(a, deliver)
+	case Late:
 		c.after(c.gap.Delay, deliver)
 	case Twice:
 		duplicate := *a
@@ -114,6 +123,29 @@ func (c *Cloud) route(a *attempt) {
 		c.after(30*time.Second, func() { c.route(&duplicate) })
 	default:
 		deliver()
+	}
+}
+
+// hold has a living service keep a request in its memory for Gap.Delay, and then go on with it.
+func (c *Cloud) hold(a *attempt, goOn func()) {
+	a.isHeld = true
+	c.after(c.gap.Delay, func() {
+		if a.isHeld {
+			a.isHeld = false
+			goOn()
+		}
+	})
+}
+
+// RestartControllers restarts each nova-api and nova-conductor, which ends the requests that they hold.
+func (c *Cloud) RestartControllers() {
+	defer c.lock()()
+	for _, i := range c.instances {
+		for _, a := range i.attempts {
+			if a.isHeld {
+				a.isHeld, a.stage = false, over
+			}
+		}
 	}
 }
 
