@@ -1,8 +1,15 @@
 package chaos
 
 import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/verify"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -79,13 +86,16 @@ func (w *world) bystanderLosesPower() {
 		if r.Owner == "" || len(w.cloud.Migrations(w.hosts[0])) == 0 {
 			continue
 		}
-		for _, name := range w.nodeNames() {
-			if name != r.Owner {
-				w.controllerDies("second", name)
-				return
-			}
-		}
+		w.controllerDies("second", w.bystander())
+		return
 	}
+}
+
+// bystander returns a controller other than the owner of the first host.
+func (w *world) bystander() string {
+	r, _ := w.recordOf(w.hosts[0])
+	names := w.nodeNames()
+	return names[slices.IndexFunc(names, func(name string) bool { return name != r.Owner })]
 }
 
 // The names of the scenarios.
@@ -93,6 +103,9 @@ const (
 	hyperconverged  = "a hyperconverged machine dies"
 	heldByAPI       = "nova-api holds a request"
 	heldByConductor = "a living conductor holds a request"
+	heldBeforeEvent = "a living conductor waits for its database"
+	lateAfterRetry  = "a request arrives after its retry"
+	twiceAfterRetry = "a request and its copy arrive after the retry"
 )
 
 // checkedMachineDies is machineDies, after which nothing may be sent before the first host can have been heard again.
@@ -113,4 +126,84 @@ func holdRequests(fate novasim.Fate) scenario {
 		time.Sleep(10 * time.Second)
 		w.controllerDies("second", "ctl3") // the conductor of ctl1 takes the requests
 	}}
+}
+
+// holdBeforeEvent has the database's active node die with a controller, and then a host. Once the heartbeats are steady
+// again, a conductor takes the requests, and waits for a pooled connection to that node.
+func (w *world) holdBeforeEvent() {
+	w.cloud.BeginGap(novasim.Gap{Length: w.duration("gap", time.Second, 2*time.Minute),
+		Delay: w.duration("held", 4*time.Minute, 15*time.Minute), FirstFateAfter: novasim.HeldBeforeEvent,
+		Fate: func(string, bool) novasim.Fate { return novasim.HeldBeforeEvent }})
+	w.controllerDies("second", "ctl3")
+	w.hostDies("first", w.hosts[0])
+}
+
+// Status asks an operator, whose restart of the conductors ends the request.
+func TestARequestThatALivingConductorHoldsIsNotRetried(t *testing.T) {
+	o := run(t, cmp.Or(*seed, 2), guards{extraFaults: heldBeforeEvent, config: "recommended"}, *seed != 0)
+	if len(o.violations)+len(o.harms) > 0 {
+		t.Errorf("%v\nharm: %v", o.violations, o.harms)
+	}
+	if !strings.Contains(fmt.Sprint(o.trace), restartsNova) {
+		t.Error("status has not asked an operator; -seed 2 -v prints the log")
+	}
+}
+
+// The lines that arriveAfterRetry logs for each instance that a late request has harmed.
+const (
+	lateHarmReported   = "status reports the harm of a late request"
+	lateHarmUnreported = "status is silent about the harm of a late request"
+)
+
+// arriveAfterRetry returns a scenario in which RabbitMQ delivers requests after they were retried as lost. The failed
+// host stays off meanwhile. The guarantee assumes such requests away, so the random schedules have none.
+func arriveAfterRetry(fate novasim.Fate) scenario {
+	prepare := func(w *world, cfg *novasim.Config) {
+		outrunBroker(w, cfg)
+		w.env.arrivals.on = true
+	}
+	return scenario{prepare, func(w *world) {
+		delay := w.duration("late", 5*time.Minute, 12*time.Minute)
+		w.cloud.BeginGap(novasim.Gap{Length: 90 * time.Second, Delay: delay,
+			Fate: func(string, bool) novasim.Fate { return fate }})
+		w.burnFirstHost()
+		for len(w.cloud.Migrations(w.hosts[0])) == 0 && time.Since(w.began) < chaosTime {
+			time.Sleep(time.Second + 71*time.Nanosecond)
+		}
+		w.controllerDies("second", w.bystander())
+		time.Sleep(delay + verdictLimit)
+		for _, i := range w.cloud.State().Instances {
+			if i.VMState == "error" || len(i.GuestsOn) > 1 {
+				w.logLateHarm(i)
+			}
+		}
+	}}
+}
+
+func (w *world) logLateHarm(i novasim.InstanceState) {
+	stored, _ := w.records.Verifications(context.Background())
+	isFinding := func(r verify.Result) bool {
+		isNamed := func(host string) bool { return host == i.Host || strings.Contains(r.Subject, host) }
+		namesEachGuest := !slices.ContainsFunc(i.GuestsOn, func(host string) bool { return !isNamed(host) })
+		return r.Instance == i.ID && namesEachGuest
+	}
+	hasFinding := func(v verify.Verification) bool { return slices.ContainsFunc(v.Findings(), isFinding) }
+	verdict := lateHarmUnreported
+	if slices.ContainsFunc(stored, hasFinding) || w.anyRecordContains(w.hosts[0], i.ID) {
+		verdict = lateHarmReported
+	}
+	w.log("%s: %.8s is %s on %s, with guests on %v", verdict, i.ID, i.VMState, i.Host, i.GuestsOn)
+}
+
+// docs/limits.md: nova-evac reports an error or a second guest until the failed host is back in service.
+func TestTheHarmOfARequestAfterItsRetryIsReported(t *testing.T) {
+	for _, name := range []string{lateAfterRetry, twiceAfterRetry} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			trace := fmt.Sprint(run(t, cmp.Or(*seed, 2), guards{extraFaults: name, config: "recommended"}, *seed != 0).trace)
+			if !strings.Contains(trace, lateHarmReported) || strings.Contains(trace, lateHarmUnreported) {
+				t.Error("no harm was done, or it was not reported; -seed 2 -v prints the log")
+			}
+		})
+	}
 }
