@@ -30,8 +30,8 @@ func (i Instance) Collision() (hosts []string) {
 	return slices.Compact(hosts)
 }
 
-// isLateBeside reports whether e, or a copy of it, has proceeded beside its retry. A single request must have waited for
-// so long that it was retried as lost.
+// isLateBeside reports whether e, or a copy of it, has proceeded beside its retry. A single request must have waited
+// for so long that it was retried as lost.
 func (e Evacuation) isLateBeside(retry Evacuation) bool {
 	events := e.Events
 	began := cmp.Or(events.LastStarted, events.Started)
@@ -53,9 +53,9 @@ func WasRetriedAsLost(records []nova.Migration) bool {
 	})
 }
 
-// SecondGuests returns the hosts other than host on which one of several colliding evacuations may have started a guest,
-// in order. Each host that has begun a doubled request is among them. operations are those of the instance, newest
-// first.
+// SecondGuests returns the hosts other than host on which one of several colliding evacuations may have started a
+// guest, in order. Each host that has begun a doubled request is among them. operations are those of the instance,
+// newest first.
 func SecondGuests(host string, operations []nova.Operation) (others []string) {
 	var guests []nova.ActionEvent // of older requests
 	for _, o := range slices.Backward(operations) {

@@ -102,7 +102,8 @@ func TestGapHasOnlyAPauseThatEachSteadyHostWasSeenToHave(t *testing.T) {
 		"one never pauses":     {always, pausing(100), unbroken, Time{}},
 		"one is not heard":     {always, pausing(100), pausing(end), Stamp(second(100))},
 		"only the lists pause": {slices.Concat(every(2, start, 0), every(2, 100, end)), unbroken, unbroken, Time{}},
-		"an interval of a minute is no pause after the loss": {always, every(60, start, end), pausing(end), Stamp(second(-60))},
+		"an interval of a minute is no pause after the loss": {always, every(60, start, end), pausing(end),
+			Stamp(second(-60))},
 	} {
 		if got := gapAt(end, c.lists, 0, c.a, c.b).ResumedAt; got != c.want {
 			t.Errorf("%s: resumed at %v, want %v", name, got, c.want)

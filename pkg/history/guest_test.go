@@ -30,8 +30,10 @@ func TestWhereTheAccountOfEvacuationsHasAGuestLeft(t *testing.T) {
 			[]nova.EvacuateAction{good("d1"), {Dest: "here", Started: done, Finished: done.Add(time.Minute)}}, "d1"},
 		{"a copy of the request went elsewhere",
 			[]nova.EvacuateAction{{Dest: "here", OtherDests: []string{"d1"}, Finished: done}}, "d1"},
-		{"a copy of the request came here", []nova.EvacuateAction{{Dest: "d1", OtherDests: []string{"here"}, Finished: done}}, "d1"},
-		{"the request and its copy came here", []nova.EvacuateAction{{Dest: "here", OtherDests: []string{"here"}, Finished: done}}, ""},
+		{"a copy of the request came here",
+			[]nova.EvacuateAction{{Dest: "d1", OtherDests: []string{"here"}, Finished: done}}, "d1"},
+		{"the request and its copy came here",
+			[]nova.EvacuateAction{{Dest: "here", OtherDests: []string{"here"}, Finished: done}}, ""},
 		{"one that was cut short was followed by another", []nova.EvacuateAction{{Dest: "d1"}, good("here")}, ""},
 	} {
 		for n := range c.account { // they follow one another, unless the case has their times

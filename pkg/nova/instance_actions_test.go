@@ -181,7 +181,8 @@ func TestARepeatedStepEndsWithTheFirstEvent(t *testing.T) {
 		awaits, _ := log.AwaitsCompute("resize")
 		pending, _ := log.PendingActions("source")
 		if operations[0].Succeeded() != wantEnded || awaits != wantEnded || (len(pending) == 1) != wantEnded {
-			t.Errorf("first event ended at %d: got %+v, awaits a compute: %v, pending: %v", firstEnded, operations, awaits, pending)
+			t.Errorf("first event ended at %d: got %+v, awaits a compute: %v, pending: %v",
+				firstEnded, operations, awaits, pending)
 		}
 		if first := operations[0].Steps[0].Host; first != "d1" {
 			t.Errorf("the first step is on %s, want d1", first)
