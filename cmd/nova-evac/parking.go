@@ -1,12 +1,16 @@
 package main
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
+	"golang.org/x/sys/unix"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/loop"
@@ -22,7 +26,11 @@ func departCommand() *cli.Command {
 		Usage: "park this host (run it just before pacemaker_remote stops)",
 		Description: "Bans the cluster's connection to this host, and waits up to 90 seconds until that is closed. " +
 			"Pacemaker then does\nnot fence the host while it is away. A supervisor unparks it when " +
-			"pacemaker_remote runs again.",
+			"pacemaker_remote runs again.\n\n" +
+			"If the connection is open but its controller does not answer, depart first waits for a controller. " +
+			"That can hold a\nshutdown up for 25 minutes. To shorten the wait, as on batteries, set TimeoutStopSec " +
+			"in a drop-in for\npacemaker_remote.service, or under Kolla for nova-evac-depart.service. " +
+			"A host without a connection does not wait.",
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
 				return misuse("depart: unexpected argument %q: it parks only this host", c.Args().First())
@@ -32,7 +40,13 @@ func departCommand() *cli.Command {
 				cluster.Pacemaker
 				cluster.Parking
 			}{}
-			node, err := parking.Depart(c.Context, host, parking.DepartureOf(string(jobs)), rand.Text())
+			// pacemaker_remote.service discards its standard error.
+			notify := func(text string) { fmt.Fprintf(c.App.Writer, "nova-evac depart: %s\n", text) }
+			leave := parking.Leave{Why: parking.DepartureOf(string(jobs)), Token: rand.Text(), Notify: notify}
+			if parking.IsShuttingDown(string(jobs)) {
+				leave.ShutdownAge = shutdownAge(c.Context)
+			}
+			node, err := parking.Depart(c.Context, host, leave)
 			switch {
 			case errors.Is(err, parking.ErrNotConnected):
 				fmt.Fprintf(c.App.Writer, "nothing to do: %v\n", err)
@@ -44,6 +58,19 @@ func departCommand() *cli.Command {
 			return nil
 		},
 	}
+}
+
+// shutdownAge returns the time since this machine's shutdown began, or zero if that is unknown. systemd counts its limit
+// for a shutdown from then, and stops multi-user.target first.
+func shutdownAge(ctx context.Context) time.Duration {
+	out, _, _ := pacemaker.Run(ctx, 0, "systemctl", "show", "--value", "--property", "ActiveExitTimestampMonotonic",
+		"multi-user.target")
+	began, _ := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
+	var now unix.Timespec
+	if began == 0 || unix.ClockGettime(unix.CLOCK_MONOTONIC, &now) != nil {
+		return 0
+	}
+	return max(0, time.Duration(now.Nano())-time.Duration(began)*time.Microsecond)
 }
 
 // keepParkedInterval is short, because a controller that joins a waiting DC may complete its quorum within seconds.

@@ -270,6 +270,11 @@ func (l *Lab) CIB(node string) string {
 	return filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "disk/var-lib-pacemaker/cib/cib.xml")
 }
 
+// Console is the file that has the console's output of a machine of a lab with [Options.Systemd].
+func (l *Lab) Console(node string) string {
+	return filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "console.log")
+}
+
 // Shared is the directory that each machine of a lab with [Options.Systemd] sees, read-only, as /mnt.
 func (l *Lab) Shared() string { return filepath.Join("/tmp/nova-evac-lab-"+l.name, "shared") }
 
