@@ -11,7 +11,7 @@ import (
 // ---- exactly the recommended configuration
 
 // recommendedConfig is what docs/installing.md prescribes.
-var recommendedConfig = config{gate: true, broker: true, refence: true, defaults: true}
+var recommendedConfig = config{gate: true, broker: true, refence: true, oneEvacuator: true, monitors: true, defaults: true}
 
 // defaultSettings returns what a supervisor has if no parameter is set.
 var defaultSettings = sync.OnceValue(func() settings.Settings {

@@ -27,6 +27,8 @@ type exemption struct {
 const queuedRebuildTimeout = 210 * time.Second
 
 // exemptions are tried in order. Each looks only at the events that diagnose has tied to the harm.
+//
+// The first three cannot apply to the recommended configuration, which has monitors and no other evacuator.
 var exemptions = []exemption{
 	{"unnamed-second-guest", 25, func(h harm) bool { return h.is(leftTwoGuests) && h.afterKnownLimit }},
 	{"other-evacuator", 50, func(h harm) bool { return h.by(otherEvacuator) && !h.is(unreported, leftTwoGuests) }},

@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -105,6 +106,40 @@ func (w *world) loseMigrations() {
 	time.Sleep(5 * time.Minute) // a run without a guard ends with its scenario
 }
 
+// adoptMigratedGuests has an operator follow "Live migrations" in docs/reference/instances.md, for each instance that the
+// monitors report, and whose guest is only on the destination of its last migration.
+func (w *world) adoptMigratedGuests() {
+	for _, i := range w.cloud.State().Instances {
+		if i.Condition != "astray" || len(i.GuestsOn) != 1 || w.machines[i.Host] == nil || !w.hasMonitors() {
+			continue
+		}
+		last := w.lastMigrationOf(i.ID)
+		hasLeftItsGuest := last.Live && last.Source == i.Host && last.Dest == i.GuestsOn[0]
+		if hasLeftItsGuest && w.isBackInService(i.Host) && w.monitorsName(i.ID) {
+			w.needsOperator("repair a live migration in Nova's database")
+			err := errors.Join(w.cloud.SetInstanceHost(i.ID, last.Dest), w.cloud.ResetState(i.ID, "active", "req-operator-"+i.ID))
+			w.log("an operator makes %s the host of %s: %v", last.Dest, i.ID[:8], err)
+		}
+	}
+}
+
+// lastMigrationOf returns an instance's latest migration of any kind, or the zero value.
+func (w *world) lastMigrationOf(id string) (last novasim.Migration) {
+	for _, m := range w.cloud.Migrations("") {
+		if m.Instance == id {
+			last = m
+		}
+	}
+	return last
+}
+
+// loseMigrationOfHealthyHost has Nova keep an instance on the source of its live migration. No host fails.
+func (w *world) loseMigrationOfHealthyHost() {
+	if err := w.cloud.LiveMigrateAndLose(w.runningOn(w.hosts[0])[0], w.hosts[1], "req-operator", nova.StatusError); err != nil {
+		w.t.Error(err)
+	}
+}
+
 // fillDestination prepares loseMigrations. The scheduler prefers any other host to the migrations' destination.
 func fillDestination(w *world, cfg *novasim.Config) {
 	cfg.Instances = []novasim.Batch{{Count: 2, Host: w.hosts[0]}, {Count: 3, Host: w.hosts[1]}}
@@ -162,11 +197,7 @@ func (w *world) hasMoves(host string) bool {
 
 // hasFailedColdMigration reports whether the last move of an instance was a cold migration that failed.
 func (w *world) hasFailedColdMigration(i novasim.InstanceState) bool {
-	all := slices.DeleteFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool { return m.Instance != i.ID })
-	if len(all) == 0 {
-		return false
-	}
-	last := all[len(all)-1]
+	last := w.lastMigrationOf(i.ID)
 	return last.Source == i.Host && last.Status == "error" && (last.Kind == novasim.ColdMigration || last.Kind == novasim.Resize)
 }
 

@@ -19,6 +19,8 @@ const (
 	crashAfterLostShelve = "crash after a lost shelve"
 	// guestInSecondCluster: a stopped instance has a guest that only the other cluster's monitors see.
 	guestInSecondCluster = "second guest in the second cluster"
+	// guestOnDestination: Nova keeps an instance on the source of its live migration, which stays in service.
+	guestOnDestination = "guest on the destination"
 )
 
 func TestRareSequences(t *testing.T) {
@@ -26,6 +28,7 @@ func TestRareSequences(t *testing.T) {
 		{unprobedHostStaysOff, "off,gate,broker,poweron,autoreturn,noprobes", "asks an operator to check an overdue host"},
 		{crashAfterLostShelve, "recommended", " restarts "},
 		{guestInSecondCluster, "recommended", "status names the second guest: true"},
+		{guestOnDestination, "recommended", "an operator makes "},
 	} {
 		t.Run(c.scenario, func(t *testing.T) {
 			t.Parallel()
