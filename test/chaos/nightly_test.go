@@ -17,6 +17,10 @@ var nightly = flag.Bool("nightly", false,
 // 0 of 200 have failed. The samples are small, so each rate assumes one more failure.
 const chaosFailures, outageFailures, healthFailures = 4, 4, 5
 
+// recommendedFailures is that number for each test in the recommended configuration, where only broken rules may fail a
+// schedule.
+const recommendedFailures = 2
+
 // tally counts the failed schedules of a run. It is not safe for concurrent use.
 type tally struct {
 	schedules, failed int
@@ -56,15 +60,25 @@ func (r *tally) judge(t *testing.T, usual int) {
 		t.Logf("%s: %v", c, r.byClass[c])
 	}
 	allowed := 0
-	switch {
-	case !*nightly:
-	case scheduleFlags() == "":
-		allowed = allowance(usual, r.schedules)
-	default: // only the default mix has a measured rate
-		allowed = r.schedules
+	if *nightly {
+		allowed = allowedAtNight(scheduleFlags(), usual, r.schedules)
 	}
 	if err := r.verdict(allowed); err != nil {
 		t.Error(err)
+	}
+}
+
+// allowedAtNight returns how many schedules of a run with some scheduleFlags may fail without grave harm. Only the two
+// nightly jobs have measured rates, so no schedule of another run may fail.
+func allowedAtNight(flags string, usual, schedules int) int {
+	return allowance(map[string]int{"": usual, " -config recommended": recommendedFailures}[flags], schedules)
+}
+
+func TestEachNightlyRunHasACeiling(t *testing.T) {
+	for flags, want := range map[string]int{"": 28, " -config recommended": 10, " -troubles 3": 0} {
+		if got := allowedAtNight(flags, 8, 2000); got != want {
+			t.Errorf("with the flags %q, %d of 2,000 schedules may fail, want %d", flags, got, want)
+		}
 	}
 }
 

@@ -25,6 +25,7 @@ func (s *site) awaitDatabase(about string) {
 	s.locked(func() { s.faults["Nova's database waits for a member"]++ })
 	const interval = 5*time.Second + 59*time.Nanosecond
 	began, dueSince := time.Now(), time.Now()
+	wasPoweredOn := false // the manual promises one power-on, and none after a further crash
 	for waits := true; waits; time.Sleep(interval) {
 		r := s.recordOfHost(h.name)
 		isOnlyLate := r.Gen == 1 && r.Late && r.Hold == record.HeldByGuard
@@ -33,7 +34,8 @@ func (s *site) awaitDatabase(about string) {
 			s.novaDownUntil = latest(s.novaDownUntil, time.Now().Add(2*interval))
 			s.lastFaultAt = latest(s.lastFaultAt, s.novaDownUntil)
 			hasAnnouncedGate := s.gated && s.packaged && !s.noEvidence
-			if h.power || !isOnlyLate || !hasAnnouncedGate || len(s.vetoes) > 0 || h.hasOperator {
+			wasPoweredOn = wasPoweredOn || h.power && r.PoweredOnIn > 0
+			if h.power || wasPoweredOn || !isOnlyLate || !hasAnnouncedGate || len(s.vetoes) > 0 || h.hasOperator {
 				dueSince = time.Now()
 			}
 		})
