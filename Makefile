@@ -16,7 +16,7 @@ SHELL = /bin/bash
 # give other bytes there.
 STAMP = -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.date=$(SOURCE_DATE_EPOCH)
 
-.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-release test-guests test-site test-all lanes chaos models soak bench lab-up lab-down clean
+.PHONY: help lint vuln unit build install install-compat uninstall-compat packages demo test test-release test-guests test-site test-all lanes chaos repeat models soak bench lab-up lab-down clean
 
 build: bin/nova-evac bin/novasim ## build bin/nova-evac and bin/novasim
 
@@ -103,6 +103,10 @@ lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestSto
 # make chaos SEEDS=10000 TROUBLES=3
 chaos: ## run the fault simulation (FIRST=1 SEEDS=2000 TROUBLES=1 CONFIG=broker,gate NIGHTLY=yes)
 	go test ./test/chaos -count=1 -run TestChaos -first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -config '$(CONFIG)' $(if $(NIGHTLY),-nightly) -timeout 2h -v | grep --line-buffered -v '^ *\(===\|---\)'
+
+# The schedules of test/chaos replay exactly, and `make chaos` draws new ones.
+repeat: ## repeat each test that uses synctest, with the race detector; needs gcc (EACH=5s PACKAGES=./pkg/gate)
+	dirs=$$(go list -f '{{.Dir}}' $(or $(PACKAGES),./...) | grep -v '/test/chaos$$') && go run ./test/repeat -each $(or $(EACH),5s) $$dirs
 
 models: ## verify the models of the gate and of takeovers; needs spin and gcc
 	test/models/run.sh

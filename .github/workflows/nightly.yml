@@ -21,6 +21,19 @@ jobs:
           go-version-file: go.mod
       - run: make vuln
 
+  # A test that fails once in some hundred runs would otherwise fail somebody's unrelated change.
+  repeat:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: make repeat
+
   simulation:
     runs-on: ubuntu-latest
     timeout-minutes: 130
@@ -29,8 +42,9 @@ jobs:
       matrix:
         include:
           # Fails for a lost disk, split brain, a healthy host without power, or an instance that is down without a word.
+          # Other broken rules have a ceiling.
           - {name: recommended, config: recommended, first: 9000000001}
-          # Also fails if more schedules fail than is usual.
+          # Fails likewise, and if more schedules of the other configurations fail than is usual.
           - {name: mixed, config: '', first: 9100000001}
     name: simulation (${{ matrix.name }})
     steps:
