@@ -289,6 +289,7 @@ esac
 	ts.Check(os.WriteFile(filepath.Join(tools, "attrd_updater"), []byte(`#!/bin/sh
 case "$*" in
 *nova-evac-gate-version*) exec cat "$CIB_dir/gates";;
+*nova-evac-gate-mount*) exit 78;;
 *nova-evac-version*) exec cat "$CIB_dir/versions";;
 esac
 cat "$CIB_dir/clocks" 2>/dev/null || exit 78

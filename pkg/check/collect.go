@@ -192,6 +192,9 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	if state.GateVersions, err = cluster.GateVersionAttribute.Values(ctx); err != nil {
 		return state, err
 	}
+	if state.AwaitedMounts, err = cluster.MountAttribute.Values(ctx); err != nil {
+		return state, err
+	}
 	state.Clocks, err = cluster.Clocks(ctx)
 	delete(state.Clocks, c.Machine) // queryCloud measures this machine's clock itself
 	return state, err

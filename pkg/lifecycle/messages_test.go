@@ -26,6 +26,7 @@ func TestMessages(t *testing.T) {
 	c.Add("notMember", notMember("compute-1", true))
 	c.Add("notMember, a full member", notMember("ctl2", false))
 	c.Add("NotStarted", NotStarted("compute-1"))
+	c.Add("MountIsMissing", MountIsMissing("compute-1", "/var/lib/nova/instances"))
 	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.PowerOn, []string{"a", "b", "c"}))
 	c.Add("evacuationsOpen", evacuationsOpen("compute-1", record.ComputeRunning, []string{"a", "b", "c", "d"}))
 	c.Add("evacuationsRepeated", evacuationsRepeated("compute-1", []string{"a", "b"}))

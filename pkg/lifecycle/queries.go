@@ -40,6 +40,7 @@ const (
 	QueryRestartWatch        Query = "restart watch"        // whether the host would execute a request to restart nova-compute
 	QueryRestartOverdue      Query = "restart overdue"      // whether such a request has long had no effect
 	QueryRestartRecent       Query = "restart recent"       // whether it has had its effect only just now
+	QueryMissingMount        Query = "missing mount"        // the mount for which the host's gate waits
 )
 
 // Result is the result of a query. Each query sets only some of the fields; see its accessor in this file.
@@ -90,6 +91,7 @@ func (h *State) queuedRPC() blocker          { return h.resultOf(QueryQueuedRPCs
 func (h *State) inboundEvacuation() blocker  { return h.resultOf(QueryInboundEvacuations).Blocker }
 func (h *State) outboundEvacuation() blocker { return h.resultOf(QueryOutboundEvacuations).Blocker }
 func (h *State) noBootBlocker() blocker      { return h.resultOf(QueryNoBootBlocker).Blocker }
+func (h *State) missingMount() blocker       { return h.resultOf(QueryMissingMount).Blocker }
 func (h *State) strandedMessage() blocker    { return h.resultOf(QueryStranded).Blocker }
 
 func (h *State) purge() Purge                  { return h.resultOf(QueryPurge).Purge }
