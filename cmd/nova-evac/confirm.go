@@ -13,8 +13,14 @@ import (
 // yesFlag is for scripts, which cannot answer a prompt.
 var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation", DisableDefaultText: true}
 
-// maxAnswer limits the line that confirm reads, in bytes.
+// maxAnswer limits the line that readAnswer reads, in bytes.
 const maxAnswer = 4096
+
+// readAnswer reads a line, and returns it in lower case. A terminal hands over one line at a time, so none is lost.
+func readAnswer(in io.Reader) (string, error) {
+	line, err := bufio.NewReader(io.LimitReader(in, maxAnswer)).ReadString('\n')
+	return strings.ToLower(strings.TrimSpace(line)), err
+}
 
 // confirm prompts the operator, unless --yes is set. It returns nil if the command may proceed.
 func confirm(c *cli.Context) error {
@@ -22,13 +28,13 @@ func confirm(c *cli.Context) error {
 		return nil
 	}
 	fmt.Fprint(c.App.Writer, "Continue? [y/N] ")
-	answer, err := bufio.NewReader(io.LimitReader(stdin(c.Context), maxAnswer)).ReadString('\n')
+	answer, err := readAnswer(stdin(c.Context))
 	if errors.Is(err, errInterrupted) {
 		fmt.Fprintln(c.App.Writer)
 		return &exitError{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
 	}
-	if word := strings.ToLower(strings.TrimSpace(answer)); word != "y" && word != "yes" {
-		if err != nil && word == "" {
+	if answer != "y" && answer != "yes" {
+		if err != nil && answer == "" {
 			return misuse("%s: no confirmation on standard input; use --yes to skip the prompt", c.Command.Name)
 		}
 		return refused("cancelled; the change was not made")

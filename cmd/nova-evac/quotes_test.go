@@ -25,7 +25,7 @@ func inTerminal() {
 	}
 	cmd := exec.Command(os.Args[1], os.Args[2:]...)
 	cmd.Env = append(os.Environ(), "TERM=xterm", "NO_COLOR=1")
-	cmd.Stdout, cmd.Stderr = terminal, os.Stderr
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, terminal, os.Stderr
 	if err := cmd.Run(); cmd.ProcessState == nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(99)
