@@ -95,3 +95,26 @@ func (c processCluster) Publish(_ context.Context, _ cluster.NodeList, boots []s
 func (c processCluster) Published(context.Context, cluster.NodeList) (map[string][]string, error) {
 	return c.w.answeredBoots(), c.awaitRunnable()
 }
+
+func (w *world) bootWithoutRecord() {
+	host := w.hosts[0]
+	w.hostDies("first", host)
+	for len(w.cloud.Migrations(host)) == 0 && time.Since(w.began) < chaosTime {
+		time.Sleep(100*time.Millisecond + 31*time.Nanosecond)
+	}
+	refuseRequests(w, true)
+	defer refuseRequests(w, false)
+	for _, name := range w.nodeNames() { // the owner would restore the record from its memory
+		w.kill(w.nodes[name])
+	}
+	w.records.Restore(nil)
+	for _, name := range w.nodeNames() {
+		w.pause("restart "+name, time.Millisecond, time.Second)
+		w.start(w.nodes[name])
+	}
+	w.switchOn("button", host, byOperator, false)
+	time.Sleep(3 * time.Minute)
+	if w.cloud.Host(host).Compute == "running" {
+		w.violate("the gate of %s has opened without a record", host)
+	}
+}

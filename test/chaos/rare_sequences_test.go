@@ -21,6 +21,8 @@ const (
 	guestInSecondCluster = "second guest in the second cluster"
 	// guestOnDestination: Nova keeps an instance on the source of its live migration, which stays in service.
 	guestOnDestination = "guest on the destination"
+	// bootWithoutRecord: a host is powered on during its evacuation, while the CIB has lost its record and Nova is away.
+	bootWithoutRecord = "boot without a record"
 )
 
 func TestRareSequences(t *testing.T) {
@@ -29,6 +31,7 @@ func TestRareSequences(t *testing.T) {
 		{crashAfterLostShelve, "recommended", " restarts "},
 		{guestInSecondCluster, "recommended", "status names the second guest: true"},
 		{guestOnDestination, "recommended", "an operator makes "},
+		{bootWithoutRecord, "recommended", "was lost; it was restored"},
 	} {
 		t.Run(c.scenario, func(t *testing.T) {
 			t.Parallel()
