@@ -128,6 +128,62 @@ func TestHostIsParkedWhenItsConnectionIsStartedTooEarly(t *testing.T) {
 	})
 }
 
+// The host was spared, and shuts down while an operator keeps its connection stopped. It cannot announce that.
+func TestHostThatHasAnsweredBehindAStoppedConnectionIsParked(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile cluster.ProbeResult
+		then      func(*fake)
+		parked    bool
+	}{
+		"it has answered":          {cluster.Connectable, func(*fake) {}, true},
+		"it has never answered":    {cluster.Unreachable, func(*fake) {}, false},
+		"only its machine answers": {cluster.Reachable, func(*fake) {}, false},
+		"it was fenced since":      {cluster.Connectable, func(f *fake) { f.connection.Banned = true }, false},
+		"it has failed since":      {cluster.Connectable, func(f *fake) { f.connection.DroppedAt = time.Now() }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.packaged = true
+				f.keep()
+				f.set(func() {
+					f.connection.Stopped, f.connection.Fenced, f.connection.DroppedAt = true, true, time.Now()
+					f.probe = c.meanwhile
+					f.setState(cluster.Disconnected)
+				})
+				f.expectWrites(time.Minute)
+				f.set(func() { f.probe = cluster.Unreachable; c.then(f) })
+				f.expectWrites(time.Minute)
+				f.set(func() { f.connection.Stopped = false; f.setState(cluster.Connecting) })
+				if c.parked {
+					f.expectWrites(soon, "park")
+				}
+				f.expectWrites(5 * time.Minute)
+			})
+		})
+	}
+}
+
+// In maintenance mode, the connections of a lost controller do not move.
+func TestHostThatOutlivesItsControllerInMaintenanceModeIsParked(t *testing.T) {
+	for afterLoss, want := range map[cluster.ProbeResult][]string{cluster.Connectable: {"park"}, cluster.Unreachable: nil} {
+		simulate(t, func(f *fake) {
+			f.packaged, f.view.Maintenance = true, true
+			f.keep()
+			f.set(func() { f.view.Nodes["ctl1"], f.probe = cluster.Node{Unclean: true}, afterLoss })
+			f.expectWrites(time.Minute)
+			f.set(func() { f.probe = cluster.Unreachable })
+			f.expectWrites(time.Minute)
+			f.set(func() {
+				f.view.Maintenance, f.view.Nodes["ctl1"] = false, cluster.Node{}
+				f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}}
+				f.setState(cluster.Connecting)
+			})
+			f.expectWrites(soon, want...)
+			f.expectWrites(5 * time.Minute)
+		})
+	}
+}
+
 func TestWhenAHostIsUnparked(t *testing.T) {
 	const never = 0
 	for name, c := range map[string]struct {
