@@ -66,25 +66,33 @@ func (c *cluster) brokenPolicies(user string) []string {
 	if user == lab.User {
 		project = lab.Project
 	}
-	out, err := c.Exec(c.Context(), "ctl1", "env", "OS_AUTH_URL="+c.CloudURL()+"/v3", "OS_USERNAME="+user,
-		"OS_PASSWORD="+lab.Password, "OS_PROJECT_NAME="+project,
-		"nova-evac", "check", "--records", "/root/records", "--output", "json")
-	// Other exit codes mean that Nova was not asked.
-	if !slices.Contains([]int{0, 1, 6}, exitCodeOf(c, err)) {
-		c.Fatal(err)
-	}
-	var result struct {
-		Findings []struct{ Severity, Check, Found, Do string }
-	}
-	c.must(json.Unmarshal([]byte(out), &result))
 	var broken []string
-	for _, f := range result.Findings {
-		c.Logf("%s: %+v", user, f)
-		if f.Severity == "broken" && f.Check == "policy" {
+	for _, f := range c.policyFindings("env", "OS_AUTH_URL="+c.CloudURL()+"/v3", "OS_USERNAME="+user,
+		"OS_PASSWORD="+lab.Password, "OS_PROJECT_NAME="+project,
+		"nova-evac", "check", "--records", "/root/records", "--output", "json") {
+		if f.Severity == "broken" {
 			broken = append(broken, f.Found)
 		}
 	}
 	return broken
+}
+
+// checkFinding is a finding in the JSON of nova-evac check.
+type checkFinding struct{ Severity, Check, Found, Do string }
+
+// policyFindings runs a command line of nova-evac check, and returns the findings of the check "policy".
+func (c *cluster) policyFindings(command ...string) []checkFinding {
+	c.Helper()
+	out, err := c.Exec(c.Context(), "ctl1", command...)
+	// Other exit codes mean that Nova was not asked.
+	if !slices.Contains([]int{0, 1, 6}, exitCodeOf(c, err)) {
+		c.Fatal(err)
+	}
+	var result struct{ Findings []checkFinding }
+	c.must(json.Unmarshal([]byte(out), &result))
+	found := slices.DeleteFunc(result.Findings, func(f checkFinding) bool { return f.Check != "policy" })
+	c.Logf("%+v", found)
+	return found
 }
 
 // createEvacuator creates the user evacuator, which has only the role evacuator, in the project service.
