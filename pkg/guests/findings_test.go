@@ -24,9 +24,10 @@ func TestASecondGuestPagesInItsSecondRound(t *testing.T) {
 	}{
 		"two guests": {on: "b", want: "running on a and running on b. Nova has it on a. nova-evac cannot tell",
 			happen: func(s *site, id string) { s.StartBehindNova(id, "b") }},
-		"one guest, elsewhere": {on: "b", want: "start no other", happen: func(s *site, id string) {
+		"one guest elsewhere, in its third": {on: "b", want: "start no other", happen: func(s *site, id string) {
 			s.must(s.Stop(id, "req-user"))
 			s.StartBehindNova(id, "b")
+			s.watchQuietly(roundInterval)
 		}},
 		"a task excuses no two guests": {on: "c", want: "running on a and running on c", happen: func(s *site, id string) {
 			s.must(s.LiveMigrate(id, "b", "req-user"))
@@ -86,7 +87,7 @@ func TestAnOldAnswerOfNovaClearsNoGuest(t *testing.T) {
 		s.hosts["b"].Off, s.hosts["b"].Connected = true, false
 		s.watchQuietly(time.Minute)
 		s.novaErr = nil
-		s.watch(2 * roundInterval)
+		s.watch(3 * roundInterval)
 		s.entry("a", status.SecondGuest, "Nova has it on b")
 	})
 }
@@ -104,6 +105,12 @@ func TestWhatPagesNobody(t *testing.T) {
 		"an evacuation, before the fencing is known": func(s *site, id string) {
 			s.hosts["a"].Connected = false
 			s.evacuate(id, novasim.HostChange{Power: "off"})
+		},
+		"an only guest that Nova is slow to note": func(s *site, id string) {
+			s.Undefine(id, "a")
+			s.StartBehindNova(id, "b")
+			s.watchQuietly(2 * roundInterval)
+			s.must(s.SetInstanceHost(id, "b"))
 		},
 		"one wrong round": func(s *site, id string) {
 			for range 3 {

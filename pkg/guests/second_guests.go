@@ -15,19 +15,24 @@ import (
 // simultaneous, so one that moves can look wrong once.
 const roundsToName = 2
 
+// roundsToNameOnlyGuest is that number for an instance with one guest, which harms no disk. An evacuation ends the
+// instance's task before it changes the host, and a busy Nova can take a whole round in between.
+const roundsToNameOnlyGuest = 3
+
 // suspect is an instance with an active domain that Nova has not accounted for. Usually it is being moved.
 type suspect struct {
 	inquiry
 	// server is Nova's last answer. It is zero if there was none, or if isUnknown is true: Nova has no such instance.
 	server    nova.Server
 	isUnknown bool
-	// rounds counts the consecutive rounds in which it has looked wrong. It stops at roundsToName.
+	// rounds counts the consecutive rounds in which it has looked wrong. It stops once named is true.
 	rounds int
+	named  bool
 	// evacuatedFrom is the source of the instance's last move, if that was an evacuation to its present host.
 	evacuatedFrom string
 }
 
-func (s *suspect) isNamed() bool { return s.rounds >= roundsToName }
+func (s *suspect) isNamed() bool { return s.named }
 
 func (s *suspect) isDue(now time.Time) bool {
 	return s.inquiry.isDue(now) || s.rounds > 0 && !s.isNamed()
@@ -107,10 +112,11 @@ func (m *memory) judgeSuspects() {
 		case len(strays) == 0:
 			m.clear(id, s.server.Host)
 		case s.isUnknown, s.server.ID == "" && len(strays) < 2:
-			s.rounds = 0
+			s.rounds, s.named = 0, false
 		case s.isNamed():
 		case m.looksWrong(id, strays):
 			s.rounds++
+			s.named = s.rounds >= m.roundsNeeded(id)
 		default:
 			s.rounds = 0
 		}
@@ -118,6 +124,14 @@ func (m *memory) judgeSuspects() {
 			m.secondGuestAt[id] = m.now
 		}
 	}
+}
+
+// roundsNeeded returns in how many rounds an instance must look wrong before it is named.
+func (m *memory) roundsNeeded(id string) int {
+	if len(m.hostsWhere(func(h *host) bool { return h.isActive(id) })) == 1 {
+		return roundsToNameOnlyGuest
+	}
+	return roundsToName
 }
 
 // clear drops a suspect. Nova's answer is kept only if it follows the last change of a domain, and there still is one.
