@@ -60,8 +60,8 @@ func departCommand() *cli.Command {
 	}
 }
 
-// shutdownAge returns the time since this machine's shutdown began, or zero if that is unknown. systemd counts its limit
-// for a shutdown from then, and stops multi-user.target first.
+// shutdownAge returns the time since this machine's shutdown began, or zero if that is unknown. systemd counts its
+// limit for a shutdown from then, and stops multi-user.target first.
 func shutdownAge(ctx context.Context) time.Duration {
 	out, _, _ := pacemaker.Run(ctx, 0, "systemctl", "show", "--value", "--property", "ActiveExitTimestampMonotonic",
 		"multi-user.target")

@@ -1,5 +1,5 @@
-// Command repeat runs each test that uses testing/synctest many times, with the race detector. Such a test takes no real
-// time, but its outcome may depend on the order of goroutines that wake at the same instant.
+// Command repeat runs each test that uses testing/synctest many times, with the race detector. Such a test takes no
+// real time, but its outcome may depend on the order of goroutines that wake at the same instant.
 package main
 
 import (
@@ -88,8 +88,8 @@ func repeatTest(binary, dir, test string) (runs int, err error) {
 	return runs, nil
 }
 
-// findTests returns the tests in a directory that use package synctest, also through helpers. It goes by names alone, so
-// it may find too many.
+// findTests returns the tests in a directory that use package synctest, also through helpers. It goes by names alone,
+// so it may find too many.
 func findTests(dir string) (tests []string, err error) {
 	users, err := usersByName(dir)
 	reached := map[string]bool{}
