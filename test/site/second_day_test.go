@@ -82,7 +82,7 @@ func describeOtherDevices(s *site) {
 func (s *site) fencingState() (state string) {
 	s.Helper()
 	for _, node := range controllers {
-		state += s.run(node, "find /etc/nova-evac -type f -exec cksum {} + | sort")
+		state += s.run(node, "find /etc/nova-evac -type f -not -name gate-mounts -exec cksum {} + | sort")
 	}
 	return state + s.run("ctl1", "cibadmin --query --scope resources; cibadmin --query --scope fencing-topology")
 }

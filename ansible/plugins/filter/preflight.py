@@ -154,6 +154,11 @@ class Site:
         current = self.cluster["instance_monitor"] or not self.cluster["has_supervisor"]
         return str(self.settings["parameters"].get("instance_monitor", current)).lower() in YES
 
+    def local_disks(self) -> str:
+        """Returns the value that the parameter will have, or an empty text for its default."""
+        given = {name.replace("-", "_"): value for name, value in self.settings["parameters"].items()}
+        return str(given.get("local_disks", self.cluster["local_disks"])).strip().lower()
+
     def routable(self, name: str) -> str:
         """Returns the address of a name of the inventory, or an empty text. The probe resolves any other name."""
         if name and name not in self.controllers[0]["resolved"]:
@@ -184,7 +189,7 @@ def judge_site(machines: list[Any], settings: Any) -> dict[str, Any]:
     site = Site(list(machines), settings)
     return {"problems": list(site.problems()), "ports": {m["node"]: site.ports(m) for m in site.machines},
             "is_installed": site.cluster["has_supervisor"], "starts_anew": site.starts_anew,
-            "builds_cluster": site.builds_cluster()}
+            "builds_cluster": site.builds_cluster(), "local_disks": site.local_disks()}
 
 
 def port_problems(opened: list[Any], blocked: list[Any]) -> list[Problem]:

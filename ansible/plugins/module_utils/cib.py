@@ -33,9 +33,14 @@ def supervisors(config: Element) -> list[Element]:
     return [p for p in config.iter("primitive") if p.get("type") in ("nova-evacuate", "NovaEvacuate")]
 
 
+def parameter_values(config: Element, name: str) -> list[str]:
+    """Returns the values that the supervisors' resources have for a parameter."""
+    return [pair.get("value", "") for p in supervisors(config)
+            for pair in p.iterfind(f"instance_attributes/nvpair[@name='{name}']")]
+
+
 def asks_instance_monitors(config: Element) -> bool:
-    return any(pair.get("value", "").strip().lower() in YES for p in supervisors(config)
-               for pair in p.iterfind("instance_attributes/nvpair[@name='instance_monitor']"))
+    return any(value.strip().lower() in YES for value in parameter_values(config, "instance_monitor"))
 
 
 def has_record(cib: Element, node: str) -> bool:

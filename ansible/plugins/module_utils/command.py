@@ -7,12 +7,16 @@ import subprocess
 def run(command: list[str], stdin: str = "", seconds: int = 60) -> subprocess.CompletedProcess[str]:
     """A command that cannot start or does not end has the exit code 1, and the reason as its standard error."""
     try:
-        return subprocess.run(command, input=stdin, capture_output=True, text=True, timeout=seconds,
-                              errors="replace", check=False)
-    except subprocess.TimeoutExpired:
-        return subprocess.CompletedProcess(command, 1, "", f"no answer in {seconds} seconds")
+        process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                   text=True, errors="replace")
     except OSError as error:
         return subprocess.CompletedProcess(command, 1, "", str(error))
+    try:
+        out, err = process.communicate(stdin, seconds)
+    except subprocess.TimeoutExpired:
+        process.kill()  # subprocess.run would now wait for it, and on a mount that hangs it may never end
+        return subprocess.CompletedProcess(command, 1, "", f"no answer in {seconds} seconds")
+    return subprocess.CompletedProcess(command, process.returncode, out, err)
 
 
 def last_lines(output: str, count: int) -> str:

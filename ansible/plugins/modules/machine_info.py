@@ -79,6 +79,7 @@ def describe(whole: Element) -> dict[str, Any]:
         "has_resources": whole.find("configuration/resources/*") is not None,
         "has_supervisor": bool(cib.supervisors(whole)),
         "instance_monitor": cib.asks_instance_monitors(whole),
+        "local_disks": next(iter(cib.parameter_values(whole, "local_disks")), ""),
         "can_fence": is_enabled and whole.find("configuration//primitive[@class='stonith']") is not None,
     }
 

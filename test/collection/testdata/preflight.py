@@ -10,7 +10,7 @@ from ansible_collections.nova_evac.ha.plugins.modules import kolla_image, ports
 CONF = "totem {\n}\nnodelist {\n    node {\n        ring0_addr: %s\n    }\n}\n"
 RESOLVED = {"a": ["192.0.2.1"], "b": ["192.0.2.2"], "c": ["192.0.2.3"], "a2": ["192.0.2.4"], "b2": ["192.0.2.5"]}
 NO_CLUSTER = {"members": [], "remotes": {}, "has_resources": False, "has_supervisor": False, "instance_monitor": False,
-              "can_fence": False}
+              "can_fence": False, "local_disks": ""}
 UNUSED = {**NO_CLUSTER, "members": ["a", "b"]}
 INSTALLED = {**UNUSED, "remotes": {"c": {"server": "c", "port": ""}}, "has_resources": True, "has_supervisor": True,
              "instance_monitor": True, "can_fence": True}
@@ -96,6 +96,11 @@ class Site(unittest.TestCase):
             (dict(cluster=INSTALLED, a=ours, b=ours), False),
         ]:
             self.assertEqual(judge(**given)["builds_cluster"], want, given)
+
+    def test_the_inventory_overrides_local_disks(self):
+        for parameters, want in [({}, "leave"), ({"local_disks": "evacuate"}, "evacuate"), ({"local_disks": ""}, "")]:
+            site = judge({**INSTALLED, "local_disks": "leave"}, {"parameters": parameters})
+            self.assertEqual(site["local_disks"], want)
 
     def test_an_installed_site_only_gets_a_warning_from_a_new_check(self):
         for cluster, counts in [(NO_CLUSTER, [2, 0]), (INSTALLED, [1, 1])]:

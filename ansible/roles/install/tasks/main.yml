@@ -18,6 +18,10 @@
   vars: {nova_evac_package: nova-evac-compute}
   when: nova_evac_is_compute
 
+- name: Tell the gate about the storage
+  ansible.builtin.include_tasks: gate_mount.yml
+  when: nova_evac_machine.node in nova_evac_disks.gate_mounts
+
 # The unit's timer would come too late for the check.
 - name: Announce the gate
   ansible.builtin.command: systemctl start nova-evac-announce-gate.service  # noqa: command-instead-of-module

@@ -9,7 +9,7 @@
   block:
     - name: Read the files
       ansible.builtin.shell:
-        cmd: set -o pipefail; tar --create --directory /etc/nova-evac . | base64  # noqa: command-instead-of-module
+        cmd: set -o pipefail; tar --create --directory /etc/nova-evac --exclude gate-mounts . | base64  # noqa: command-instead-of-module
         executable: /bin/bash
       register: nova_evac_archive
       changed_when: false

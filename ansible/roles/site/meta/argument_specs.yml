@@ -36,7 +36,7 @@ argument_specs:
         type: list
         elements: str
       nova_evac_shared_disks:
-        description: The aggregate of the hosts that share this compute host's instance disks.
+        description: The aggregate of the hosts that share this compute host's instance disks. The preflight verifies it.
       nova_evac_username:
         description: nova-evac's OpenStack user.
       nova_evac_project_name:

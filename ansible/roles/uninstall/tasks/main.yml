@@ -67,6 +67,10 @@
 - name: Remove nova-evac from the machines
   ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
 
+- name: Remove the gate's file
+  ansible.builtin.file: {path: /etc/nova-evac/gate-mounts, state: absent}
+  when: nova_evac_is_compute
+
 # The fence devices still need the BMCs' password.
 - name: Remove the secrets
   ansible.builtin.file: {path: "/etc/nova-evac/{{ item }}", state: absent}
