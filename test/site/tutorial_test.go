@@ -54,7 +54,7 @@ func describeSite(s *site) {
 	s.run(deployer, "ln -s /mnt /root/dist")
 	s.typeOnDeployer(s.manual.tutorial.copyExample)
 	s.writeInventory(s.run(deployer, "cat /root/inventory.yml"))
-	s.run(deployer, "cp inventory.yml /root/")
+	s.run(deployer, `sed '/nova_evac_shared_disks/s/:.*/: ""/' inventory.yml >/root/inventory.yml`)
 	s.share("secrets.yml", s.vaultVariables())
 	s.typeOnDeployer(s.manual.tutorial.createVault)
 }
@@ -63,7 +63,7 @@ func runFirstPlaybooks(s *site) {
 	listeners, err := s.ConsumeQueues(s.Context(), computes...)
 	s.must(err)
 	defer listeners.Close()
-	page := readFile(s.T, "docs/tutorial.md")
+	page := strings.ReplaceAll(readFile(s.T, "docs/tutorial.md"), "\n", " ") // it wraps long lines
 	for _, command := range []string{s.manual.tutorial.preflight, s.manual.tutorial.install} {
 		out := s.typeOnDeployer(command)
 		_, lines, _ := strings.Cut(summaryOf(out), "[\n")
@@ -73,6 +73,10 @@ func runFirstPlaybooks(s *site) {
 				s.Errorf("the tutorial does not show the line %q of:\n%s", line, out)
 			}
 		}
+		if isPreflight := command == s.manual.tutorial.preflight; strings.Contains(lines, lineToAdd) != isPreflight {
+			s.Errorf("the line to add is missing, or has had no effect:\n%s", lines)
+		}
+		s.run(deployer, "cp inventory.yml /root/") // it has that line
 	}
 }
 
