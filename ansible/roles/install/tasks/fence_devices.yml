@@ -1,6 +1,6 @@
 ---
 # Runs the step nova_evac_step of the module fencing for the hosts nova_evac_fenced, on this machine.
-- name: Handle the fence devices, step {{ nova_evac_step }}
+- name: Handle the fence devices, step {{ nova_evac_step }}  # noqa: args[module]
   nova_evac.ha.fencing:
     step: "{{ nova_evac_step }}"
     machines: "{{ nova_evac_fenced | default(ansible_play_hosts_all) | map('extract', hostvars, 'nova_evac_fencing') | list }}"

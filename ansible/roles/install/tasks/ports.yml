@@ -1,12 +1,12 @@
 ---
-- name: Listen on the ports of a new node
+- name: Listen on the ports of a new node  # noqa: args[module]
   nova_evac.ha.ports:
     step: listen
     node: "{{ nova_evac_machine.node }}"
     ports: "{{ nova_evac_site.ports[nova_evac_machine.node] }}"
   register: nova_evac_opened
 
-- name: Probe the ports from each controller
+- name: Probe the ports from each controller  # noqa: args[module]
   nova_evac.ha.ports: {step: probe, node: "{{ nova_evac_machine.node }}", ports: "{{ nova_evac_open_ports }}"}
   register: nova_evac_probed
   when: nova_evac_is_controller

@@ -54,7 +54,7 @@
   ignore_errors: true  # noqa: ignore-errors
   when: not ansible_check_mode
 
-- name: Try the fence devices
+- name: Try the fence devices  # noqa: args[module]
   nova_evac.ha.fencing:
     step: try
     machines: "{{ nova_evac_all_fencing }}"
