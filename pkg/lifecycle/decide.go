@@ -65,12 +65,16 @@ func (h *State) nextAfterEvacuation() Step {
 	switch {
 	case h.Match.State != hostname.Unique:
 		return withoutRequest(h.wait(notListed(h.Host)))
+	case h.Waiver.Given && h.ComputeAlive:
+		return Step{Next: h.WithoutWaiver(), Log: "the host is back: its disks are no longer given up"}
 	case h.awaitsRelease(): // each of the host's records holds its gate
 		return h.planRelease()
 	case h.DuplicateOf != "":
 		return h.wait(SameHost(h.Host, h.DuplicateOf))
 	case isHeld(h.Record) && !h.ComputeAlive: // somebody works on the machine
 		return h.planPowerHold()
+	case off && !h.admitRequested() && h.HasPendingWaiver():
+		return Step{Next: h.Reopened(h.Now), Log: "an operator has given up the host's disks: its evacuation continues"}
 	case off && !h.admitRequested() && !h.IsColdStart() && h.recheckIsDue() && h.hasMovableInstances():
 		return Step{Next: h.Reopened(h.Now)}
 	case off && h.isSwitchable():
