@@ -117,6 +117,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	}
 	verifier := report.Verifier{Stored: stored, Cloud: conn.nova, Timeout: conn.cfg.Supervisor.VerifyTimeout}
 	verifier.Verify(c.Context, &facts)
+	verifier.JudgeDisks(c.Context, &facts, conn.nova)
 	if facts.Fencing.Failure.IsZero() {
 		if facts.Fencing.Failure, err = conn.failure(c.Context, h.Service.Host, facts.Fencing); err != nil {
 			gaps = append(gaps, fmt.Sprintf("the time of the host's failure: %v", err))

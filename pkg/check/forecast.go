@@ -7,7 +7,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	reports "github.com/nova-evac/nova-evac/pkg/report"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // Forecast is what would happen to the instances of a host if it failed now.
@@ -47,6 +49,8 @@ type InstanceForecast struct {
 	Hosts []string `json:"hosts"`
 	// Rule describes why it is evacuated, or why not.
 	Rule string `json:"rule"`
+	// DiskMayBeReplaced is true if it is evacuated with a local disk that is not declared as shared, or was given up.
+	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
 	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
 	// hosts lack capacity, and if the result is unknown only because placement did not answer.
 	Outcome  forecast.Outcome   `json:"outcome"`
@@ -86,6 +90,7 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	c.Evacuated, c.Remaining = len(sent), len(predictions)-len(sent)
 	loss, hosts, ok := forecast.LossOf(f.ForForecast(), host, sent)
 	var remaining []InstanceForecast
+	mayLoseDisk := diskRisk(f, host)
 	for _, i := range predictions {
 		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule,
 			Outcome: forecast.Skipped}
@@ -104,6 +109,9 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 			if i.MayRunOn != "" {
 				p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
 			}
+			if mayLoseDisk(i.Server) {
+				p.DiskMayBeReplaced, p.Rule = true, p.Rule+"; its local disk may be replaced by a blank one"
+			}
 			c.Instances = append(c.Instances, p)
 		}
 	}
@@ -117,6 +125,18 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 		c.Time.Total += reports.Seconds(max(startDelay, f.Supervisor.EvacuateDelay))
 	}
 	return c
+}
+
+// diskRisk returns a function that reports whether an instance's evacuation from a host may replace its disk.
+func diskRisk(f Facts, host string) func(nova.Server) bool {
+	facts, local := f.Cloud.HostFacts()(host), f.Cloud.Placement.Value.LocalDisks()
+	isProtected := facts.SharesDisks() && !f.Supervisor.Policy.Rules.GivesUpDisks
+	hasPlacement := f.Cloud.Placement.Err == nil && !f.Cloud.NoPlacement
+	return func(s nova.Server) bool {
+		hasDisk, missing := facts.HasDiskOf(s)
+		isOnVolume := missing == rules.RootDisk && hasPlacement && !local[s.ID]
+		return hasDisk && !isOnVolume && !isProtected
+	}
 }
 
 // setOutcome sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.

@@ -23,6 +23,7 @@ var messageIDs = map[Name]string{
 	NeedsLook:         "94080e5d8dd3713d5c39be40851d3726",
 	Working:           "1409a447f73042d03d91b85dd7869e44",
 	NotVerified:       "27bfc254221b9f60c8b3593d4fb0b89a",
+	DiskReplaced:      "5c1f0e7ab3d24c69a8e4f27d90b6c813",
 	Returning:         "22e69052686911eb868715964172ddee",
 	Waiting:           "60f74cafcbc55a1a74b161408be23924",
 	NeedsOperator:     "60e031e95d6bfa814eeac7ce901772bf",
@@ -42,7 +43,7 @@ func ToSystemd(n Notification) error {
 	}
 	priority := journal.PriNotice
 	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) ||
-		n.Name == NeedsOperator || n.Name == GuestCrashed {
+		n.Name == NeedsOperator || n.Name == GuestCrashed || n.Name == DiskReplaced {
 		priority = journal.PriWarning
 	}
 	if n.isPart() { // its group has alerted the reader; the part is for a search by host

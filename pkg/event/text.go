@@ -89,6 +89,8 @@ func (n Notification) sentences(quote func(string) string) string {
 		what = fmt.Sprintf(cmp.Or(deletionTexts[n.Cause], deletionTexts[status.Unknown]), host)
 	case NeedsLook:
 		what = evacuated + " needs a look."
+	case DiskReplaced:
+		what = evacuated + " may have lost its data."
 	case Working:
 		what = evacuated + " works now."
 	case NotVerified:

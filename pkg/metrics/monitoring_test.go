@@ -143,6 +143,8 @@ func TestAlertsPageOncePerCause(t *testing.T) {
 		"NovaEvacInstancesFail":    {Phase: record.Evacuating, Counts: record.Counts{Total: 2, Failed: 1}},
 		"NovaEvacRecordUnreadable": {Phase: status.Malformed},
 		"NovaEvacInstancesSuspect": {Phase: status.Verifying, Urgency: record.NoAction, Arrivals: status.Arrivals{NeedsLook: 2, Certain: 1}},
+		"NovaEvacDisksReplaced": {Phase: status.Verifying, Urgency: record.NoAction,
+			Arrivals: status.Arrivals{NeedsLook: 1, Certain: 1, ReplacedDisks: []status.ReplacedDisk{{}}}},
 	} {
 		host.Host, host.WaitingFor = "compute-1", "an operator"
 		s, m := fakeSupervisor{hosts: []status.Host{host}}, New("0.1.0")

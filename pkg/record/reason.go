@@ -119,6 +119,8 @@ const (
 	ReasonInstanceSuspect Reason = "instance_suspect"
 	// ReasonInstanceBroken: an evacuated instance is in error, or has a faulty port or volume attachment.
 	ReasonInstanceBroken Reason = "instance_broken"
+	// ReasonDiskReplaced: an evacuated instance has a local disk, which Nova may have replaced by a blank one.
+	ReasonDiskReplaced Reason = "disk_replaced"
 	// ReasonNotVerified: Nova, Neutron or Cinder did not show whether an evacuated instance works, or another
 	// operation on it did not end. Only events have this reason.
 	ReasonNotVerified Reason = "not_verified"

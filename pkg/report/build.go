@@ -36,6 +36,8 @@ type Facts struct {
 	// Verifications has the result for each evacuated instance, by its id; see Verifier. It is nil in a rehearsal, whose
 	// report has neither verifications nor outages.
 	Verifications map[string]verify.Result
+	// ReplacedDisks is true for the id of an evacuated instance whose local disk may have been replaced.
+	ReplacedDisks map[string]bool
 	// Gaps lists the facts that could not be gathered.
 	Gaps []string
 }
@@ -69,6 +71,7 @@ func Build(f Facts) Report {
 		if r.hasVerification && i.State == Back {
 			i.Verification = b.verification(i)
 			i.Outage = b.outage(r, i)
+			i.DiskMayBeReplaced = f.ReplacedDisks[id]
 		}
 		r.Instances = append(r.Instances, i)
 	}

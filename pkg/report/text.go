@@ -76,7 +76,7 @@ func (r Report) title() string {
 func (r Report) evacuated() string {
 	text := fmt.Sprintf("Evacuated: %d of %d instances.", r.Counts.Back, r.Counts.Instances)
 	if r.Counts.Back > 0 {
-		text += " Of these: " + r.verificationSummary() + "."
+		text += " Of these: " + r.verificationSummary() + "." + r.diskSummary()
 	}
 	return text
 }
@@ -172,11 +172,16 @@ func (i Instance) location() string {
 // displayName returns an instance's name, or its id, in the form that may stand in a sentence.
 func (i Instance) displayName() string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
-// explanations returns Why for each of Instances. An instance with the same cause as an earlier one refers to that one.
+// explanations returns Why for each of Instances, or a warning about its disk. An instance with the same cause as an
+// earlier one refers to that one.
 func (r Report) explanations() []string {
 	all := make([]string, len(r.Instances))
 	first := map[string]string{} // by cause
 	for n, i := range r.Instances {
+		if i.DiskMayBeReplaced {
+			all[n] = "its local disk may have been replaced"
+			continue
+		}
 		if name, seen := first[i.cause]; seen && i.cause != "" {
 			all[n] = "same as " + name
 			continue

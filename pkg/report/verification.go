@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/event"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/verify"
 )
@@ -25,7 +26,7 @@ type Verification struct {
 // The causes of verify.Unverified that only a report has.
 const (
 	// causeDisabled: verify_timeout is 0.
-	causeDisabled verify.Cause = "disabled"
+	causeDisabled = verify.Disabled
 	// causeNotRecorded: the report is about an earlier fencing, and the journal has no result.
 	causeNotRecorded verify.Cause = "not_recorded"
 )
@@ -44,7 +45,9 @@ type Verifier struct {
 func (v Verifier) Verify(ctx context.Context, f *Facts) {
 	journaled := map[int]verify.Result{}
 	for _, e := range f.Fencing.Verifications {
-		journaled[e.Evacuation] = merge(journaled[e.Evacuation], e.Result())
+		if e.Name != event.DiskReplaced {
+			journaled[e.Evacuation] = merge(journaled[e.Evacuation], e.Result())
+		}
 	}
 	f.Verifications = map[string]verify.Result{}
 	var unfollowed []string
@@ -53,6 +56,9 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 		stored, isStored := v.stored(evacuation)
 		if isStored {
 			r = merge(r, stored)
+		}
+		if r.Cause == verify.Disabled { // the supervisors have only judged its disk
+			r = verify.Result{}
 		}
 		abandoned := r.State.Open() && !isStored && f.age(f.Servers[id]) > v.Timeout
 		switch {

@@ -81,7 +81,8 @@ func hasNewArrivals(was, h Host) bool {
 	case h.Arrivals.IsZero():
 		return false
 	case h.inProgress():
-		return h.Arrivals.NeedsLook != was.Arrivals.NeedsLook
+		hasFirstReplacedDisk := len(h.Arrivals.ReplacedDisks) > 0 && len(was.Arrivals.ReplacedDisks) == 0
+		return h.Arrivals.NeedsLook != was.Arrivals.NeedsLook || hasFirstReplacedDisk
 	}
 	return was.inProgress() || h.Arrivals.String() != was.Arrivals.String()
 }

@@ -24,7 +24,7 @@ func (h Host) ConditionAt(now time.Time) Condition {
 	own.Arrivals = Arrivals{}
 	c := Condition{Reason: own.withDefaultStatus().Reason, Urgency: own.UrgencyAt(now), Text: own.textAt(now)}
 	switch {
-	case h.pagesOnlyForArrivals(now), a.NeedsLook+a.Starting > 0 && c.Text == "":
+	case h.pagesOnlyForArrivals(now), a.IsOpen() && c.Text == "":
 		return Condition{Reason: a.Reason(), Urgency: h.UrgencyAt(now), Text: a.summary(h.Host), OfArrivals: true}
 	case c.Reason != "", c.Text == "":
 	case h.inProgress(): // it is overdue, and has no status

@@ -61,7 +61,8 @@ const (
 	Disarmed record.Phase = "disarmed"
 	// Draining: 'nova-evac maintenance --migrate' has disabled the host, which is still protected. It has no record.
 	Draining record.Phase = "draining"
-	// Verifying: the host has no record any more, and instances that were evacuated from it are not known to work.
+	// Verifying: the host has no record any more, and instances that were evacuated from it are not known to work,
+	// or may have lost their disks.
 	Verifying record.Phase = "verifying"
 	// Guests: the host has not failed, and the instance monitors show guests that need an operator. It has no record.
 	Guests record.Phase = "guests"

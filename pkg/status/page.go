@@ -178,7 +178,7 @@ func (h Host) tone(now time.Time) tone {
 	switch {
 	case h.NeedsOperator(now):
 		return urgent
-	case h.Phase == Unprotected, h.UrgencyAt(now) == record.Deferred, h.Arrivals.NeedsLook > 0:
+	case h.Phase == Unprotected, h.UrgencyAt(now) == record.Deferred, h.Arrivals.needCheck():
 		return warning
 	}
 	return busy
@@ -189,7 +189,7 @@ func (h Host) verdict(now time.Time) string {
 	switch {
 	case h.NeedsOperator(now):
 		return "You have to act"
-	case h.Arrivals.NeedsLook > 0:
+	case h.Arrivals.needCheck():
 		return "Check the instances"
 	case h.Phase == Unprotected:
 		return "Warning"
@@ -221,6 +221,7 @@ func (h Host) card(now time.Time) card {
 	}
 	if !h.Arrivals.IsZero() {
 		c.Advice = append(c.Advice, h.Arrivals.String())
+		c.Advice = append(c.Advice, h.diskLines(false)...)
 	}
 	if h.Arrivals.NoneHasWritten {
 		c.Advice = append(c.Advice, noneHasWritten)

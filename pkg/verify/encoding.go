@@ -42,7 +42,10 @@ func (v Verification) Among(hosts int) Verification {
 //	more,needs_look,no_writes=k,1,a more,working,=m,2
 //
 // Each number is the difference between an evacuation and the one before it, in base 36. Versions up to 0.2.1 skip
-// these lists, and verify those instances themselves.
+// these lists, and verify those instances themselves. Each result's Disk is in such a list too, which versions up to
+// 0.7.0 skip:
+//
+//	disk,at_risk=h,1 disk,kept=j
 func (v Verification) Encode() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "source=%s since=%s", url.QueryEscape(v.Source), v.Since.UTC().Format(time.RFC3339))
@@ -50,7 +53,7 @@ func (v Verification) Encode() string {
 	for _, r := range detailed {
 		b.WriteString(v.pair(r))
 	}
-	for _, list := range briefLists(brief) {
+	for _, list := range append(briefLists(brief), diskLists(v.Results)...) {
 		if free := MaxEncoded - b.Len(); len(list) > free {
 			list = list[:max(strings.LastIndex(list[:max(free, 0)], ","), 0)]
 		}
@@ -104,7 +107,7 @@ func (r Result) stored() Result {
 	if r.AliveAt.IsZero() { // until then SilentAt changes with every probe
 		r.SilentAt = time.Time{}
 	}
-	if r.State != NeedsLook {
+	if r.State != NeedsLook && !r.Disk.MayBeReplaced() {
 		r.Instance, r.Name, r.Host, r.Subject = "", "", "", ""
 	}
 	r.Name = strings.ToValidUTF8(r.Name[:min(len(r.Name), maxName)], "")
@@ -129,15 +132,34 @@ func briefLists(results []Result) []string {
 	}
 	var lists []string
 	for _, k := range kinds {
-		var steps []string
-		previous := 0
-		for _, id := range evacuations[k] {
-			steps, previous = append(steps, strconv.FormatInt(int64(id-previous), 36)), id
-		}
 		lists = append(lists, fmt.Sprintf(" %s,%s,%s=%s", briefKey, k.state, url.QueryEscape(string(k.cause)),
-			strings.Join(steps, ",")))
+			encodeSteps(evacuations[k])))
 	}
 	return lists
+}
+
+// encodeSteps encodes evacuations as the differences between them.
+func encodeSteps(evacuations []int) string {
+	var steps []string
+	previous := 0
+	for _, id := range evacuations {
+		steps, previous = append(steps, strconv.FormatInt(int64(id-previous), 36)), id
+	}
+	return strings.Join(steps, ",")
+}
+
+// parseSteps parses a result of encodeSteps, up to its first malformed number.
+func parseSteps(text string) (evacuations []int) {
+	id := 0
+	for number := range strings.SplitSeq(text, ",") {
+		step, err := strconv.ParseInt(number, 36, 32)
+		if err != nil {
+			break
+		}
+		id += int(step)
+		evacuations = append(evacuations, id)
+	}
+	return evacuations
 }
 
 // parseBriefList parses a list of briefLists, up to its first malformed number. It returns nil for any other key.
@@ -147,13 +169,7 @@ func parseBriefList(key, text string) (results []Result) {
 		return nil
 	}
 	cause, _ := url.QueryUnescape(kind[2])
-	id := 0
-	for number := range strings.SplitSeq(text, ",") {
-		step, err := strconv.ParseInt(number, 36, 32)
-		if err != nil {
-			break
-		}
-		id += int(step)
+	for _, id := range parseSteps(text) {
 		results = append(results, Result{Evacuation: id, State: State(kind[1]), Cause: Cause(cause)})
 	}
 	return results
@@ -167,7 +183,7 @@ func (v Verification) Adds(stored Verification) bool {
 	}
 	lacks := func(r Result) bool {
 		theirs, _ := stored.Find(r.Evacuation)
-		return theirs.State != r.State || theirs.Cause != r.Cause
+		return theirs.State != r.State || theirs.Cause != r.Cause || theirs.Disk != r.Disk
 	}
 	lacksDetails := func(r Result) bool {
 		theirs, _ := stored.Find(r.Evacuation)
@@ -238,5 +254,9 @@ func Parse(host, value string) (Verification, error) {
 	unknown := func(r Result) bool {
 		return !slices.Contains([]State{Starting, Working, NeedsLook, Unverified, Exempt}, r.State)
 	}
-	return v.with(slices.DeleteFunc(append(results, brief...), unknown)), nil
+	all, disks := slices.DeleteFunc(append(results, brief...), unknown), parseDiskLists(pairs)
+	for n := range all {
+		all[n].Disk = disks[all[n].Evacuation]
+	}
+	return v.with(all), nil
 }
