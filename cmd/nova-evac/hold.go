@@ -30,21 +30,6 @@ func holdCommand() *cli.Command {
 	}
 }
 
-func resumeCommand() *cli.Command {
-	return &cli.Command{
-		Name:      "resume",
-		Usage:     "end a hold, and start or continue the evacuation now",
-		ArgsUsage: "NAME…",
-		Description: "If a host is on, you confirm with this command that no guest runs there. Otherwise its instances\n" +
-			"run on two hosts, and may corrupt their disks (split brain). Check its power at the BMC first.",
-		Flags: parameterFlags("records"),
-		Action: func(c *cli.Context) error {
-			return eachHost(c, "resumed",
-				func(o operator.Commands, name string) error { return o.Resume(c.Context, name) })
-		},
-	}
-}
-
 // eachHost calls do for each host that the operator names, and prints done after each success. It continues after a
 // failure, so that one mistyped name does not get the following hosts evacuated.
 func eachHost(c *cli.Context, done string, do func(o operator.Commands, name string) error) error {

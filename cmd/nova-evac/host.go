@@ -34,8 +34,9 @@ func hostCommand() *cli.Command {
 			"If supervisors run in the cluster, they evacuate the host with their own settings, " +
 			"and this command shows the\n" +
 			"progress. Otherwise this command evacuates the host itself; if you interrupt it, " +
-			"run it again to continue.",
-		Flags: append(evacuationFlags(),
+			"run it again to continue.\n" +
+			"The command lists the instances that may lose a local disk. On a terminal, it then asks.",
+		Flags: append(evacuationFlags(), yesFlag,
 			&cli.BoolFlag{Name: "fence", Usage: "have Pacemaker power the hosts off first", DisableDefaultText: true},
 			&cli.BoolFlag{Name: "i-have-powered-it-off", Usage: "confirm that the hosts are off; if one is still " +
 				"running, its instances can corrupt their disks (split brain)",
@@ -102,6 +103,9 @@ func evacuateManually(c *cli.Context) error {
 		if err := conn.requirePermission(c, names); err != nil {
 			return err
 		}
+	}
+	if err := confirmDiskStakes(c, conn.manualDiskStakes(c.Context, names)); err != nil {
+		return err
 	}
 	manual := conn.manualEvacuation()
 	manual.PoweredOff = c.Bool("i-have-powered-it-off")
