@@ -65,8 +65,6 @@ func (h *State) nextAfterEvacuation() Step {
 	switch {
 	case h.Match.State != hostname.Unique:
 		return withoutRequest(h.wait(notListed(h.Host)))
-	case h.Waiver.Given && h.ComputeAlive:
-		return Step{Next: h.WithoutWaiver(), Log: "the host is back: its disks are no longer given up"}
 	case h.awaitsRelease(): // each of the host's records holds its gate
 		return h.planRelease()
 	case h.DuplicateOf != "":
