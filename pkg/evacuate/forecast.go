@@ -70,7 +70,7 @@ func (e *Engine) addForecast(ctx context.Context, s *Situation) {
 			}
 		}
 	}
-	s.Forecast = e.forecast
+	s.Forecast, s.AwaitsForecast = e.forecast, e.Forecast != nil && !e.hasAskedForecast
 }
 
 // takeForecast takes the result of the last query, if it has one, and reports whether the next is due.
@@ -80,6 +80,7 @@ func (e *Engine) takeForecast() (isDue bool) {
 	default:
 		return false
 	}
+	e.hasAskedForecast = true
 	if e.forecasting.forecast != nil {
 		e.forecast = e.forecasting.forecast
 	}
@@ -88,7 +89,7 @@ func (e *Engine) takeForecast() (isDue bool) {
 
 // mayNameHosts reports whether the next request for some instance may have to choose among hosts.
 func (s Situation) mayNameHosts() bool {
-	return slices.ContainsFunc(s.History.Instances, func(inst history.Instance) bool {
+	return len(s.History.RefusingHosts()) > 0 || slices.ContainsFunc(s.History.Instances, func(inst history.Instance) bool {
 		return !inst.InProgress && (len(s.Unhealthy) > 0 || inst.RebuildFailed()) || s.needsPeer(inst.Server)
 	})
 }

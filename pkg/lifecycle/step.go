@@ -50,7 +50,7 @@ const (
 // while the host is off or booting. If it calls an operator, no calmer one replaces it: supervisors may disagree on which
 // instances could move, and each write restarts the host's timeouts.
 func (h *State) waitQuietly(cause blocker) Step {
-	explainsSkipped := h.Status.Reason == record.ReasonInstancesSkipped && h.Skipped > 0
+	explainsSkipped := h.Status.Reason == record.ReasonInstancesSkipped && h.Missed() > 0
 	if !explainsSkipped || h.ComputeAlive || h.Request != "" {
 		return h.wait(cause)
 	}

@@ -79,8 +79,8 @@ func PowerHoldMessage(r Record, reason string) Message {
 	if reason != "" {
 		m.Problem = fmt.Sprintf("An operator holds the host (%s).", Foreign(reason))
 	}
-	if r.Skipped > 0 {
-		m.Next += fmt.Sprintf(" Instances that are down until it returns: %d.", r.Skipped)
+	if r.Missed() > 0 {
+		m.Next += fmt.Sprintf(" Instances that are down until it returns: %d.", r.Missed())
 	}
 	return m.WithCommand("end the hold", "nova-evac resume "+r.Host)
 }

@@ -164,6 +164,11 @@ func (c client) Evacuate(_ context.Context, id, dest string) error {
 	return c.requestEvacuation(id, dest, false)
 }
 
+// EvacuateWithDisk is never refused: no API shows what a host has mounted, so the rehearsal trusts the declaration.
+func (c client) EvacuateWithDisk(_ context.Context, id, dest string) error {
+	return c.requestEvacuation(id, dest, false)
+}
+
 func (c client) EvacuateStopped(_ context.Context, id, dest string) error {
 	return c.requestEvacuation(id, dest, true)
 }

@@ -205,7 +205,7 @@ func (h Host) downWithHost() (n int, counted bool) {
 	case h.Phase == record.Returning && h.Failed > 0: // it is in service, and these are not running
 		return h.Failed, true
 	case h.Phase == record.Evacuated, h.Phase == record.Returning:
-		return max(h.Skipped, len(h.Instances)), true
+		return max(h.Missed(), len(h.Instances)-h.Off), true
 	case h.Total == 0 && len(h.Instances) > 0:
 		return len(h.Instances), true
 	}

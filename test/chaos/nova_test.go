@@ -441,7 +441,7 @@ func (p *process) Stop(ctx context.Context, id string) error {
 	return p.request(ctx, "stop", id, func() error { return p.direct().Stop(ctx, id) })
 }
 
-func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) error {
+func (p *process) evacuate(ctx context.Context, id, dest string, kind evacuationKind) error {
 	began := time.Now()
 	p.checkTier(id)
 	p.checkBeforeCommand(id)
@@ -452,12 +452,13 @@ func (p *process) evacuate(ctx context.Context, id, dest string, stopped bool) e
 		forced := p.w.cloud.Host(source).ForcedDown
 		p.w.checkDiskStays(p.id, id)
 		p.w.checkSharedDisk(p.id, id, dest)
+		p.w.checkFlag(p.id, id, dest, kind == checkedEvacuation)
 		p.w.checkNotDisarmed(p.id, source)
-		if !stopped {
+		if kind != stoppedEvacuation {
 			p.w.checkSentStopped(p.id, id)
 		}
 		p.checkSlots(id, source, began)
-		err := p.send(ctx, id, dest, source, stopped, began)
+		err := p.send(ctx, id, dest, source, kind, began)
 		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
 		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
 			p.w.mu.Lock()

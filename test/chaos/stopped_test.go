@@ -39,12 +39,21 @@ func (p *process) CanEvacuateStopped(context.Context) (bool, error) {
 	return !p.w.disks.oldAPIs || p.w.chance("API of "+p.id) < 0.5, nil
 }
 
+// evacuationKind is which of Nova's requests an evacuation uses.
+type evacuationKind int
+
+const (
+	plainEvacuation evacuationKind = iota
+	stoppedEvacuation
+	checkedEvacuation
+)
+
 func (p *process) Evacuate(ctx context.Context, id, dest string) error {
-	return p.evacuate(ctx, id, dest, false)
+	return p.evacuate(ctx, id, dest, plainEvacuation)
 }
 
 func (p *process) EvacuateStopped(ctx context.Context, id, dest string) error {
-	return p.evacuate(ctx, id, dest, true)
+	return p.evacuate(ctx, id, dest, stoppedEvacuation)
 }
 
 // checkSentStopped notes a violation if an instance is to come back stopped, and is sent so that it runs. If

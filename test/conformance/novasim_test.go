@@ -89,6 +89,8 @@ func simulated(t *testing.T, microversion string) {
 					return err
 				}
 				return change(host, novasim.HostChange{RebuildTime: fmt.Sprint(time.Duration(seconds) * 50 * time.Millisecond)})
+			case "storage":
+				return change(host, novasim.HostChange{Storage: value})
 			case "spawn_fail":
 				return change(host, novasim.HostChange{Fail: &value})
 			case "spawn_hang":

@@ -50,7 +50,8 @@ type Cloud struct {
 	// spawn_fail, spawn_hang, cut_off; an empty value resets the knob. With resume_guests its
 	// nova-compute starts the guests that ran when the host lost its power. power_sync says when
 	// Nova first syncs power states after a start of nova-compute: now or never. undefine removes the domain of a
-	// server. migrate_fault makes the live migrations from the host stall, fail, or end in error.
+	// server. migrate_fault makes the live migrations from the host stall, fail, or end in error. Hosts with the same
+	// storage share their disks.
 	Knob func(host, knob, value string) error
 	// SoftDelete deletes a server as Nova does where reclaim_instance_interval is set.
 	SoftDelete func(server string) error
@@ -116,6 +117,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"an evacuated instance is stopped from 2.95 on, unless it was in error", (*suite).comeBackStopped},
 		{"an instance on a volume needs Cinder, and a retry works when that lets it", (*suite).volumes},
 		{"a server group that allows one per host is kept, and a retry works when there is room", (*suite).group},
+		{"a host without the disk refuses onSharedStorage, and a named host is forced", (*suite).diskCheck},
 		{"the course of an evacuation", (*suite).course},
 		{"a server deleted in flight takes its record with it", (*suite).deleted},
 		{"a destination that dies leaves its evacuation open for ever", (*suite).destinationDies},

@@ -23,9 +23,9 @@ const (
 	instancesPath      = "/var/lib/nova/instances"
 )
 
-// favour makes the scheduler prefer badHost, as it prefers a host that has just been patched.
-func (c *cluster) favour() (remove func()) {
-	return c.createAggregate("favourite", `{"ram_weight_multiplier": "1000"}`, badHost)
+// favour makes the scheduler prefer a host, as it prefers a host that has just been patched.
+func (c *cluster) favour(host string) (remove func()) {
+	return c.createAggregate("favourite", `{"ram_weight_multiplier": "1000"}`, host)
 }
 
 func (c *cluster) declareShared(hosts ...string) (remove func()) {
@@ -56,7 +56,7 @@ func (c *cluster) requireFailingHosts(o drainOutcome, want ...string) {
 }
 
 func guestsStayOnCeph(c *cluster) {
-	defer c.favour()()
+	defer c.favour(badHost)()
 	defer c.declareShared(drainedHost, soundHost)()
 	guests := c.bootGuests(drainedHost, "image", "volume")
 	c.endDrainAfterwards()
@@ -81,7 +81,7 @@ func disksStayShared(c *cluster) {
 	defer c.mountInstances(drainedHost, shared, "rw")()
 	defer c.mountInstances(soundHost, shared, "rw")()
 	defer c.deleteAllServers()
-	defer c.favour()()
+	defer c.favour(badHost)()
 	for refusals, declared := range [][]string{{drainedHost, soundHost}, lab.Hypervisors} {
 		c.scenario(fmt.Sprint(len(declared), " hosts are declared"), func(c *cluster) {
 			defer c.declareShared(declared...)()
@@ -102,7 +102,7 @@ func disksStayShared(c *cluster) {
 }
 
 func destinationsAreReadOnly(c *cluster) {
-	defer c.favour()()
+	defer c.favour(badHost)()
 	guests := c.bootGuests(drainedHost, "a", "b", "c", "d", "e")
 	c.endDrainAfterwards()
 	defer c.mountInstances(badHost, instancesPath, "ro")()

@@ -13,11 +13,16 @@ import (
 // unsharedHost is the host that does not share its disks.
 const unsharedHost = "compute-3"
 
-// ownDisks restarts the unshared host with a directory of its own, and runs the scenarios in which a disk can be lost.
-func ownDisks(c *cluster) {
+// unshareDisks restarts the unshared host with a directory of its own.
+func (c *cluster) unshareDisks() {
 	c.must(c.SetKnob(unsharedHost, "own_disks", "yes"))
 	c.must(c.ComputeKill(unsharedHost))
 	c.must(c.ComputeStart(unsharedHost))
+}
+
+// ownDisks runs the scenarios in which a disk can be lost.
+func ownDisks(c *cluster) {
+	c.unshareDisks()
 	c.scenario("guests stay in the aggregate that shares their disks", withinTheAggregate)
 	c.scenario("guests that waited for it run again after the power sync", powerSyncFirst)
 	c.scenario("a guest whose image is deleted goes home", imageDeleted)
@@ -28,7 +33,7 @@ func ownDisks(c *cluster) {
 func withinTheAggregate(c *cluster) {
 	const host, peer = "compute-1", "compute-2"
 	defer c.createAggregate("shared", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, peer)()
-	defer c.createAggregate("favourite", `{"ram_weight_multiplier": "1000"}`, unsharedHost)()
+	defer c.favour(unsharedHost)()
 	if probe := c.bootGuests(lab.AnyHost, "probe")[0]; probe.before.Store != unsharedHost {
 		c.Fatalf("the scheduler was to prefer %s and its own disks: %+v", unsharedHost, probe.before)
 	}

@@ -24,6 +24,9 @@ func TestSoftAntiAffinityOnSharedDisks(t *testing.T) {
 			c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
 			cloud := planCloudOf(c)
 			c.createAggregate("ceph", `{"nova-evac:shared_disks": "true"}`, test.peers...)
+			for _, host := range test.peers {
+				c.must(c.SetKnob(host, "storage", "ceph"))
+			}
 			_, err := c.Boot(c.Context(), 6, want)
 			c.must(err)
 			var ids []string

@@ -211,6 +211,8 @@ type InstanceState struct {
 	RanOn    []string `json:"ran_on"`
 	// Accepted counts the evacuations that Nova accepted.
 	Accepted int `json:"accepted"`
+	// HasHostDisk is true if it has a root or ephemeral disk that is no volume.
+	HasHostDisk bool `json:"has_host_disk,omitempty"`
 	// Blank is true if an evacuation has given it a blank root or ephemeral disk.
 	Blank bool `json:"blank,omitempty"`
 	// Unplugged is true if its port or a volume is bound to another host than its own.
@@ -258,7 +260,7 @@ func (c *Cloud) instanceState(i *instance) InstanceState {
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
 		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 		GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
-		Blank: i.blank, ArrivedOff: i.arrivedOff,
+		HasHostDisk: i.hasHostDisk(), Blank: i.blank, ArrivedOff: i.arrivedOff,
 		CrashStopped: i.crashStopped && i.vmState == "stopped",
 		Unplugged:    i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
 	}

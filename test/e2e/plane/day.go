@@ -91,6 +91,9 @@ func (r *Run) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	for _, host := range r.day.hosts() {
+		if err := r.lab.SetKnob(host, "storage", "ceph"); err != nil {
+			return err
+		}
 		count := 1
 		if host == r.day.Source {
 			count = instances
