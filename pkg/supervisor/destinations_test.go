@@ -3,6 +3,7 @@ package supervisor_test
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -156,7 +157,8 @@ func (c eventCounter) RebuildEvents(ctx context.Context, id string, created time
 	return c.Direct.RebuildEvents(ctx, id, created)
 }
 
-func TestRetryDoesNotReadTheAttemptsOfFailedInstances(t *testing.T) {
+// Only its events show whether a failed attempt was a collision of two requests.
+func TestRetryReadsEachFailedAttemptOnce(t *testing.T) {
 	simulate(t, 3, func(w *world) {
 		for _, dest := range w.cloud.State().Hosts {
 			w.must(w.cloud.ChangeHost(dest.Name, novasim.HostChange{Fail: new("No space left on device"), FailCount: 100}))
@@ -169,7 +171,11 @@ func TestRetryDoesNotReadTheAttemptsOfFailedInstances(t *testing.T) {
 		commands, counter := w.operator(), eventCounter{novasim.Direct{Cloud: w.cloud}, map[string]int{}}
 		commands.Nova = counter
 		_, err := commands.Overdue(w.Context(), "compute-1", nil)
-		if err == nil || !strings.Contains(err.Error(), "no rebuild is overdue") || len(counter.requests) > 0 {
+		want := map[string]int{}
+		for _, m := range w.cloud.Migrations("compute-1") {
+			want[m.Instance]++
+		}
+		if err == nil || !strings.Contains(err.Error(), "no rebuild is overdue") || !maps.Equal(counter.requests, want) {
 			w.Errorf("%v; requests: %v", err, counter.requests)
 		}
 	})
