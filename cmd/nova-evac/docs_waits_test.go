@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/silence"
 	"github.com/nova-evac/nova-evac/pkg/timing"
@@ -22,6 +23,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"three or more", spellWait(timing.GoneTime)},
 		{"only Nova", unexportedWait(t, "pkg/losthosts/classify.go", "gracePeriod")},
 		{"has returned", unexportedWait(t, "pkg/losthosts/spared.go", "stragglerTime")},
+		{"shuts down", spellWait(parking.AnswerTimeout)},
 		{"has left cleanly", spellWait(timing.GoneTime)},
 		{"a second host", spellWait(timing.DownDetection)},
 		{"api_timeout", spellWait(nova.DefaultTimeout)},
