@@ -187,7 +187,7 @@ func recordIsRestored(c *cluster) {
 	// deletes the record. Another one trusts no clock but its own, takes the fencing for a new one, and asks an
 	// operator.
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "the record to go, or to ask for admit", func(context.Context) error {
-		err := c.checkStatusLacks(host + " ")
+		err := c.checkReturned(host)
 		if err != nil && strings.Contains(err.Error(), "nova-evac admit "+host) {
 			c.admit(host)
 			return nil

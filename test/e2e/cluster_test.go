@@ -188,7 +188,7 @@ func (c *cluster) inService(host string) bool {
 		return false
 	}
 	nodes, err := c.State(ctx)
-	return err == nil && nodes[host].Online && !nodes[host].Unclean && c.checkStatusLacks(host+" ") == nil
+	return err == nil && nodes[host].Online && !nodes[host].Unclean && c.checkReturned(host) == nil
 }
 
 // awaitOwner waits until a supervisor has claimed a host and moved at least n instances, and returns its controller.

@@ -158,7 +158,7 @@ func (c *cluster) cutPowerAndLogTimeline(host string, guests []guest) {
 		}
 		step(host+" powered on", func() bool { n, err := c.PowerOns(host); return err == nil && n > powerOns })
 		if pending == nil {
-			step(host+" in service", func() bool { return c.checkStatusLacks(host+" ") == nil })
+			step(host+" in service", func() bool { return c.checkReturned(host) == nil })
 		}
 		if pending != nil {
 			return fmt.Errorf("not yet: %s", strings.Join(pending, ", "))

@@ -611,7 +611,7 @@ func mixedStates(c *cluster) {
 func (c *cluster) awaitReturnOnNova(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
-		if err := c.checkStatusLacks(host + " "); err != nil {
+		if err := c.checkReturned(host); err != nil {
 			c.restartComputeIfAsked(host, c.restartCompute)
 			return err
 		}

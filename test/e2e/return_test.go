@@ -70,11 +70,30 @@ func (c *cluster) checkStatusLacks(text string) error {
 	return err
 }
 
+// checkReturned returns an error while status mentions a host. The labs declare no shared disks by default, so it
+// dismisses the host's warning about disks, once nothing else is left.
+func (c *cluster) checkReturned(host string) error {
+	err := c.checkStatusLacks(host + " ")
+	if err != nil && strings.Contains(err.Error(), "forget --findings "+host) {
+		return errors.Join(err, c.dismissDiskWarning(host))
+	}
+	return err
+}
+
+// dismissDiskWarning follows the advice of status, if it lists a host for nothing but its instances' disks.
+func (c *cluster) dismissDiskWarning(host string) error {
+	h, err := c.hostStatus(host)
+	if err == nil && h.Phase == status.Verifying && h.Reason == record.ReasonDiskReplaced && h.Arrivals.Starting == 0 {
+		_, err = c.execOnAnyController("nova-evac", "forget", "--findings", host)
+	}
+	return err
+}
+
 // awaitReturn waits until a host has no record any more.
 func (c *cluster) awaitReturn(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to be let in", func(context.Context) error {
-		return c.checkStatusLacks(host + " ")
+		return c.checkReturned(host)
 	}))
 }
 
@@ -232,7 +251,7 @@ func testOperatorCommands(c *cluster) {
 func (c *cluster) awaitReturnWithRestarts(host string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 4*time.Minute, host+" to be let in", func(context.Context) error {
-		err := c.checkStatusLacks(host + " ")
+		err := c.checkReturned(host)
 		if err != nil {
 			c.restartComputeIfAsked(host, c.restartSimulatedCompute)
 		}

@@ -152,7 +152,7 @@ func (c *cluster) awaitReturnUnaided(hosts ...string) {
 	c.Helper()
 	for _, host := range hosts {
 		c.must(lab.Wait(c.Context(), 5*time.Minute, host+" to return by itself", func(context.Context) error {
-			return c.checkStatusLacks(host + " ")
+			return c.checkReturned(host)
 		}))
 		c.awaitReturnOnNova(host)
 	}

@@ -208,6 +208,7 @@ func (s *soak) pollOnce() {
 	}
 	for host, since := range s.down {
 		s.restartComputeIfAsked(host, s.restartCompute)
+		_ = s.dismissDiskWarning(host) // the next poll retries
 		took := time.Since(since)
 		// The host has no record before its fencing, either.
 		if took > 30*time.Second && !strings.Contains(status, plugs[host]+" ") && s.novaService(host).State == "up" {

@@ -54,6 +54,7 @@ func TestTwoClustersShareOneNova(t *testing.T) {
 	restarted := map[string]bool{}
 	for _, s := range sites {
 		c.awaitRecords(s, "no record", func(hosts []status.Host) bool {
+			hosts = slices.DeleteFunc(hosts, func(h status.Host) bool { return h.Reason == record.ReasonDiskReplaced })
 			// An instance that was evacuated twice leaves a record that only a second start of nova-compute closes.
 			if len(hosts) == 1 && hosts[0].Reason == record.ReasonEvacuationsOpen && !restarted[s.name] {
 				restarted[s.name] = true
