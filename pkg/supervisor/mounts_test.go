@@ -3,6 +3,7 @@ package supervisor_test
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,5 +37,27 @@ func TestAHostThatWaitsForItsMountIsReportedAndKeepsItsPower(t *testing.T) {
 		w.requireFencedAgain(0)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Compute: "start"}))
 		w.awaitReturn()
+	})
+}
+
+func TestAHostThatRebootsWithoutItsMountIsReportedAndKeepsItsPower(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		s.supervise()
+		s.shutDown("compute-1")
+		time.Sleep(time.Minute)
+		s.awaitAnswer(s.reportBoot(), 10*time.Second)
+		s.set(func() { s.mounts = map[string]string{"compute-1": "/srv/instances"} })
+		time.Sleep(record.Patience)
+		for range 30 {
+			time.Sleep(time.Minute)
+			if text := s.pageOf(); !strings.Contains(text, "/srv/instances is not mounted") {
+				s.Fatalf("the critical alert says %q", text)
+			}
+		}
+		s.set(func() { s.mounts = nil })
+		s.changeHost("compute-1", novasim.HostChange{Compute: "start"})
+		time.Sleep(5 * time.Minute)
+		s.expectAllRun()
+		s.expectPower(nil, nil)
 	})
 }

@@ -13,10 +13,17 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// reportedBoots is the value of the gates' attribute.
-func (s *recoveringSite) reportedBoots(context.Context, string) (boots map[string]string, _ error) {
-	s.set(func() { boots = maps.Clone(s.boots) })
-	return boots, nil
+// gateAttribute has the values of the gates' attributes.
+func (s *recoveringSite) gateAttribute(_ context.Context, name string) (values map[string]string, _ error) {
+	s.set(func() {
+		switch cluster.Attribute(name) {
+		case cluster.BootAttribute:
+			values = maps.Clone(s.boots)
+		case cluster.MountAttribute:
+			values = maps.Clone(s.mounts)
+		}
+	})
+	return values, nil
 }
 
 // reportBoot boots compute-1, whose gate holds nova-compute. It returns whether a supervisor has answered by now.
