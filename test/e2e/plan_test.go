@@ -163,7 +163,8 @@ func (a planCloud) kinds() []instanceKind {
 	return []instanceKind{
 		{name: "plain", want: forecast.Recovered},
 		{name: "on-volume", want: forecast.Recovered, volume: object{}},
-		{name: "stopped", want: forecast.Recovered, after: act("os-stop", "SHUTOFF")},
+		{name: "stopped", want: forecast.Recovered, volume: object{}, after: act("os-stop", "SHUTOFF")},
+		{name: "stopped-with-disk", want: forecast.Skipped, after: act("os-stop", "SHUTOFF")},
 		{name: "ubuntu", want: forecast.Recovered, image: object{"os_distro": "ubuntu"}},
 		{name: "old-enough", want: forecast.Recovered, specs: object{"aggregate_instance_extra_specs:generation": ">= 4"}},
 		{name: "paused", want: forecast.Skipped, after: act("pause", "PAUSED")},
