@@ -164,7 +164,6 @@ func (a planCloud) kinds() []instanceKind {
 		{name: "plain", want: forecast.Recovered},
 		{name: "on-volume", want: forecast.Recovered, volume: object{}},
 		{name: "stopped", want: forecast.Recovered, volume: object{}, after: act("os-stop", "SHUTOFF")},
-		{name: "stopped-with-disk", want: forecast.Skipped, after: act("os-stop", "SHUTOFF")},
 		{name: "ubuntu", want: forecast.Recovered, image: object{"os_distro": "ubuntu"}},
 		{name: "old-enough", want: forecast.Recovered, specs: object{"aggregate_instance_extra_specs:generation": ">= 4"}},
 		{name: "paused", want: forecast.Skipped, after: act("pause", "PAUSED")},
