@@ -1,7 +1,6 @@
 package event
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -42,8 +41,8 @@ func ToSystemd(n Notification) error {
 		return nil
 	}
 	priority := journal.PriNotice
-	if slices.Contains([]Name{Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified}, n.Name) ||
-		n.Name == NeedsOperator || n.Name == GuestCrashed || n.Name == DiskReplaced {
+	switch n.Name {
+	case Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified, NeedsOperator, GuestCrashed, DiskReplaced:
 		priority = journal.PriWarning
 	}
 	if n.isPart() { // its group has alerted the reader; the part is for a search by host
