@@ -74,7 +74,7 @@ func (c *Cloud) BeginGap(g Gap) {
 				c.begin(a.action, "rebuild_server", g.Conductor)
 			}
 			if dest := c.choose(i, a.target); a.fate == DiesScheduled && dest != nil {
-				dest.allocated[i.id] = true
+				dest.allocate(i)
 			}
 		}
 	}

@@ -35,8 +35,11 @@ type host struct {
 	// crashed are the domains that libvirt has as shut off by a crash, and stuck those paused for an I/O error.
 	crashed, stuck map[string]bool
 	allocated      map[string]bool // placement's allocations, by instance
+	unclaimed      map[string]bool // those of them that nova-compute has not claimed
 	rebuilding     int             // slots taken
-	waiting        []func()        // rebuilds that wait for a slot
+	mostRebuilding int
+	unplugged      []*attempt // rebuilds that wait for a thread for Neutron's event
+	waiting        []func()   // rebuilds that wait for a slot
 	hung           []func()
 	outgoing       []*move   // live migrations, in the order of their queue
 	queue          []letter  // messages that nobody takes while nova-compute is dead
@@ -124,7 +127,7 @@ func (c *Cloud) addHost(name string) {
 		power: true, poweredOn: c.now.Add(-firstUptime), compute: true, enabled: true, resume: c.cfg.ResumeGuests,
 		lastBeat: c.now, firstBeat: c.now, updated: c.now,
 		guests: map[string]bool{}, disks: map[string]bool{}, allocated: map[string]bool{},
-		startedBy: map[string]Cause{}, cloud: c,
+		unclaimed: map[string]bool{}, startedBy: map[string]Cause{}, cloud: c,
 	})
 	slices.SortFunc(c.hosts, func(a, b *host) int { return strings.Compare(a.name, b.name) })
 }
@@ -335,7 +338,7 @@ func (c *Cloud) killCompute(h *host) {
 	h.lastBeat = c.beat(h)
 	h.compute, h.draining = false, false
 	h.boot++ // so that startLater does not start it any more
-	h.rebuilding, h.waiting, h.hung, h.outgoing = 0, nil, nil, nil
+	h.rebuilding, h.waiting, h.hung, h.unplugged, h.outgoing = 0, nil, nil, nil, nil
 }
 
 // startCompute is init_host. nova-compute destroys the guests that were evacuated from its host. If nova.conf says so,

@@ -193,6 +193,8 @@ type HostState struct {
 	Rebuilding int `json:"rebuilding"`
 	Waiting    int `json:"waiting"`
 	Queued     int `json:"queued"`
+	// MostRebuilding is the highest value that Rebuilding has had.
+	MostRebuilding int `json:"most_rebuilding,omitempty"`
 }
 
 // InstanceState is an instance as Nova has it, and where it truly is.
@@ -280,7 +282,7 @@ func (c *Cloud) hostState(h *host) HostState {
 		Name: h.name, Power: "off", Compute: "stopped",
 		Up: c.up(h), Status: h.status(), DisabledReason: h.reason, ForcedDown: h.forced,
 		Guests:     slices.AppendSeq(make([]string, 0, len(h.guests)), maps.Keys(h.guests)),
-		Rebuilding: h.rebuilding, Waiting: len(h.waiting), Queued: len(h.queue),
+		Rebuilding: h.rebuilding, Waiting: len(h.waiting), Queued: len(h.queue), MostRebuilding: h.mostRebuilding,
 	}
 	if h.power {
 		state.Power = "on"
