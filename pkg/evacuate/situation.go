@@ -35,8 +35,9 @@ type Situation struct {
 	// Unhealthy are the hosts with a bad health attribute, or whose libvirt does not answer. They get an instance only
 	// if no other host takes it.
 	Unhealthy []string
-	// SlotsLent is how many of the host's slots are currently assigned to other hosts (see Engine.Slots).
-	SlotsLent int
+	// SlotsLent is how many of the host's slots are currently assigned to other hosts, and BurstLent how much of Burst
+	// (see Engine.Share).
+	SlotsLent, BurstLent int
 	// QueryErrors holds, by instance, the error of a failed query. The instance waits without blocking the rest of its
 	// tier. Queries for aggregates and images have keys of their own.
 	QueryErrors map[string]error

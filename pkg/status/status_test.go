@@ -175,7 +175,7 @@ func TestTheFirstInstancesOfAGroupDoNotTellHowLongTheRestTakes(t *testing.T) {
 		done, total int
 		known       bool
 	}{
-		{1, 20, false}, {9, 20, false}, {10, 20, true}, {15, 200, false}, {16, 200, true}, {1, 2, true},
+		{1, 20, false}, {9, 20, false}, {10, 20, true}, {99, 200, false}, {100, 200, true}, {127, 400, false}, {128, 400, true}, {1, 2, true},
 	} {
 		h := Host{Host: "compute-1", Phase: record.Evacuating, Gen: 1, Since: now.Add(-2 * time.Minute),
 			Counts: record.Counts{Total: c.total, Done: c.done}}

@@ -6,10 +6,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 )
 
-// slots returns how many evacuations from host may be in flight now: its share of the slots of a cloud with the given
-// number of destinations. All supervisors compute the shares from the same records, so they need no coordination. While
-// the records change, some slots may briefly be used twice.
-func (s *Supervisor) slots(host string, destinations int) int {
+// share returns how many evacuations from host may be in flight now, in a cloud with the given number of destinations,
+// and its share of evacuate.Burst. All supervisors compute the shares from the same records, so they need no
+// coordination. While the records change, the shares may briefly add up to more than the whole.
+func (s *Supervisor) share(host string, destinations int) (slots, burst int) {
 	var wants []int
 	own := -1
 	for _, r := range s.cache.all() {
@@ -28,7 +28,7 @@ func (s *Supervisor) slots(host string, destinations int) int {
 	if own < 0 { // it was claimed a moment ago
 		own, wants = len(wants), append(wants, s.Policy.MaxInFlight)
 	}
-	return evacuate.Share(s.Policy.Limit(destinations), wants)[own]
+	return evacuate.Share(s.Policy.Limit(destinations), wants)[own], evacuate.ShareBurst(wants)[own]
 }
 
 // ledgers tracks the requests that this process has submitted, by the hosts' names in Nova. If an evacuation ends with

@@ -42,11 +42,14 @@ func TestBadDays(t *testing.T) {
 	c.scenario("a host does not boot", hostDoesNotBoot) // last: it changes the scheduler's filters
 }
 
-// slots is the default of max_in_flight.
+// slots is the value of max_in_flight in scenarios in which some instances have to wait for a slot.
 const slots = 16
+
+func (c *cluster) limitSlots() { c.setParameter("max_in_flight", strconv.Itoa(slots)) }
 
 func listsAreEmpty(c *cluster) {
 	const host = "compute-1"
+	c.limitSlots()
 	ids := c.boot(slots+4, host)
 	c.watchForSplitBrain(ids)
 	c.loseListQueries("instances", 1, func() {

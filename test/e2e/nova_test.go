@@ -65,6 +65,7 @@ func TestClusterWithRealNova(t *testing.T) {
 		{"the owner's controller loses power half-way", "compute-2", func(c *cluster, host string, ids []string) {
 			// Three instances arrive. The others are held as they start, and take all
 			// slots. So the last one is not sent.
+			c.limitSlots()
 			release := c.holdSpawns(slices.Sorted(slices.Values(ids))[3:])
 			defer release()
 			c.must(c.Kill(c.Context(), host, "power"))

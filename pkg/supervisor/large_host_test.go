@@ -1,0 +1,84 @@
+package supervisor_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// outage is a number of hosts that fail together, in a cloud whose rebuilds take a minute.
+type outage struct {
+	hosts, instances, destinations int // instances are those of one host
+	// others is how many instances each destination but the first has.
+	others int
+}
+
+// run has three supervisors evacuate the hosts. It returns the simulated time until the last guest starts, and the
+// most rebuilds that one destination has had at once.
+func (o outage) run(t *testing.T, maxInFlight int) (took time.Duration, mostOnOne int) {
+	simulateWithNames(t, 1, "unused", func(w *world) {
+		cfg := novasim.Config{Now: time.Now, RebuildTime: time.Minute, ScheduleTime: 300 * time.Millisecond,
+			TakeTime: 700 * time.Millisecond}
+		for n := range o.hosts {
+			cfg.Instances = append(cfg.Instances, novasim.Batch{Host: fmt.Sprint("failed-", n), Count: o.instances})
+		}
+		for n := range o.destinations {
+			cfg.Hosts = append(cfg.Hosts, fmt.Sprint("destination-", n))
+			if n > 0 && o.others > 0 {
+				cfg.Instances = append(cfg.Instances, novasim.Batch{Host: cfg.Hosts[n], Count: o.others})
+			}
+		}
+		w.cloud, w.slots = novasim.New(cfg), maxInFlight
+		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
+			w.start(node)
+		}
+		began := time.Now()
+		for n := range o.hosts {
+			w.cutPower(fmt.Sprint("failed-", n))
+			w.runHook(fmt.Sprint("failed-", n), "")
+		}
+		for w.cloud.Report().Evacuated < o.hosts*o.instances && time.Since(began) < time.Hour {
+			time.Sleep(time.Second)
+		}
+		took = time.Since(began)
+		if r := w.cloud.Report(); r.Evacuated != o.hosts*o.instances || r.MostAccepted != 1 || len(r.Breaches) > 0 {
+			t.Errorf("not every instance has moved at its first request: %+v", r)
+		}
+		for _, h := range w.cloud.State().Hosts {
+			mostOnOne = max(mostOnOne, h.MostRebuilding)
+		}
+	})
+	return took, mostOnOne
+}
+
+func TestLargeHostLeavesInAWideWave(t *testing.T) {
+	for destinations, want := range map[int]float64{10: 0.2, 5: 0.35, 2: 0.8} {
+		o := outage{hosts: 1, instances: 100, destinations: destinations}
+		wide, _ := o.run(t, evacuate.DefaultPolicy.MaxInFlight)
+		narrow, _ := o.run(t, 16)
+		if got := wide.Seconds() / narrow.Seconds(); got > want {
+			t.Errorf("%d destinations: %v, or %.2f of the time of 16 at once; want %.2f", destinations, wide, got, want)
+		}
+	}
+}
+
+func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
+	for hosts, want := range map[int]int{1: 10 + 16, 3: 3*10 + 16} {
+		o := outage{hosts: hosts, instances: 40, destinations: 8, others: 30 * hosts}
+		if _, got := o.run(t, evacuate.DefaultPolicy.MaxInFlight); got != want {
+			t.Errorf("%d hosts gave one destination %d rebuilds at once, want %d", hosts, got, want)
+		}
+	}
+}
+
+// Each host of a rack has only two requests that are not begun, so its wave takes eight polls to build up.
+func TestRackLeavesInOneWave(t *testing.T) {
+	alone, _ := outage{hosts: 1, instances: 16, destinations: 30}.run(t, evacuate.DefaultPolicy.MaxInFlight)
+	rack, most := outage{hosts: 8, instances: 16, destinations: 30}.run(t, evacuate.DefaultPolicy.MaxInFlight)
+	if rack.Seconds() > 1.3*alone.Seconds() || most > evacuate.Burst {
+		t.Errorf("eight hosts took %v, and one %v; one destination had %d rebuilds at once", rack, alone, most)
+	}
+}
