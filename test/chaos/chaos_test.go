@@ -88,6 +88,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.addBrokenInstances(&cfg)
 		w.addInstancesToStop(&cfg)
 		w.addInstancesToMigrate(&cfg)
+		w.enlargeHost(&cfg)
 		w.putInTiers(&cfg)
 		w.wrapComputes(&cfg)
 		w.bootGuests(&cfg)

@@ -105,10 +105,12 @@ func (w *world) start(n *node) {
 	if w.chance("few slots") < 0.3 { // for all hosts together
 		policy.Total, policy.PerDestination = 1+int(w.chance("total "+p.id)*8), int(w.chance("each "+p.id)*4)
 	}
-	if w.config.defaults {
-		policy = defaultSettings().Policy
+	if defaults := defaultSettings().Policy; w.config.defaults {
+		policy = defaults
+	} else if w.hasLargeHost() {
+		policy.MaxInFlight, policy.Total, policy.PerDestination = defaults.MaxInFlight, defaults.Total, defaults.PerDestination
 	}
-	if p.totalSlots = policy.Total; w.guards.noSlots {
+	if p.totalSlots = policy.Total; w.guards.noSlots || w.guards.noWaveLimit {
 		policy.Total, policy.PerDestination = 0, 0
 	}
 	policy.Rules.Tiers, policy.TierDelay = w.tiersOf(p.id), time.Duration(max(0, w.chance("tier_delay")-0.7)*float64(2*time.Minute))

@@ -458,6 +458,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, kind evacuation
 			p.w.checkSentStopped(p.id, id)
 		}
 		p.checkSlots(id, source, began)
+		p.checkWave(id, source, began)
 		err := p.send(ctx, id, dest, source, kind, began)
 		p.w.log("%s evacuates %s from %s to %q: %v", p.id, id[:8], source, dest, err)
 		if err == nil && !forced && source == from { // a request that hung may find the instance on another host
