@@ -418,6 +418,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patching.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/patience.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/ports.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/questions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/recovery.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/api-access.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/reference/benchmarks.md",
