@@ -39,17 +39,18 @@ func TestGuestsOnARecommendedSite(t *testing.T) {
 		c.startInstanceMonitor(host)
 	}
 	c.setParameter("instance_monitor", "yes")
-	c.scenario("a host loses its power", powerCut("image-a", "image-b", "volume-a", "volume-b"))
-	c.scenario("a host loses its network", hostLosesNetwork)
+	timed := []string{"image-a", "image-b", "volume-a", "volume-b"} // the README compares the next two times
+	c.scenario("a host loses its power", powerCut(timed...))
+	c.scenario("a host loses its network", func(c *cluster) { hostLosesNetwork(c, timed) })
 	c.scenario("a host with stale requests boots early", staleRequestsAndEarlyBoot)
 	c.scenario("a guest crashes", guestCrashes)
 	c.scenario("a host is drained", func(c *cluster) { hostIsEmptied(c, []string{"image", "volume"}) })
 }
 
 // hostLosesNetwork looks like a hang to the cluster, but the old guests run until the fencing.
-func hostLosesNetwork(c *cluster) {
+func hostLosesNetwork(c *cluster, names []string) {
 	const host = "compute-2"
-	guests := c.bootGuests(host, "image", "volume")
+	guests := c.bootGuests(host, names...)
 	lost := time.Now()
 	c.must(c.Kill(c.Context(), host, "unplug"))
 	c.awaitHost(host, 3*time.Minute, "to be fenced", status.Host.HasRecord)
