@@ -188,21 +188,53 @@ func (v verdict) explainFailure(byState string) (why, choices string) {
 // isStartedAfterBoot reports whether a supervisor starts the guest after it has gone down with its host.
 func (v verdict) isStartedAfterBoot() bool { return v.VMState == "active" && !v.Busy() && !v.isGone }
 
-// blamedHosts returns the hosts on which a migration has done harm, and those where a copy has failed and no later one
-// has succeeded.
+// blamedHosts returns the hosts on which a migration has done harm, the destinations that have caused a copy to fail, and
+// the sources that no guest can leave.
 func blamedHosts(verdicts []verdict) []string {
 	blamed := []string{}
 	for _, v := range verdicts {
 		for _, host := range without(v.failingHosts(), blamed) {
-			worksSince := slices.ContainsFunc(verdicts, func(other verdict) bool {
-				return other.state == Moved && other.Host == host && other.latest.ID > v.lastSetback().record.ID
-			})
-			if host == v.harmingHost() || !worksSince {
+			if host == v.harmingHost() || v.blamesDestination(host, verdicts) {
 				blamed = append(blamed, host)
 			}
 		}
 	}
+	for _, v := range verdicts {
+		if v.failsEverywhere() && !slices.Contains(blamed, v.source) && keepsAllGuests(v.source, verdicts) {
+			blamed = append(blamed, v.source)
+		}
+	}
 	return blamed
+}
+
+// failsEverywhere reports whether copies have failed on several hosts, so that the guest or its source is the cause.
+func (i instance) failsEverywhere() bool {
+	return len(without(i.failingHosts(), []string{i.harmingHost()})) > 1
+}
+
+// blamesDestination reports whether a host is the likely cause of the instance's failed copy. A later arrival there
+// excuses the host. So does an earlier one, unless the instance has shown elsewhere that it can move.
+func (v verdict) blamesDestination(host string, verdicts []verdict) bool {
+	excusesHost := func(other verdict) bool {
+		hasArrived, isLater := other.state == Moved && other.Host == host, other.latest.ID > v.lastSetback().record.ID
+		return hasArrived && (isLater || v.state != Moved)
+	}
+	return !v.failsEverywhere() && !slices.ContainsFunc(verdicts, excusesHost)
+}
+
+// keepsAllGuests reports whether no guest has left a source, and more than one has failed everywhere.
+func keepsAllGuests(source string, verdicts []verdict) bool {
+	failed := 0
+	for _, v := range verdicts {
+		switch {
+		case v.source != source || !v.wasOnSource:
+		case v.state == Moved:
+			return false
+		case v.failsEverywhere():
+			failed++
+		}
+	}
+	return failed > 1
 }
 
 // mountWarnings names the hosts that are declared to share the instance's disk, and have failed the source's test of

@@ -64,6 +64,36 @@ func TestOtherHostsArePreferredAfterAFailedCopy(t *testing.T) {
 	})
 }
 
+func TestTheBlameForFailedCopies(t *testing.T) {
+	const fails = "blocks:failed"
+	for name, c := range map[string]struct {
+		sound, failing int
+		disabled       []string
+		states, blamed string
+	}{
+		"the last guest fails on both hosts": {2, 1, nil, "moved moved " + fails, "[]"},
+		"it fails on the only host":          {2, 1, []string{"c"}, "moved moved " + fails, "[]"},
+		"two guests fail, and one moves":     {1, 2, nil, "moved " + fails + " " + fails, "[]"},
+		"the only guest fails":               {0, 1, nil, fails, "[]"},
+		"all guests fail":                    {0, 2, nil, fails + " " + fails, "[a]"},
+		"all fail on the only host":          {0, 2, []string{"c"}, fails + " " + fails, "[b]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(s *site) {
+				for _, host := range c.disabled {
+					s.must(s.SetService(host, nova.Disabled("a fan")))
+				}
+				for range c.sound {
+					s.add(batch{})
+				}
+				s.add(batch{Count: c.failing, MigrationFault: novasim.MigrationFails})
+				s.drain(ErrNotEmpty, c.states)
+				s.is("failing hosts", s.last.Report().FailingHosts, c.blamed)
+			})
+		})
+	}
+}
+
 func TestACopyIsRepeatedOnce(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.add(batch{Count: 2, MigrationFault: novasim.MigrationFails})

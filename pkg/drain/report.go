@@ -25,7 +25,7 @@ type Report struct {
 	VolumeUsers []Entry `json:"volume_users"`
 	// HasDoneHarm is true if the drain has stopped because of what its migrations did.
 	HasDoneHarm bool `json:"harm"`
-	// FailingHosts are those on which migrations have failed or done harm.
+	// FailingHosts are those that have made migrations fail, or on which they have done harm.
 	FailingHosts []string `json:"failing_hosts"`
 	// Spare is nil if the room or the instances of a host are unknown, or the drain was interrupted.
 	Spare *Spare `json:"spare,omitempty"`
