@@ -36,7 +36,7 @@ func ParseAssignments(arguments []string) (Assignments, error) {
 		case repeated:
 			return nil, fmt.Errorf("%s is given twice", p.Name)
 		}
-		all[p.Name] = p.trim(value)
+		all[p.Name] = p.forOlderAgents(p.trim(value))
 		if err := p.checkAssigned(all[p.Name]); err != nil {
 			return nil, err
 		}
