@@ -71,6 +71,19 @@ func TestOutage(t *testing.T) {
 	}
 }
 
+func TestThePageHasNoHeadingsForPhasesThatItOmits(t *testing.T) {
+	f := oneArrival()
+	f.Fencing.Failure, f.Verifications = cluster.Failure{}, map[string]verify.Result{"a": {State: verify.Working}}
+	var page strings.Builder
+	if err := Build(f).HTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	const want = "<tr><th>Instance</th><th>Queue</th><th>Rebuild</th><th>Boot</th><th>Downtime</th></tr>"
+	if _, got, _ := strings.Cut(page.String(), "Downtime by phase"); !strings.Contains(got, want) {
+		t.Errorf("got %.300s, want %s", got, want)
+	}
+}
+
 func TestOutageAndVerificationAreAbsentFromARehearsal(t *testing.T) {
 	f := oneArrival()
 	f.Fencing.Failure = cluster.Failure{}

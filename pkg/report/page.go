@@ -6,6 +6,7 @@ import (
 	"html/template"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/event"
@@ -108,6 +109,11 @@ func (r Report) view() pageData {
 		Style: screen.PageStyle}
 	for _, row := range v.Outages {
 		row[0] = sanitize(row[0])
+	}
+	if len(v.Outages) > 0 {
+		for n, heading := range v.Outages[0] { // only the terminal has them in capitals
+			v.Outages[0][n] = heading[:1] + strings.ToLower(heading[1:])
+		}
 	}
 	_, from := r.start()
 	v.Origin = startLabels[from]
