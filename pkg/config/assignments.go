@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -36,7 +37,7 @@ func ParseAssignments(arguments []string) (Assignments, error) {
 		case repeated:
 			return nil, fmt.Errorf("%s is given twice", p.Name)
 		}
-		all[p.Name] = p.forOlderAgents(p.trim(value))
+		all[p.Name] = p.forOlderAgents(p.joinRules(p.trim(value)))
 		if err := p.checkAssigned(all[p.Name]); err != nil {
 			return nil, err
 		}
@@ -77,6 +78,16 @@ func assignable(spelling string) (Parameter, error) {
 	}
 	return p, fmt.Errorf("nova-evacuate has no parameter %q", spelling)
 }
+
+// joinRules puts rules that have a line each, as in a block of YAML, on one line. The collection's preflight does the same.
+func (p Parameter) joinRules(value string) string {
+	if !slices.Contains([]Kind{Rules, Restarts, Tiers}, p.Kind) {
+		return value
+	}
+	return ruleBreak.ReplaceAllString(value, ", ")
+}
+
+var ruleBreak = regexp.MustCompile(`[\s,]*\n[\s,]*`)
 
 // checkAssigned returns an error if a value must not be stored, even though the agent might accept it.
 func (p Parameter) checkAssigned(value string) error {

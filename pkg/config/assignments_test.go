@@ -20,6 +20,8 @@ func TestParseAssignments(t *testing.T) {
 			"healthy_delay=30 s", "reserve=2min"},
 			want: Assignments{"evacuate_delay": "120", "flapping_time": "86400", "tier_delay": "0.5", "storm_delay": "2m",
 				"healthy_delay": "30", "reserve": "2min"}},
+		{arguments: []string{"instance_rules=leave name:a*,\r\n  leave tag:b\nevacuate all\n"},
+			want: Assignments{"instance_rules": "leave name:a*, leave tag:b, evacuate all"}},
 		{arguments: []string{"password=hunter2"}, problem: "set password_file"},
 		{arguments: []string{"passwd=hunter2"}, problem: "set password_file"},
 		{arguments: []string{"password"}, problem: "set password_file"},

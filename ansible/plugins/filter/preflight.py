@@ -157,7 +157,7 @@ class Site:
     def local_disks(self) -> str:
         """Returns the value that the parameter will have, or an empty text for its default."""
         given = {name.replace("-", "_"): value for name, value in self.settings["parameters"].items()}
-        return str(given.get("local_disks", self.cluster["local_disks"])).strip().lower()
+        return str(given.get("local_disks", self.cluster["local_disks"]) or "").strip().lower()
 
     def routable(self, name: str) -> str:
         """Returns the address of a name of the inventory, or an empty text. The probe resolves any other name."""

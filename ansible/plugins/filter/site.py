@@ -35,6 +35,11 @@ def login(account: dict[str, Any], parameters: dict[str, Any], has_cacert: bool)
     return {name: str(value).strip() for name, value in values.items()}
 
 
+def set_options(parameters: dict[str, Any]) -> list[str]:
+    """Returns setup's options for parameters. One without a value gets its default."""
+    return [f"--set={name}=" + ("" if value is None else str(value)) for name, value in parameters.items()]
+
+
 def corosync_nodes(conf: str) -> dict[str, dict[str, str]]:
     """Returns the settings of each node in a corosync.conf that can take or lose a node while the cluster runs."""
     nodes = [dict(re.findall(r"^\s*(\w+)\s*:\s*(\S+)", block, re.MULTILINE)) for block in NODE.findall(conf)]
@@ -72,5 +77,6 @@ def without_corosync_node(conf: str, name: str) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Any]:
-        filters: list[Any] = [unknown_variables, login, corosync_nodes, with_corosync_node, without_corosync_node]
+        filters: list[Any] = [unknown_variables, login, set_options, corosync_nodes, with_corosync_node,
+                              without_corosync_node]
         return {f.__name__: f for f in filters}

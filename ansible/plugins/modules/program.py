@@ -37,6 +37,8 @@ TRANSPORT_IN_USE = Path("/etc/nova-evac/transport.conf")
 # The agent's code for a value that is wrong on every machine. A file that is not installed yet has another one.
 OCF_ERR_CONFIGURED = 6
 CHECK_SECONDS = 600
+# setup joins the lines of these parameters, and refuses any other value that has several.
+RULES = ("instance_rules", "instance_tiers", "restart_rules")
 
 
 def unpack(file: Path) -> Path:
@@ -73,11 +75,20 @@ def broker_problems(node: str, findings: list[Any], file: str) -> Iterator[Probl
         yield problem(node, f"nova_evac_transport_url does not work. {why}.", not TRANSPORT_IN_USE.exists())
 
 
+def as_stored(parameters: dict[str, Any]) -> dict[str, str]:
+    """Returns the parameters that setup would store."""
+    given = {name.replace("-", "_"): str(value).strip() for name, value in parameters.items()
+             if value not in ("", None)}
+    return {name: re.sub(r"[\s,]*\n[\s,]*", ", ", value) if name in RULES else value for name, value in given.items()}
+
+
 def parameter_problems(module: AnsibleModule, program: Path, login: dict[str, str]) -> Iterator[Problem]:
     agent = program.with_name("nova-evacuate")
     agent.symlink_to(program)
     known = [p.attrib["name"] for p in fromstring(run([str(agent), "meta-data"]).stdout).iter("parameter")]
-    given = {name.replace("-", "_"): str(value) for name, value in module.params["parameters"].items() if value != ""}
+    given = as_stored(module.params["parameters"])
+    for name in sorted(name for name, value in given.items() if "\n" in value):
+        yield problem("inventory", f"nova_evac_parameters.{name} has several lines. Put it on one.", True)
     for name in sorted(set(given) - set(known)):
         yield problem("inventory", f"nova_evac_parameters has the unknown {name}.{advice(name, known)}", True)
     variables = {f"OCF_RESKEY_{name}": str(value) for name, value in {**given, **login}.items() if name in known}

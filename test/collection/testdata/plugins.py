@@ -8,7 +8,7 @@ from xml.etree.ElementTree import fromstring
 from ansible.errors import AnsibleFilterError
 from ansible_collections.nova_evac.ha.plugins.filter import site
 from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
-from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing
+from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing, program
 
 A, B = "4c4c4544-0032-3510-8051-b7c04f4e5a32", "30373237-3132-584d-5131-333032584b4a"
 
@@ -202,6 +202,16 @@ class Filters(unittest.TestCase):
                               (self.CONF.replace("nodeid", "ring2_addr: x\nnodeid"), "192.0.2.1")]:
             with self.assertRaises(AnsibleFilterError):
                 site.with_corosync_node(conf, "a", address)
+
+    def test_a_parameter_without_a_value_is_unset(self):
+        parameters = {"reserve": None, "refence": False, "max-in-flight": 8}
+        self.assertEqual(site.set_options(parameters),
+                         ["--set=reserve=", "--set=refence=False", "--set=max-in-flight=8"])
+        self.assertEqual(program.as_stored(parameters), {"refence": "False", "max_in_flight": "8"})
+
+    def test_the_preflight_joins_rules_as_setup_does(self):
+        stored = program.as_stored({"instance_rules": "leave name:a*,\r\n  leave tag:b\nevacuate all\n"})
+        self.assertEqual(stored, {"instance_rules": "leave name:a*, leave tag:b, evacuate all"})
 
     def test_unknown_variables(self):
         known = ["nova_evac_bmc", "nova_evac_bmc_username", "nova_evac_parameters"]

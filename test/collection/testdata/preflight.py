@@ -98,7 +98,8 @@ class Site(unittest.TestCase):
             self.assertEqual(judge(**given)["builds_cluster"], want, given)
 
     def test_the_inventory_overrides_local_disks(self):
-        for parameters, want in [({}, "leave"), ({"local_disks": "evacuate"}, "evacuate"), ({"local_disks": ""}, "")]:
+        for parameters, want in [({}, "leave"), ({"local_disks": "evacuate"}, "evacuate"), ({"local_disks": ""}, ""),
+                                 ({"local_disks": None}, "")]:
             site = judge({**INSTALLED, "local_disks": "leave"}, {"parameters": parameters})
             self.assertEqual(site["local_disks"], want)
 

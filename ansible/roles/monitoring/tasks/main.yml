@@ -12,7 +12,7 @@
     nova_evac_options: []
     nova_evac_set:
       metrics: "0.0.0.0:{{ nova_evac_metrics_port }}"
-      metrics_expose: "{{ nova_evac_parameters.metrics_expose | default('metrics') }}"
+      metrics_expose: "{{ nova_evac_parameters.metrics_expose | default('metrics', true) }}"
 
 - name: Install the hourly check, which the package would have brought
   ansible.builtin.copy: {src: "{{ item }}", dest: /etc/systemd/system/, mode: "0644"}

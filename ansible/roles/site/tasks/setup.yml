@@ -4,8 +4,7 @@
   ansible.builtin.command:
     argv: >-
       {{ ['/usr/sbin/nova-evac', 'setup', '--output=json'] + ([] if ansible_check_mode else ['--apply', '--yes'])
-         + nova_evac_options + nova_evac_set.keys() | map('regex_replace', '^', '--set=')
-           | zip(nova_evac_set.values()) | map('join', '=') | list }}
+         + nova_evac_options + nova_evac_set | nova_evac.ha.set_options }}
   register: nova_evac_setup
   until: nova_evac_setup.rc | default(0) != 5  # a supervisor may write to the CIB at the same moment
   retries: 3
