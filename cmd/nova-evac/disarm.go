@@ -143,7 +143,7 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 			"such as 2026-03-01T06:00")
 	}
 	var end time.Time
-	if duration, err := parseDuration(text); err == nil {
+	if duration, err := config.ParseDuration(text); err == nil {
 		end = now.Add(duration)
 	}
 	for _, format := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02 15:04",

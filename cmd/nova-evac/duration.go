@@ -1,29 +1,18 @@
 package main
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/urfave/cli/v2"
+
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // durationValue is the value of a durationFlag: plain seconds, as in the parameters, or a number with a unit.
 type durationValue time.Duration
 
-func parseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		d, err = time.ParseDuration(text + "s")
-	}
-	if err != nil {
-		return 0, fmt.Errorf("%q is not a duration: use seconds, such as 60, or a number with a unit, "+
-			"such as 60s or 10m", text)
-	}
-	return d, nil
-}
-
 func (s *durationValue) Set(text string) error {
-	d, err := parseDuration(text)
+	d, err := config.ParseDuration(text)
 	*s = durationValue(d)
 	return err
 }

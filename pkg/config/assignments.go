@@ -94,6 +94,9 @@ func (p Parameter) checkAssigned(value string) error {
 	if strings.ContainsFunc(value, unicode.IsControl) {
 		return fmt.Errorf("%s: expected one line, without control characters", p.Name)
 	}
+	if err := checkUnits(value); p.Kind == Seconds && err != nil {
+		return fmt.Errorf("%s: %w", p.Name, err)
+	}
 	if hasPassword(value) {
 		return fmt.Errorf("%s has a password, which other users could read on the command line: "+
 			"enter it in an editor, with 'crm configure edit' or 'pcs cluster edit'", p.Name)

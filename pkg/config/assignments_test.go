@@ -35,6 +35,7 @@ func TestParseAssignments(t *testing.T) {
 		{arguments: []string{"records=/r"}, problem: "without a cluster"},
 		{arguments: []string{"project_name=a", "tenant_name=b"}, problem: "given twice"},
 		{arguments: []string{"reserve=a\nb"}, problem: "one line"},
+		{arguments: []string{"storm_delay=1h30"}, problem: "write 1h30m"},
 		{arguments: []string{"cacert=ca.crt"}, problem: "absolute path"},
 		{arguments: []string{"transport_url_file=/a,b"}, problem: "absolute path"},
 	} {
@@ -54,5 +55,12 @@ func TestTheSilenceTimeoutIsSetElsewhere(t *testing.T) {
 	_, err := ParseAssignments([]string{"silence-timeout=90"})
 	if err == nil || !strings.Contains(err.Error(), "fence-patience") {
 		t.Error(err)
+	}
+}
+
+func TestAStoredDurationWithoutItsLastUnitOnlyCausesAWarning(t *testing.T) {
+	_, warnings, err := Load(Sources{Given: map[string]string{"storm_delay": "1h30"}})
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], "counts as 1h30s") {
+		t.Errorf("got %q, %v, want one warning of the unit", warnings, err)
 	}
 }

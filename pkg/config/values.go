@@ -163,6 +163,27 @@ func (p Parameter) parseSeconds(text string) (time.Duration, error) {
 	return min(d, p.MaxDuration), nil
 }
 
+// ParseDuration parses the duration of a command's option, as that of a parameter. It refuses what a parameter only warns
+// of, because a cluster may have stored it.
+func ParseDuration(text string) (time.Duration, error) {
+	d, err := parseDuration(text)
+	if err != nil {
+		return 0, fmt.Errorf("%q is not a duration: use seconds, such as 60, or a number with a unit, "+
+			"such as 60s or 10m", text)
+	}
+	return d, checkUnits(text)
+}
+
+// bareMinutes matches a duration such as 1h30, whose last number looks like minutes, and counts as seconds.
+var bareMinutes = regexp.MustCompile(`h[0-9.]+$`)
+
+func checkUnits(text string) error {
+	if bareMinutes.MatchString(text) {
+		return fmt.Errorf("%q lacks its last unit: for minutes, write %sm", text, text)
+	}
+	return nil
+}
+
 func parseDuration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
@@ -202,6 +223,9 @@ func (p Parameter) warnings(text string) (warnings []string) {
 		for _, warning := range list.Warnings() {
 			warnings = append(warnings, p.Name+": "+warning)
 		}
+	}
+	if err := checkUnits(text); p.Kind == Seconds && err != nil {
+		warnings = append(warnings, fmt.Sprintf("%s: %v. It counts as %ss", p.Name, err, text))
 	}
 	if warning := p.LimitWarning(text); warning != "" {
 		warnings = append(warnings, warning)
