@@ -15,11 +15,13 @@ import (
 var synonyms = map[string]string{
 	"evacuate": "host", "list": "status", "show": "status", "history": "report", "pause": "hold",
 	"maintenance": "disarm", "format": "output", "json": "output", "f": "output", "y": "yes",
+	"drain": "maintenance --migrate", "migrate": "maintenance --migrate",
 }
 
 // closest returns the known commands or options that a user may have meant by name.
 func closest(name string, known []string) []string {
-	if synonym := synonyms[name]; slices.Contains(known, synonym) {
+	synonym := synonyms[name]
+	if first, _, _ := strings.Cut(synonym, " "); slices.Contains(known, first) {
 		return []string{synonym}
 	}
 	return suggest.Closest(name, known)
