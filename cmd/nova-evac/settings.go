@@ -44,7 +44,9 @@ func loadFrom(src config.Sources, warn io.Writer) (config.Config, error) {
 	for _, w := range warnings {
 		fmt.Fprintf(warn, "nova-evac: %s\n", w)
 	}
-	err = errors.Join(err, cfg.Validate())
+	if !errors.Is(err, cluster.ErrUnavailable) { // that alone explains each missing credential
+		err = errors.Join(err, cfg.Validate())
+	}
 	if err != nil {
 		return cfg, &exitError{exitMisuse, err}
 	}
