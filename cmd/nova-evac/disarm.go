@@ -102,7 +102,7 @@ func armCommand() *cli.Command {
 				if err != nil {
 					return err
 				}
-				d, err := findDisarmed(c.Command.Name, all, name)
+				d, err := findDisarmed(c.Command.Name, all, name, "is not disarmed")
 				if err != nil {
 					return err
 				}
@@ -194,8 +194,9 @@ func resolveDisarmName(c *cli.Context, members supervisor.Membership, name strin
 	return m.Service.Host, m.ArgumentErr()
 }
 
-// findDisarmed returns the maintenance window that name refers to. command begins the errors.
-func findDisarmed(command string, all []record.Disarmed, name string) (record.Disarmed, error) {
+// findDisarmed returns the maintenance window that name refers to. command begins the errors, and lacksWindow is what
+// they say of a host without one.
+func findDisarmed(command string, all []record.Disarmed, name, lacksWindow string) (record.Disarmed, error) {
 	var names []hostname.Names
 	var hosts []string
 	for _, d := range all {
@@ -216,6 +217,6 @@ func findDisarmed(command string, all []record.Disarmed, name string) (record.Di
 		return record.Disarmed{}, fmt.Errorf("%s: %s is disarmed because the whole cloud is: "+
 			"run 'nova-evac arm' to end that window", command, name)
 	}
-	return record.Disarmed{}, fmt.Errorf("%s: %s is not disarmed%s", command, displayName(name),
+	return record.Disarmed{}, fmt.Errorf("%s: %s %s%s", command, displayName(name), lacksWindow,
 		hostname.Hint(name, hosts))
 }

@@ -187,7 +187,7 @@ func endMaintenance(c *cli.Context, m parking.Maintenance, names []string) error
 	var windows []record.Disarmed
 	var drained []nova.Service
 	for _, name := range names {
-		window, err := findDisarmed(c.Command.Name, all, name)
+		window, err := findDisarmed(c.Command.Name, all, name, "is not in maintenance")
 		if err == nil {
 			windows = append(windows, window)
 			continue
