@@ -52,7 +52,7 @@ func (d *Drain) spare() *Spare {
 	}
 	var losses []string
 	for _, l := range f.Losses {
-		losses = append(losses, fmt.Sprintf("%d of %s", l.Unplaced, l.Host))
+		losses = append(losses, fmt.Sprintf("%d if %s fails", l.Unplaced, l.Host))
 	}
 	return &Spare{false, fmt.Sprintf("after the drain, the failure of another host would leave instances down: "+
 		"%s. Missing: %s", hostname.Abridged(losses, hostname.MaxNamed), forecast.JoinShortages(f.Losses[0].Shortages))}
