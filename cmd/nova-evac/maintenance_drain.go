@@ -27,7 +27,7 @@ func drainFlags() []cli.Flag {
 	return []cli.Flag{
 		&cli.BoolFlag{Name: "dry-run", Usage: "only say what would move", DisableDefaultText: true},
 		&cli.StringSliceFlag{Name: "allow-down", Usage: "instances that may go down with the host if they cannot move: " +
-			"`SELECTORS` as in instance_rules, such as name:test-*,tag:gpu"},
+			"IDs, or `SELECTORS` as in instance_rules, such as name:test-*,tag:gpu"},
 		&cli.BoolFlag{Name: "drain-only", Usage: "empty the hosts, and begin no maintenance", DisableDefaultText: true},
 		&cli.IntFlag{Name: "parallel", Value: 1,
 			Usage: "`NUMBER` of migrations at a time from each host, as Nova's max_concurrent_live_migrations"},

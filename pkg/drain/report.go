@@ -238,7 +238,7 @@ func (r Report) ResultText(t screen.Terminal) string {
 	if r.HasDoneHarm { // the guests that are down must stand out
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Cause == NotTried })
 	} else if slices.ContainsFunc(entries, func(e Entry) bool { return e.mayBeAccepted }) {
-		last = screen.Note("Instead you may stop an instance, or let it go down with its host: --allow-down name:NAME", t)
+		last = screen.Note("Instead you may stop an instance, or let it go down with its host: --allow-down ID", t)
 	}
 	return screen.Heading(r.counts(), t) + entriesText(entries, t) + last + r.notesText(t)
 }

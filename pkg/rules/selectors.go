@@ -3,6 +3,7 @@ package rules
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,20 +13,31 @@ import (
 // Selectors are the selectors of instance rules, without actions. They select the instances that match any of them.
 type Selectors List
 
-// ParseSelectors parses comma-separated selectors, such as "name:test-*, tag:gpu". The error quotes the invalid one.
+// byID is the subject of a selector that is an instance's ID. Rules lack it: older supervisors would not start with one.
+const byID = "id"
+
+var instanceID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+
+// ParseSelectors parses comma-separated selectors, such as "name:test-*, tag:gpu", and IDs of instances. The error quotes
+// the invalid one.
 func ParseSelectors(text string) (Selectors, error) {
-	return parseAll(text, func(one string) (Rule, error) { return parse(Leave + " " + one) })
+	return parseAll(text, func(one string) (Rule, error) {
+		if id := strings.TrimPrefix(strings.ToLower(one), byID+":"); instanceID.MatchString(id) {
+			return Rule{Action: Leave, What: byID, Name: id}, nil
+		}
+		return parse(Leave + " " + one)
+	})
 }
 
 // Select reports whether an instance of the given host is selected. A selector that lacks a fact selects nothing.
 func (s Selectors) Select(server nova.Server, hostFacts HostFacts) bool {
-	for _, r := range s {
-		known := facts{host: hostFacts}
-		if r.matches(server, &known) && known.missing == Nothing {
-			return true
+	return slices.ContainsFunc(s, func(r Rule) bool {
+		if r.What == byID {
+			return server.ID == r.Name
 		}
-	}
-	return false
+		known := facts{host: hostFacts}
+		return r.matches(server, &known) && known.missing == Nothing
+	})
 }
 
 // Warnings returns a line for each selector that selects none of the servers, with the likely mistake if there is one.
