@@ -83,6 +83,7 @@ func (c *Cloud) gaps() (gaps []gap) {
 		{"images", "Deleted images and image properties", c.Images.Err},
 		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
 		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
+		{"attachments", "Incomplete attachments of volumes", c.Attachments.Err},
 		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
 		{"migrations", "Live migrations", c.Migrated.Err},
 		{"shares", "Manila shares", c.Shares.Err},

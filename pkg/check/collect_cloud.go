@@ -33,6 +33,9 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 		}
 	}
 	cloud.QueryInventory(ctx, client, set)
+	if len(cloud.Volumes.Value) > 0 {
+		cloud.Attachments = forecast.ResultOf(client.Attachments(ctx))
+	}
 	cloud.Migrated = forecast.ResultOf(forecast.QueryEach(ctx, slices.Collect(maps.Keys(cloud.Instances)),
 		func(ctx context.Context, host string) (map[string]nova.Migration, error) {
 			return client.LiveMigrations(ctx, host, cloud.Instances[host].Value, time.Now())

@@ -90,6 +90,7 @@ func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
 func TestObstacles(t *testing.T) {
 	tpm, deleted := specs{"hw_tpm_version": "2.0"}, withImage(nova.Image{Deleted: true})
 	var plain nova.VolumeSummary
+	inError := func(_ *Cloud, vm *nova.Server) { vm.VMState = "error" }
 	twice := []nova.VolumeDevice{{Server: "vm"}}
 	backend := func(name, cluster string, up bool) nova.VolumeBackend {
 		return nova.VolumeBackend{Name: name, Cluster: cluster, Up: up}
@@ -119,6 +120,11 @@ func TestObstacles(t *testing.T) {
 		{"volume in use", []quirk{withData(nova.VolumeSummary{Status: "in-use"})}, "", forecast.Recovered},
 		{"volume reserved", []quirk{withData(nova.VolumeSummary{Status: "reserved"})}, "", forecast.Recovered},
 		{"volume backing up", []quirk{withData(nova.VolumeSummary{Status: "backing-up"})}, "volume-busy", forecast.Delayed},
+		{"a failed rebuild has left a volume attaching", []quirk{withData(nova.VolumeSummary{Status: "attaching"}), inError},
+			"volume-half-attached", forecast.Fails},
+		{"a shared volume is attaching for another instance",
+			[]quirk{withData(nova.VolumeSummary{Status: "attaching", Multiattach: true}), inError}, "volume-busy", forecast.Delayed},
+		{"a user is attaching a volume", []quirk{withData(nova.VolumeSummary{Status: "attaching"})}, "volume-busy", forecast.Delayed},
 		{"volume detaching", []quirk{withData(nova.VolumeSummary{Status: "detaching"})}, "volume-busy", forecast.Delayed},
 		{"volume in maintenance", []quirk{withData(nova.VolumeSummary{Status: "maintenance"})}, "volume-busy", forecast.Delayed},
 		{"a failure comes before a delay",

@@ -6,17 +6,21 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // notEvacuated returns a sentence that says why an instance has not moved.
 func notEvacuated(i Verdict, inst history.Instance, s Situation) string {
 	name := displayName(i)
-	switch o, obstructed := s.Obstacles[i.ID]; {
+	switch o := s.Obstacles[i.ID]; {
+	case o.HalfAttached:
+		return fmt.Sprintf("A rebuild of %s has failed, and its attachment of volume %s is half done (%s).",
+			name, o.Volume, o.Status)
 	case o.Volume != "":
 		return fmt.Sprintf("%s cannot be evacuated while its volume %s is %s.",
 			name, o.Volume, record.Foreign(string(o.Status)))
-	case obstructed:
+	case o.Service != "":
 		return fmt.Sprintf("%s cannot be evacuated while %s fails (%s).", name, o.Service, record.Foreign(errorText(o.Err)))
 	case s.Attempts[i.ID].Refused || inst.Last != nil:
 		cause := cmp.Or(s.Attempts[i.ID].Err, inst.Server.FaultCause(), "Nova gives no reason")
@@ -25,12 +29,49 @@ func notEvacuated(i Verdict, inst history.Instance, s Situation) string {
 	return name + " was not evacuated."
 }
 
-// obstacleRemedy returns what an operator can do about an obstacle.
-func obstacleRemedy(o Obstacle) string {
-	if o.Volume == "" {
-		return fmt.Sprintf("Check %s and its database.", o.Service)
+// explainObstacle completes the message m about an instance that waits for an obstacle. A volume's status does not show
+// whether anything is still working on it, so no message says that the status will end.
+func explainObstacle(m record.Message, o Obstacle) record.Message {
+	reset := nova.ResetVolumeCommand(o.Volume)
+	switch {
+	case o.HalfAttached:
+		m.Next = "Nothing will complete it, and the instance is down until the volume is reset."
+		return m.Requiring("To let nova-evac evacuate it: " + reset)
+	case o.Volume == "":
+		m.Next = "nova-evac evacuates it as soon as that is over."
+		if m.NeedsOperator() {
+			m.Action = fmt.Sprintf("Check %s and its database.", o.Service)
+		}
+		return m
 	}
-	return "If Cinder is not working on the volume: openstack volume set --state in-use " + o.Volume
+	m.Next = "nova-evac evacuates it once the volume is in-use."
+	if m.NeedsOperator() {
+		return m.Requiring("If Cinder is not working on the volume: " + reset)
+	}
+	return m.Unless(alertAfter, "if Cinder is not working on the volume: "+reset)
+}
+
+// withReset adds the command for a half-done attachment to the message about an instance that waits for its own host.
+func withReset(m record.Message, o Obstacle) record.Message {
+	if !o.HalfAttached {
+		return m
+	}
+	reset := "Reset the volume: " + nova.ResetVolumeCommand(o.Volume)
+	if m.NeedsOperator() {
+		reset = record.Steps(reset, m.Action)
+	}
+	return m.Requiring(reset)
+}
+
+// outageMessage reports a request to Nova that has failed while another service is away.
+func outageMessage(e *nova.Error) record.Message {
+	return record.Message{
+		Reason: record.ReasonNovaUnavailable,
+		Problem: fmt.Sprintf("%s fails (%s), and so does a request to Nova (%s).",
+			e.Outage.Service, record.Foreign(e.Outage.Message), record.Foreign(e.Op)),
+		Next:   "nova-evac keeps retrying, with up to 10 seconds between attempts.",
+		Action: fmt.Sprintf("Check %s and its database.", e.Outage.Service),
+	}
 }
 
 // waitsAfterFailures returns the message for an instance that waits for its own host because of problem, and has been

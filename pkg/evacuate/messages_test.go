@@ -60,6 +60,11 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 			says(string(reason)+", later", other)
 		}
 	}
+	halfDone := s
+	halfDone.Obstacles = map[string]Obstacle{"6f0c8a52": {Volume: "3d1e", Status: nova.Attaching, HalfAttached: true, Since: t0}}
+	for _, reason := range []Reason{Obstructed, KeepsFailing} {
+		says(string(reason)+", half attached", instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: reason}, of, halfDone))
+	}
 	exists := of
 	exists.Guest.Exists = true
 	says("a guest exists", instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))

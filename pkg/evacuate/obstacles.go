@@ -20,9 +20,17 @@ type Obstacle struct {
 	Status  nova.VolumeStatus
 	Service nova.Dependency
 	Err     error
+	// HalfAttached is true if a rebuild of the instance has failed, and Volume is still attaching for it.
+	HalfAttached bool
+	// DownBackend is a cinder-volume that the instance needs, and that Cinder lists as down. No other field is set then.
+	// It delays nothing, because that list lags by a minute, and a rebuild outlasts the service's failover.
+	DownBackend string
 	// Since is when the instance first had an obstacle, in an unbroken series of checks.
 	Since time.Time
 }
+
+// isFound reports whether a check has found a volume or a service that refuses.
+func (o Obstacle) isFound() bool { return o.Volume != "" || o.Service != "" }
 
 // certain reports whether the obstacle is Nova's too. A service that this controller cannot reach may only be firewalled.
 func (o Obstacle) certain() bool { return o.Volume != "" || nova.IsServerError(o.Err) }
@@ -112,7 +120,7 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volu
 	}
 	var instances []history.Instance
 	for _, inst := range s.History.Instances {
-		_, obstructed := e.obstacles[inst.Server.ID]
+		obstructed := e.obstacles[inst.Server.ID].isFound()
 		// A rebuild that an earlier owner has requested makes its own volumes busy.
 		if obstructed || inst.Failed || first && !inst.InProgress {
 			instances = append(instances, inst)
@@ -125,7 +133,8 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volu
 	found := map[string]Obstacle{}
 	for _, inst := range instances {
 		id := inst.Server.ID
-		before, had := e.obstacles[id]
+		before := e.obstacles[id]
+		had := before.isFound()
 		o, has := check.obstacleOf(inst)
 		switch a, tried := s.Attempts[id]; {
 		case has:
@@ -138,8 +147,9 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volu
 			s.Attempts[id], e.Ledger.attempts[id] = a, a
 		}
 	}
+	hasAsked := e.explainByCinder(ctx, s.History, found) || len(check.errs) > 0
 	e.obstacles = found
-	if len(check.errs) > 0 && !first {
+	if hasAsked && !first {
 		e.nextObstacleCheck = e.Now().Add(max(obstacleCheckInterval, obstacleBackoffFactor*e.Now().Sub(began)))
 	}
 }

@@ -49,6 +49,8 @@ type Cloud struct {
 	Shares  Result[map[string]bool]
 	// Backends are Cinder's services. They are queried only if a volume names its own.
 	Backends Result[[]nova.VolumeBackend]
+	// Attachments are those of all volumes, in any state. Only check queries them.
+	Attachments Result[[]nova.Attachment]
 	// Aggregates and server Groups further restrict where instances fit.
 	Aggregates Result[[]nova.Aggregate]
 	Groups     Result[[]nova.Group]

@@ -57,6 +57,7 @@ const (
 	overCapacity        = "over-capacity"
 	allocationSize      = "allocation-size"
 	volumeError         = "volume-error"
+	volumeHalfAttached  = "volume-half-attached"
 	volumeAttachedTwice = "volume-attached-twice"
 	volumeOnHost        = "volume-on-host"
 	volumeBusy          = "volume-busy"
@@ -101,7 +102,10 @@ var obstacles = []obstacleKind{
 		"migrate the instance, or correct max_unit, min_unit or step_size: " +
 			"openstack resource provider inventory list PROVIDER", nil},
 	{volumeError, Fails, "a volume is in an error state, so Cinder refuses to attach it on another host",
-		"repair the volume, then: openstack volume set --state in-use VOLUME", nil},
+		"repair the volume, then: " + nova.ResetVolumeCommand("VOLUME"), nil},
+	{volumeHalfAttached, Fails, "the attachment of a volume was begun and never completed, as by a failed rebuild. " +
+		"Cinder refuses any other until the volume is reset",
+		nova.ResetVolumeCommand("VOLUME"), nil},
 	{volumeOnHost, Fails, "the only cinder-volume that can attach a volume runs on the instance's own host, " +
 		"and fails with it",
 		"migrate the volume to a backend on other machines; if the storage is shared, run cinder-volume in a cluster",
@@ -110,7 +114,7 @@ var obstacles = []obstacleKind{
 		"a volume without multiattach has a second attachment, so Cinder refuses to attach it on another host",
 		"find the attachment that Nova uses: openstack --os-compute-api-version 2.89 server volume list ID. " +
 			"Make sure that no guest uses the other one, and delete it: " +
-			"openstack --os-volume-api-version 3.27 volume attachment delete ATTACHMENT", nil},
+			nova.DeleteAttachmentCommand("ATTACHMENT"), nil},
 	// A destination needs the image to create a disk that it does not find (nova/virt/libvirt/imagebackend.py, cache).
 	{"image-deleted", Fails, "the image was deleted from Glance. " +
 		"The rebuild fails unless the disk is on shared storage (Ceph, NFS) or the destination has cached the image",
@@ -120,7 +124,7 @@ var obstacles = []obstacleKind{
 		func(d Demand) bool { return d.imageMissing }},
 	{volumeBusy, Delayed, "Cinder does not attach a volume on another host until it is in-use again",
 		"wait for the operation to end; a backup of a snapshot avoids this state. If no operation is in progress: " +
-			"openstack volume set --state in-use VOLUME", nil},
+			nova.ResetVolumeCommand("VOLUME"), nil},
 	{volumeServiceDown, Delayed, "the cinder-volume service of a volume is down, and no other one can attach it",
 		"start the service; 'openstack volume service list' shows its state", nil},
 	{"no-allocation", Unknown, "placement has no allocation for the instance, so the capacity check ignores its size",

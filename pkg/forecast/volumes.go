@@ -24,6 +24,8 @@ func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
 		switch status := nova.VolumeStatus(v.Status); {
 		case status.InError():
 			e.add(volumeError, "volume "+id+" is "+v.Status)
+		case i.VMState == "error" && i.TaskState == "" && v.IsAttachingFor(i.ID, c.Attachments.Value):
+			e.add(volumeHalfAttached, "volume "+id)
 		case !status.Attachable():
 			e.add(volumeBusy, "volume "+id+" is "+v.Status)
 		}
@@ -34,7 +36,7 @@ func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
 		default:
 			e.add(volumeAttachedTwice, "volume "+id)
 		}
-		switch up, down := c.backendsOf(v); {
+		switch up, down := v.BackendsAmong(c.Backends.Value); {
 		case len(up) == 0 && len(down) > 0 && !allOn(host, down):
 			e.add(volumeServiceDown, v.Backend())
 		case len(up)+len(down) > 0 && allOn(host, up):
@@ -52,29 +54,6 @@ func (c *Cloud) examineVolumes(e evidence, host string, i nova.Server) {
 func hasSurplusAttachment(v nova.VolumeSummary, i nova.Server) bool {
 	foreign := slices.ContainsFunc(v.Attachments, func(a nova.VolumeDevice) bool { return a.Server != i.ID })
 	return !v.Multiattach && (len(v.Attachments) > 1 || foreign)
-}
-
-// backendsOf returns the services that can attach a volume: its own, and the others of that one's cluster. If Cinder
-// has not listed the service, it counts as up and alone.
-func (c *Cloud) backendsOf(v nova.VolumeSummary) (up, down []nova.VolumeBackend) {
-	all, name := c.Backends.Value, v.Backend()
-	if name == "" {
-		return nil, nil
-	}
-	own := slices.IndexFunc(all, func(b nova.VolumeBackend) bool { return b.Name == name })
-	if own < 0 {
-		return []nova.VolumeBackend{{Name: name}}, nil
-	}
-	for n, b := range all {
-		switch {
-		case n != own && (b.Cluster == "" || b.Cluster != all[own].Cluster):
-		case b.Up:
-			up = append(up, b)
-		default:
-			down = append(down, b)
-		}
-	}
-	return up, down
 }
 
 // allOn reports whether none of the services runs on a machine other than the compute host.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -15,6 +14,7 @@ type Dependency string
 
 // The dependencies, by the names that operators know.
 const (
+	Keystone  Dependency = "Keystone"
 	Placement Dependency = "placement"
 	Neutron   Dependency = "Neutron"
 	Cinder    Dependency = "Cinder"
@@ -58,15 +58,13 @@ func (s VolumeStatus) InError() bool { return strings.Contains(string(s), "error
 // VolumeStatuses returns the statuses of volumes by ID, with one request for every 50. It omits those that Cinder does
 // not list.
 func (c *Client) VolumeStatuses(ctx context.Context, volumes []string) (map[string]VolumeStatus, error) {
+	listed, err := c.summariesOf(ctx, volumes)
+	if err != nil {
+		return nil, err
+	}
 	statuses := map[string]VolumeStatus{}
-	for batch := range slices.Chunk(volumes, idsPerRequest) {
-		listed, err := c.listVolumes(ctx, batch)
-		if err != nil {
-			return nil, err
-		}
-		for _, v := range listed {
-			statuses[v.ID] = v.Status
-		}
+	for _, v := range listed {
+		statuses[v.ID] = VolumeStatus(v.Status)
 	}
 	return statuses, nil
 }

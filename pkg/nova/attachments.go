@@ -32,6 +32,8 @@ type StaleBindings struct {
 	// SRIOV are those of Ports that have a PCI device. The rebuild has also written the address of the destination's
 	// device to their binding profiles (nova/network/neutron.py, _update_port_binding_for_instance).
 	SRIOV []string
+	// Unattachable are those of Volumes whose status keeps Cinder from attaching them anywhere.
+	Unattachable []string
 }
 
 // IsZero reports whether all ports and volumes are bound to the instance's host.
@@ -52,19 +54,18 @@ func (c *Client) StaleBindings(ctx context.Context, s Server) (m StaleBindings, 
 			m.SRIOV = append(m.SRIOV, p.ID)
 		}
 	}
-	attachments, err := c.VolumeAttachments(ctx, s.Volumes)
-	if err != nil {
-		return m, err
-	}
-	for _, id := range s.Volumes {
-		onItsHost := func(a VolumeAttachment) bool {
-			return a.Volume == id && a.Instance == s.ID && strings.EqualFold(a.Host, s.Host)
+	volumes, err := c.volumes(ctx, s.Volumes)
+	onItsHost := func(a VolumeAttachment) bool { return a.Instance == s.ID && strings.EqualFold(a.Host, s.Host) }
+	for _, v := range volumes {
+		if slices.ContainsFunc(v.Attachments, onItsHost) {
+			continue
 		}
-		if !slices.ContainsFunc(attachments, onItsHost) {
-			m.Volumes = append(m.Volumes, id)
+		m.Volumes = append(m.Volumes, v.ID)
+		if !v.Status.Attachable() {
+			m.Unattachable = append(m.Unattachable, v.ID)
 		}
 	}
-	return m, nil
+	return m, err
 }
 
 // idsPerRequest keeps the query of a request below 4 kB, the smallest limit of common proxies.
@@ -88,12 +89,24 @@ type volume struct {
 func (v volume) id() string { return v.ID }
 
 // VolumeAttachments lists the attachments of volumes, with one request for every 50 volumes. A volume that Cinder
-// does not have, or hides, gets one attachment without an instance or a host. Each volume that the list lacks is
-// fetched by its ID.
-func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]VolumeAttachment, error) {
+// does not have, or hides, gets one attachment without an instance or a host.
+func (c *Client) VolumeAttachments(ctx context.Context, ids []string) ([]VolumeAttachment, error) {
+	volumes, err := c.volumes(ctx, ids)
 	var attachments []VolumeAttachment
-	for batch := range slices.Chunk(volumes, idsPerRequest) {
-		listed, err := c.listVolumes(ctx, batch)
+	for _, v := range volumes {
+		for _, a := range v.Attachments {
+			a.Volume = v.ID
+			attachments = append(attachments, a)
+		}
+	}
+	return attachments, err
+}
+
+// volumes returns a volume for each ID. Each that the list lacks is fetched by its ID.
+func (c *Client) volumes(ctx context.Context, ids []string) ([]volume, error) {
+	var volumes []volume
+	for batch := range slices.Chunk(ids, idsPerRequest) {
+		listed, err := listVolumes[volume](ctx, c, batch)
 		if IsUnreachable(err) {
 			return nil, err
 		}
@@ -106,23 +119,34 @@ func (c *Client) VolumeAttachments(ctx context.Context, volumes []string) ([]Vol
 			} else if err != nil {
 				return nil, err
 			}
-			for _, a := range v.Attachments {
-				a.Volume = id
-				attachments = append(attachments, a)
-			}
+			v.ID = id
+			volumes = append(volumes, v)
 		}
 	}
-	return attachments, nil
+	return volumes, nil
+}
+
+// summariesOf lists volumes, with one request for every 50. It omits those that Cinder does not list.
+func (c *Client) summariesOf(ctx context.Context, ids []string) ([]VolumeSummary, error) {
+	var volumes []VolumeSummary
+	for batch := range slices.Chunk(ids, idsPerRequest) {
+		listed, err := listVolumes[VolumeSummary](ctx, c, batch)
+		if err != nil {
+			return nil, err
+		}
+		volumes = append(volumes, listed...)
+	}
+	return volumes, nil
 }
 
 // listVolumes lists the volumes with the given IDs. For an administrator, Cinder evaluates a filter's value as a Python
 // literal, and a list matches any of its items (cinder/volume/api.py, check_volume_filters; seen on Cinder 21). That is
 // not documented, so only one page is read, and the result may lack volumes.
-func (c *Client) listVolumes(ctx context.Context, volumes []string) ([]volume, error) {
+func listVolumes[T row](ctx context.Context, c *Client, volumes []string) ([]T, error) {
 	ids, _ := json.Marshal(volumes) // strings cannot fail
 	r := request{op: "list volumes", service: blockStorage, path: "volumes/detail",
 		query: url.Values{"all_tenants": {"1"}, "id": {string(ids)}, "limit": {strconv.Itoa(len(volumes))}}}
-	return listUntil(ctx, c, r, "volumes", func([]volume) bool { return true })
+	return listUntil(ctx, c, r, "volumes", func([]T) bool { return true })
 }
 
 func (c *Client) volume(ctx context.Context, id string) (volume, error) {

@@ -142,7 +142,8 @@ func (c *cloud) sent() []seen {
 	defer c.mu.Unlock()
 	var all []seen
 	for _, r := range c.requests {
-		if r.path != "/compute/v2.1/" && (c.hypervisors == nil || !strings.Contains(r.path, "/os-hypervisors")) {
+		isToKeystone := r.path == "/identity/v3/auth/projects"
+		if r.path != "/compute/v2.1/" && !isToKeystone && (c.hypervisors == nil || !strings.Contains(r.path, "/os-hypervisors")) {
 			all = append(all, r)
 		}
 	}

@@ -4,11 +4,12 @@ import (
 	"context"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 )
 
 // The queries in this file find the devices that restrict the evacuation of an instance: special ports, volumes and
-// shares. Only check, plan, rehearse and a drain need them.
+// shares.
 
 // vnicPort is a port in Neutron's JSON.
 type vnicPort struct {
@@ -99,6 +100,29 @@ type VolumeBackend struct {
 func (b VolumeBackend) Host() string {
 	host, _, _ := strings.Cut(b.Name, "@")
 	return host
+}
+
+// BackendsAmong returns the services that can attach the volume: its own, and the others of that one's cluster. If
+// Cinder has not listed the service, it counts as up and alone.
+func (v VolumeSummary) BackendsAmong(all []VolumeBackend) (up, down []VolumeBackend) {
+	name := v.Backend()
+	if name == "" {
+		return nil, nil
+	}
+	own := slices.IndexFunc(all, func(b VolumeBackend) bool { return b.Name == name })
+	if own < 0 {
+		return []VolumeBackend{{Name: name}}, nil
+	}
+	for n, b := range all {
+		switch {
+		case n != own && (b.Cluster == "" || b.Cluster != all[own].Cluster):
+		case b.Up:
+			up = append(up, b)
+		default:
+			down = append(down, b)
+		}
+	}
+	return up, down
 }
 
 // clustersVersion is Cinder's first microversion that shows the cluster of a service (Newton).

@@ -51,6 +51,8 @@ type Error struct {
 	// Proxy is the address of the HTTP proxy from the environment, if the request went through one and no OpenStack
 	// API responded. Code is then the proxy's status.
 	Proxy string
+	// Outage is set if a login has failed for Keystone, or if a list has failed while a service that it needs is away.
+	Outage Outage
 
 	cause error // the transport error; nil if there was a response
 }
@@ -130,7 +132,8 @@ func notSent(op string, err error) *Error {
 	if e.Op != op {
 		message = e.Op + ": " + message
 	}
-	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy, cause: e.cause}
+	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy, Outage: e.Outage,
+		cause: e.cause}
 }
 
 // badResponse returns the error for a response that lacks the requested data.

@@ -34,10 +34,11 @@ func (c *Client) servers(ctx context.Context, host string, r request) ([]Server,
 	r.op, r.path, r.query = "list instances of "+host, "servers/detail", onHost(host)
 	list := func(ctx context.Context, host string) (Listing, error) { return c.listing(ctx, r, host) }
 	servers, err := ReconcileLists(ctx, host, list, c.Server)
-	if err == nil {
-		c.faults.Complete(ctx, host, servers, c.Server)
+	if err != nil { // Nova asks Neutron for the instances' security groups
+		return nil, c.withOutage(ctx, err, Keystone, Neutron)
 	}
-	return servers, err
+	c.faults.Complete(ctx, host, servers, c.Server)
+	return servers, nil
 }
 
 // Listing holds Nova's two lists of a host's instances, which can differ in three cases. The server list omits

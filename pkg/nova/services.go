@@ -92,7 +92,11 @@ func (s service) id() string {
 // Services lists the nova-computes of all cells. The hosts of a cell that is down are Partial. Before 2.69 they are
 // missing.
 func (c *Client) Services(ctx context.Context) ([]Service, error) {
-	return c.services(ctx, "list compute services", "nova-compute")
+	services, err := c.services(ctx, "list compute services", "nova-compute")
+	if mayLackKeystone(err) {
+		err = c.withOutage(ctx, err, Keystone)
+	}
+	return services, err
 }
 
 // Conductors lists the nova-conductors. Only their IDs, hosts and heartbeats mean anything.

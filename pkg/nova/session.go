@@ -73,13 +73,14 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		if refused.Actual == http.StatusUnauthorized {
 			message += a.whiteSpaceHint()
 		}
-		return nil, (&Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}).via(c.identity, refused.Body)
+		failure := &Error{Op: op, Kind: ErrNotSent, Code: refused.Actual, Message: message}
+		return nil, failure.via(c.identity, refused.Body).ofKeystone()
 	case isTooLong(token.Err):
 		message := fmt.Sprintf("Keystone's response is larger than %d MB", maxLoginResponse>>20)
 		return nil, &Error{Op: op, Kind: ErrNotSent, Message: message}
 	case token.Err != nil:
 		message := c.transportMessage(context.Background(), token.Err)
-		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}).via(c.identity, nil)
+		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}).via(c.identity, nil).ofKeystone()
 	}
 	fail := func(message string) (*session, error) {
 		return nil, &Error{Op: op, Kind: ErrNotSent, Message: c.clean(message)}

@@ -132,6 +132,12 @@ func (c client) VolumeStatuses(context.Context, []string) (map[string]nova.Volum
 	return nil, nil // the effect of a volume's status is among Facts.Faults
 }
 
+func (c client) HalfAttached(context.Context, []nova.Server) (map[string]string, error) {
+	return nil, nil
+}
+
+func (c client) DownBackends(context.Context, []string) (map[string]string, error) { return nil, nil }
+
 func (c client) AllocatedHosts(_ context.Context, id string) ([]string, error) {
 	return instanceRequest(c, id, func(*instance) []string {
 		return filterMap(c.hosts, func(h *host) (string, bool) { return h.Host, slices.Contains(h.allocated, id) })

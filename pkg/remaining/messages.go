@@ -299,6 +299,9 @@ func misplaced(i nova.Server, m nova.StaleBindings, wasStopped bool) record.Mess
 		if i.VMState != "stopped" {
 			steps = append(steps, "Run: "+serverCommand(i, "stop"))
 		}
+		for _, volume := range m.Unattachable {
+			steps = append(steps, "If Cinder is not working on the volume: "+nova.ResetVolumeCommand(volume))
+		}
 		steps = append(steps,
 			fmt.Sprintf("On %s: nova-manage volume_attachment get_connector --json >connector.json", i.Host))
 		for _, volume := range m.Volumes {

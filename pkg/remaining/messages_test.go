@@ -52,6 +52,7 @@ func TestMessages(t *testing.T) {
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}}, false))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af", "5e0c77d1"}, SRIOV: []string{"5e0c77d1"}}, false))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c82c9"}}, true))
+	c.Add("misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c"}, Unattachable: []string{"d83c"}}, true))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}, Volumes: []string{"d83c82c9"}}, false))
 	moved, broken := web, web
 	moved.VMState, broken.VMState = "active", "error"

@@ -8,6 +8,8 @@ type VolumePool struct {
 	Host string
 	// Driver is rbd, lvm or nfs.
 	Driver string
+	// Down is true if Cinder lists the service as down. Rebuilds go on, as they do while that list lags.
+	Down bool
 }
 
 // Backend returns the name of the service.

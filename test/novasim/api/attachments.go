@@ -82,8 +82,25 @@ func (s *Server) volume(id string) (object, error) {
 
 // listVolumeServices is Cinder's GET /os-services.
 func (s *Server) listVolumeServices(*request) (any, error) {
-	return object{"services": []any{object{"binary": "cinder-volume", "host": s.cloud.VolumePool().Backend(),
-		"cluster": nil, "status": "enabled", "state": "up"}}}, nil
+	pool, state := s.cloud.VolumePool(), "up"
+	if pool.Down {
+		state = "down"
+	}
+	return object{"services": []any{object{"binary": "cinder-volume", "host": pool.Backend(),
+		"cluster": nil, "status": "enabled", "state": state}}}, nil
+}
+
+// listAttachments is Cinder's GET /attachments, with offset. It has only the complete ones.
+func (s *Server) listAttachments(r *request) (any, error) {
+	list := []any{}
+	for _, id := range s.cloud.VolumeIDs() {
+		attachments, _ := s.cloud.Volume(id) // one that was just deleted has none
+		for _, a := range attachments {
+			list = append(list, object{"id": a.Host + "-" + id, "volume_id": id, "instance": a.Instance, "status": "attached"})
+		}
+	}
+	offset, _ := strconv.Atoi(r.URL.Query().Get("offset"))
+	return object{"attachments": list[min(max(offset, 0), len(list)):]}, nil
 }
 
 // listPools is Cinder's GET /scheduler-stats/get_pools, with details.

@@ -112,6 +112,7 @@ func (s *Server) routes() {
 		"GET /v3":               {"version", s.keystoneVersion},
 		"GET /v3/{$}":           {"version", s.keystoneVersion},
 		"POST /v3/auth/tokens":  {"keystone", s.authenticate},
+		"GET /v3/auth/projects": {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects":      {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects/{id}": {"projects", s.withToken(s.showProject)},
 
@@ -129,6 +130,7 @@ func (s *Server) routes() {
 		"GET /v2.1/servers/{id}/os-volume_attachments":            {"volumes", s.nova(s.listVolumes)},
 		"GET /volume/v3/{project}/volumes/{id}":                   {"volumes", s.dependency(nova.Cinder, s.showVolume)},
 		"GET /volume/v3/{project}/volumes/detail":                 {"volumes", s.dependency(nova.Cinder, s.listVolumeDetails)},
+		"GET /volume/v3/{project}/attachments":                    {"volumes", s.dependency(nova.Cinder, s.listAttachments)},
 		"GET /volume/v3/{project}/os-services":                    {"volumes", s.dependency(nova.Cinder, s.listVolumeServices)},
 		"GET /volume/v3/{project}/scheduler-stats/get_pools":      {"volumes", s.dependency(nova.Cinder, s.listPools)},
 		"GET /network/v2.0/ports":                                 {"ports", s.dependency(nova.Neutron, s.listPorts)},

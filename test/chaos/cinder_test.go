@@ -1,0 +1,17 @@
+package chaos
+
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/nova"
+)
+
+// ---- the queries to Cinder that only choose a message. No fault strikes them, since no decision depends on them.
+
+func (p *process) HalfAttached(ctx context.Context, servers []nova.Server) (map[string]string, error) {
+	return p.direct().HalfAttached(ctx, servers)
+}
+
+func (p *process) DownBackends(ctx context.Context, volumes []string) (map[string]string, error) {
+	return p.direct().DownBackends(ctx, volumes)
+}
