@@ -86,6 +86,9 @@ func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
 		ck.add(Warning, NPlusOne, loss.Host, found+loss.OtherZoneNote(), loss.Remedy())
 	}
 	severity, proviso := Fine, ""
+	if ck.checkStrains(losses) {
+		severity = Hint
+	}
 	if uncertain > 0 {
 		severity, proviso = Hint, ". This is unverified for "+count(uncertain, "instance")+": see the check 'instances'"
 	}

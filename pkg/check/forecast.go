@@ -116,7 +116,7 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 		}
 	}
 	c.Instances = append(c.Instances, remaining...)
-	c.Notes = append(c.Notes, Caveats(f, host)...)
+	c.Notes = append(append(c.Notes, Caveats(f, host)...), strainNotes(loss)...)
 	if ok {
 		c.Capacity = &loss
 	}

@@ -70,6 +70,10 @@ type Loss struct {
 	ShortagesByID map[string][]Shortage `json:"-"`
 	// LeavesZone is true if some instance is placed in another zone.
 	LeavesZone bool `json:"-"`
+	// Overcommit is set if all instances fit, but only beyond a host's physical memory, in MiB. Crowding is set if they
+	// fit only with more than DefaultMaxInstances on a host.
+	Overcommit Strain `json:"-"`
+	Crowding   Strain `json:"-"`
 }
 
 // OtherZoneNote returns a sentence about the instances that fit only in another zone, or "" if there are none. Nova
@@ -151,6 +155,14 @@ func (inv inventory) losses() []Loss {
 // simulateLoss places the instances of a failed host on the other hosts, and returns the loss. It restores the
 // inventory before it returns.
 func (inv inventory) simulateLoss(failed *hostCapacity, instances []instance) Loss {
+	loss := inv.place(failed, instances)
+	loss.Overcommit = inv.unlessAvoidable(loss.Overcommit, physicalMemory, failed, instances)
+	loss.Crowding = inv.unlessAvoidable(loss.Crowding, defaultInstanceLimit, failed, instances)
+	return loss
+}
+
+// place is simulateLoss with the strains of its own fit, whether or not another fit avoids them.
+func (inv inventory) place(failed *hostCapacity, instances []instance) Loss {
 	loss := Loss{Host: failed.host, Instances: len(instances)}
 	zone, restore := inv.survivors(failed)
 	defer restore()
@@ -160,12 +172,17 @@ func (inv inventory) simulateLoss(failed *hostCapacity, instances []instance) Lo
 	if loss.LeavesZone = len(outside) > 0; loss.LeavesZone {
 		defer inv.outside(failed.zone).undo(outside)
 	}
-	for _, m := range slices.Concat(moves, outside) {
+	placed := slices.Concat(moves, outside)
+	for _, m := range placed {
 		if m.instance.uncertain {
 			loss.Uncertain++
 		}
 	}
 	if len(unplaced) == 0 {
+		loss.Overcommit = worstStrain(placed, physicalMemory)
+		if inv.mayLimitInstances {
+			loss.Crowding = worstStrain(placed, defaultInstanceLimit)
+		}
 		return loss
 	}
 	loss.ShortagesByID = map[string][]Shortage{}

@@ -31,6 +31,8 @@ type hostCapacity struct {
 	// capacity, free and units are keyed by resource class. units bounds a single instance's allocation.
 	capacity, free map[string]int64
 	units          map[string]nova.Inventory
+	// memory is the MEMORY_MB that it has for guests, without the allocation ratio.
+	memory int64
 	// parts also count in the totals above. taken holds the result of takeParts for each added instance, by its ID.
 	parts []part
 	taken map[string][]int
@@ -53,6 +55,7 @@ type instance struct {
 	pin                 nova.Pin
 	peers               map[string]bool // the hosts that can reach its disk; nil if unrestricted
 	minVersion          int             // the oldest hypervisor that accepts its live migration
+	limit               softLimit       // one that its destination has to keep; nil if there is none
 	// shape is equal for instances that fit on the same hosts.
 	shape string
 }
@@ -102,6 +105,8 @@ type inventory struct {
 	byName map[string][]*hostCapacity
 	// inZone and outsideZone cache the pools of destinations, by availability zone.
 	inZone, outsideZone map[string]*pool
+	// mayLimitInstances is false if the hosts show that Nova does not apply DefaultMaxInstances.
+	mayLimitInstances bool
 	// instanceOf returns what an instance needs of a destination. hypervisor is the ID of that of its host, home.
 	instanceOf func(d Demand, hypervisor string, home *hostCapacity) instance
 }
@@ -190,6 +195,8 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 	for n, h := range inv.hosts {
 		h.index = n
 	}
+	inv.mayLimitInstances = !slices.ContainsFunc(inv.hosts,
+		func(h *hostCapacity) bool { return defaultInstanceLimit(h).Excess() > 0 })
 	return inv, true
 }
 
@@ -213,6 +220,8 @@ func newHostCapacity(host string, providers []nova.Provider, usage map[string]no
 			inv.MaxUnit = max(inv.MaxUnit, h.units[class].MaxUnit)
 			h.units[class] = inv
 		}
+		memory := providerUsage.Inventories[memoryClass]
+		h.memory += memory.Total - memory.Reserved
 		for _, trait := range providerUsage.Traits {
 			h.traits[trait], h.ownTraits[trait] = true, h.ownTraits[trait] || !isPart
 		}
@@ -275,6 +284,9 @@ func (h *hostCapacity) shortage(inst instance) string {
 		if n.amount > h.free[n.class] || !inst.needsPart(n.class) && !h.units[n.class].Accepts(n.amount) {
 			return n.class
 		}
+	}
+	if inst.limit != nil && inst.limit(h, inst).Excess() > 0 {
+		return "hosts within their limits"
 	}
 	return h.partShortage(inst)
 }
