@@ -63,6 +63,12 @@ func withReset(m record.Message, o Obstacle) record.Message {
 	return m.Requiring(reset)
 }
 
+// neverRanMessage reports an instance whose build has not succeeded.
+func neverRanMessage(name string) record.Message {
+	return record.NoActionNeeded(record.ReasonInstancesSkipped,
+		name+" has never run, so Nova neither evacuates nor starts it.", "Its user has to create it again.")
+}
+
 // outageMessage reports a request to Nova that has failed while another service is away.
 func outageMessage(e *nova.Error) record.Message {
 	return record.Message{

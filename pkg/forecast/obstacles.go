@@ -236,7 +236,7 @@ const DeclareShared = "openstack aggregate set --property " + rules.SharedDisks 
 
 // FailedToEvacuate reports whether an instance is in error, with a fault, on a host that is being evacuated.
 func FailedToEvacuate(i nova.Server, host nova.Service) bool {
-	return host.ForcedDown && i.VMState == "error" && i.Fault != ""
+	return host.ForcedDown && i.VMState == "error" && i.Fault != "" && !i.NeverRan
 }
 
 // FoundNoHost reports whether the instance's last fault is the scheduler's NoValidHost. The API has only its text.

@@ -65,6 +65,7 @@ func (m *Monitor) countInstances(ctx context.Context, h host) error {
 		switch {
 		case i.Running():
 			h.count.running++
+		case i.NeverRan:
 		case i.VMState == "error" && outage.FirstPossiblyBefore(history.Stamp(i.Updated)):
 			h.count.stoppedByNova++ // nova-compute tries to resume guests before its first heartbeat
 		}

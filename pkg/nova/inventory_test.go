@@ -67,7 +67,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 		t.Error(diff)
 	}
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[Server]()) {
-		if reflect.ValueOf(got[0]).FieldByIndex(field.Index).IsZero() && field.Name != "Partial" {
+		if reflect.ValueOf(got[0]).FieldByIndex(field.Index).IsZero() && field.Name != "Partial" && field.Name != "NeverRan" {
 			t.Errorf("%s: read it from Nova's answer, and give it to instance a here", field.Name)
 		}
 	}

@@ -133,7 +133,7 @@ func (b *Boot) examine(ctx context.Context, i nova.Server) (finding, error) {
 	version := instanceVersion{i.ID, i.Updated}
 	found, cached := b.findings[version]
 	switch {
-	case i.TaskState != "", i.VMState == "error" && !b.in.mayFollowAnOutage(i.Updated):
+	case i.TaskState != "", i.NeverRan, i.VMState == "error" && !b.in.mayFollowAnOutage(i.Updated):
 		return unaffected, nil
 	case cached:
 		return found, nil

@@ -177,6 +177,10 @@ func (in Inspection) instance(ctx context.Context, i nova.Server) (Instance, err
 		return Instance{}, errors.New(cmp.Or(i.Fault, errCellUnreachable.Error()))
 	case i.TaskState == "deleting", i.TaskState == "soft-deleting", strings.HasPrefix(i.VMState, "shelved"):
 		return Instance{}, nil
+	case i.NeverRan && i.VMState == "error" && in.mayFollowAnOutage(i.Updated):
+		return Instance{Server: i, Remedy: ByUser, Why: neverRan(i)}, nil
+	case i.NeverRan: // it is being built since the host's return, or had failed before the outage
+		return Instance{}, nil
 	case movedTo != "": // whatever its state here: a guest that runs here may be the second one
 		return Instance{Server: i, Remedy: ByDismissal, Why: mayHaveMigrated(i, movedTo, in.Host)}, nil
 	}

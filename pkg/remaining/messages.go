@@ -107,6 +107,13 @@ func wasPaused(i nova.Server) record.Message {
 	).WithCommand("boot it", serverCommand(i, hardReboot))
 }
 
+// neverRan reports an instance whose build the outage has ended.
+func neverRan(i nova.Server) record.Message {
+	return record.AsConfigured(record.ReasonInstancesDown,
+		i.QuotedName()+" has never run: its build has failed.", "Nova does not start it, so its user has to create it again.",
+	).WithCommand("delete it", "openstack server delete "+i.ID)
+}
+
 // interrupted reports an instance that was in a state from which only its user knows how to proceed.
 func interrupted(i nova.Server, state string) record.Message {
 	action := "To boot it: " + serverCommand(i, hardReboot)

@@ -49,6 +49,7 @@ func TestMessages(t *testing.T) {
 	c.Add("notInspected", notInspected(web, refused))
 	c.Add("bindingsUnknown", bindingsUnknown(web, errors.New("HTTP 503"), false))
 	c.Add("bindingsUnknown, stopped", bindingsUnknown(web, errors.New("HTTP 503"), true))
+	c.Add("neverRan", neverRan(web))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af"}}, false))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Ports: []string{"b189f4af", "5e0c77d1"}, SRIOV: []string{"5e0c77d1"}}, false))
 	c.Add("misplaced", misplaced(web, nova.StaleBindings{Volumes: []string{"d83c82c9"}}, true))

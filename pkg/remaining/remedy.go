@@ -49,7 +49,7 @@ const (
 	ByStop                        // it is to be stopped, but runs, is in error or has a lost request: a supervisor stops it
 	ByReset                       // its guest runs: a supervisor resets its task or its error
 	ByWaiting                     // a task of Nova's is in progress
-	ByUser                        // it was paused, or it runs unasked or with an unconfirmed resize
+	ByUser                        // it was paused or never ran, or it runs unasked or with an unconfirmed resize
 )
 
 // Automatic reports whether a supervisor carries the remedy out.
