@@ -2,22 +2,49 @@ package config
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/nova-evac/nova-evac/test/golden"
 )
 
 func TestTheReferenceHasTheParameters(t *testing.T) {
-	golden.Table(t, "../../docs/reference/parameters.md", "parameters", markdown())
+	const page = "../../docs/reference/parameters.md"
+	groups := map[string][]Parameter{}
+	var variables []string
+	for _, p := range parameters {
+		if offered(p) {
+			groups[tableOf(p)] = append(groups[tableOf(p)], p)
+		} else if p.Env != nil {
+			variables = append(variables, p.Env[0])
+		}
+	}
+	for name, group := range groups {
+		golden.Table(t, page, name, markdown(group))
+	}
+	if err := golden.Block(page, "variables", strings.Join(variables, "\n"), strings.Clone); err != nil {
+		t.Error(err)
+	}
 }
 
-// markdown gives the rows of the reference: all parameters that an agent offers, or a variable gives.
-func markdown() [][]string {
+// tableOf returns the name of the reference's table for a parameter that an agent offers.
+func tableOf(p Parameter) string {
+	ocf, fence := isOf(OCFAgent, p), isOf(FenceAgent, p)
+	switch {
+	case ocf && fence:
+		return "both"
+	case ocf:
+		return "supervisor"
+	case fence:
+		return "hook"
+	}
+	return "gate"
+}
+
+// markdown returns the rows of a table of the reference.
+func markdown(group []Parameter) [][]string {
 	rows := [][]string{{"parameter", "default", ""}}
-	for _, p := range parameters {
-		if !offered(p) && p.Env == nil {
-			continue
-		}
+	for _, p := range group {
 		name := "`" + p.Name + "`"
 		if p.Alias != "" {
 			name = "`" + p.Alias + "` = " + name
@@ -31,7 +58,7 @@ func markdown() [][]string {
 		case p.WhenUnset != "":
 			or = p.WhenUnset
 		}
-		about := whose(p) + p.Long
+		about := p.Long
 		if limit := p.Limit(); limit != "" {
 			about += " At most `" + limit + "`."
 		}
@@ -41,25 +68,6 @@ func markdown() [][]string {
 		rows = append(rows, []string{name, or, about})
 	}
 	return rows
-}
-
-// whose names the only agent that has the parameter, or says where else the parameter
-// is given. It is empty if both the OCF agent and the fence agent have the parameter.
-func whose(p Parameter) string {
-	ocf, fence, gate := isOf(OCFAgent, p), isOf(FenceAgent, p), isOf(GateAgent, p)
-	switch {
-	case ocf && gate:
-		return "OCF agent and gate agent. "
-	case gate:
-		return "gate agent and `gate`. "
-	case ocf && !fence:
-		return "OCF agent. "
-	case fence && !ocf:
-		return "fence agent. "
-	case !ocf:
-		return "Set through `" + p.Env[0] + "` or clouds.yaml. "
-	}
-	return ""
 }
 
 func isOf(agent []string, p Parameter) bool {
