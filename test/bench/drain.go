@@ -66,7 +66,7 @@ func drainByCommand(_ context.Context, url string, parallel int) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	_, err = measure(1, credentials(url), "", "bin/nova-evac", "maintenance", drainedHost, "--migrate", "--drain-only",
+	_, err = measure(1, credentials(url), "", program, "maintenance", drainedHost, "--migrate", "--drain-only",
 		"--parallel", strconv.Itoa(parallel), "--records", dir+"/records")
 	return err
 }

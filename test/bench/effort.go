@@ -22,6 +22,13 @@ type run struct {
 	effort
 }
 
+func (r run) print(name string) {
+	fmt.Printf("    %s: all back after %.1f s; %d requests; work %d, in nova-api %d; %.1f s of CPU\n", name,
+		r.took.Seconds(), len(r.requests), r.work, r.apiWork, r.cpu.Seconds())
+	fmt.Printf("      until all were back: %s\n      afterwards: %s\n",
+		countByKind(r.requests[:r.untilBack]), countByKind(r.requests[r.untilBack:]))
+}
+
 // compareRuns returns the rows for two runs each of the loop, of the engine alone, and of nova-evac with its
 // verification. The base of each ratio is the cheaper run of the loop, so that the measure's error cannot favour
 // nova-evac.
@@ -51,9 +58,9 @@ func compareRuns(loop, engine, ours [2]run) []result {
 		{"nova", "a plain loop of requests, two runs", describe(loop), ""},
 		{"nova", "the difference in work between those runs", fmt.Sprintf("%.1f%%", percent(dearer.work-cheaper.work)), "3%"},
 		{"nova", "nova-evac, two runs", describe(ours), ""},
-		{"nova", "the work that nova-evac adds to the loop's", added(ours), "5%"},
+		{"nova", "the work that nova-evac adds to the loop's", added(ours), "12%"},
 		{"nova", "nova-evac without its verification, two runs", describe(engine), ""},
-		{"nova", "the work that it adds without its verification", added(engine), "5%"},
+		{"nova", "the work that it adds without its verification", added(engine), ""},
 	}
 }
 

@@ -22,14 +22,14 @@ import (
 // big host, and of 10 and of 200 hosts that die at once.
 func engine(ctx context.Context) error {
 	const rebuild = 5 * time.Second
-	one, err := evacuateHosts(ctx, 1, 1000, rebuild)
+	const slots = 16 // fewer than its two destinations would allow
+	one, err := evacuateHosts(ctx, 1, 1000, rebuild, "--max-in-flight", strconv.Itoa(slots))
 	if err != nil {
 		return err
 	}
-	ideal := 1000 / 16.0 * rebuild.Seconds()
+	ideal := 1000.0 / slots * rebuild.Seconds()
 	tell("engine", "one host with 1,000 instances",
-		fmt.Sprintf("%.0f s, %.2f × the minimum; %.2f requests per instance, including its verification",
-			one.took.Seconds(), one.took.Seconds()/ideal, one.requests/1000), "1.10 × the minimum")
+		fmt.Sprintf("%.0f s, %.2f × the minimum", one.took.Seconds(), one.took.Seconds()/ideal), "1.10 × the minimum")
 	var cpu []float64 // per instance
 	for _, hosts := range []int{10, 200} {
 		r, err := evacuateHosts(ctx, hosts, 50, rebuild)
@@ -38,8 +38,8 @@ func engine(ctx context.Context) error {
 		}
 		n := float64(hosts * 50)
 		tell("engine", fmt.Sprintf("%d hosts with 50 instances each, one supervisor", hosts),
-			fmt.Sprintf("%.0f s; %.2f requests and %.1f ms of CPU per instance; peak memory %.0f MB",
-				r.took.Seconds(), r.requests/n, r.cpu.Seconds()*1000/n, r.memory), "100 MB")
+			fmt.Sprintf("%.0f s; %.1f ms of CPU per instance; peak memory %.0f MB",
+				r.took.Seconds(), r.cpu.Seconds()*1000/n, r.memory), "100 MB")
 		cpu = append(cpu, r.cpu.Seconds()/n)
 	}
 	tell("engine", "CPU per instance, 200 hosts over 10", fmt.Sprintf("%.1f ×", cpu[1]/cpu[0]), "")
@@ -47,14 +47,14 @@ func engine(ctx context.Context) error {
 }
 
 type cost struct {
-	took     time.Duration
-	requests float64
-	cpu      time.Duration
-	memory   float64 // peak, in MB
+	took   time.Duration
+	cpu    time.Duration
+	memory float64 // peak, in MB
 }
 
 // evacuateHosts has one supervisor evacuate dead hosts. There is one more living host than dead ones.
-func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Duration) (r cost, err error) {
+func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Duration,
+	flags ...string) (r cost, err error) {
 	dir, err := os.MkdirTemp("", "nova-evac-bench")
 	if err != nil {
 		return r, err
@@ -81,15 +81,11 @@ func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Durat
 			return r, err
 		}
 	}
-	supervisor, stop, err := supervise(ctx, "ctl1", url, records.Path, dir)
+	supervisor, stop, err := supervise(ctx, "ctl1", url, records.Path, dir, flags...)
 	if err != nil {
 		return r, err
 	}
 	defer stop()
-	before, err := cloud.Requests(ctx)
-	if err != nil {
-		return r, err
-	}
 	began := time.Now()
 	for _, host := range dead {
 		if _, _, err := cib.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()}); err != nil {
@@ -103,13 +99,6 @@ func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Durat
 	r.took = time.Since(began)
 	if len(report.Breaches) > 0 || report.MostAccepted != 1 {
 		return r, fmt.Errorf("the cloud was harmed: %+v", report)
-	}
-	after, err := cloud.Requests(ctx)
-	if err != nil {
-		return r, err
-	}
-	for kind, n := range after.Counts {
-		r.requests += float64(n - before.Counts[kind])
 	}
 	used, err := usageOf(supervisor)()
 	r.cpu, r.memory = used.cpu, used.peak
@@ -137,7 +126,7 @@ func simulate(ctx context.Context, dir string, args ...string) (url string, stop
 // supervise starts the supervisor of a node, with records in a file.
 func supervise(ctx context.Context, node, url, records, stateDir string,
 	more ...string) (pid int, stop func(), err error) {
-	supervisor := exec.CommandContext(ctx, "bin/nova-evac",
+	supervisor := exec.CommandContext(ctx, program,
 		append([]string{"supervise", "--records", records, "--node", node, "--state-dir", stateDir}, more...)...)
 	supervisor.Env = append(os.Environ(), credentials(url)...)
 	if err := supervisor.Start(); err != nil {

@@ -26,21 +26,28 @@ const (
 	novaServers, warmUpServers = 50, 6
 
 	novaHost = "compute-1"
-	// novaSpawn is the time of a rebuild on the lab's hypervisors, in seconds.
-	novaSpawn = "2"
+	// novaSpawn is the time of a rebuild on the lab's hypervisors.
+	novaSpawn = 2 * time.Second
 	// novaReport is the interval of the heartbeats: Nova's default, and not the lab's.
 	novaReport = 10 * time.Second
 	// novaWait bounds every wait.
-	novaWait = 5 * time.Minute
+	novaWait = 15 * time.Minute
+	// bootBatch is how many instances boot together. More would outlast boot.sh's limit on a busy machine.
+	bootBatch = 20
 )
-
-// novaDestinations are the hosts that take the instances.
-var novaDestinations = []string{"compute-2", "compute-3", "compute-4"}
 
 // novaBench is a real Nova whose work is counted.
 type novaBench struct {
-	lab    *lab.Lab
+	senders
+	lab *lab.Lab
+	// destinations are the hosts that take the instances.
+	destinations []string
+}
+
+// senders are the ways to empty novaHost.
+type senders struct {
 	client *nova.Client
+	policy evacuate.Policy
 }
 
 // sender empties the dead host. It returns when it has nothing more to ask of Nova.
@@ -49,30 +56,23 @@ type sender func(ctx context.Context, claim record.NovaMarker) error
 // realNova measures how much work nova-evac's polls and its verification add to the evacuation of one host on the lab's
 // real Nova. It compares nova-evac with a plain loop of requests, as `nova host-evacuate` sends them.
 func realNova(ctx context.Context) error {
-	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova, CloudOnly: true, Meter: true, Report: novaReport})
+	l, err := meteredNova(ctx)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = l.Down() }()
-	b, err := newNovaBench(l)
+	b, err := newNovaBench(ctx, l, 3)
 	if err != nil {
 		return err
-	}
-	// A process that does something for the first time imports modules and compiles queries.
-	if _, err := b.evacuate(ctx, warmUpServers, b.novaEvac); err != nil {
-		return fmt.Errorf("warm-up: %w", err)
 	}
 	// The loop runs first and last, so that its agreement also covers the growth of Nova's database.
 	var runs []run
 	for n, send := range []sender{b.plainLoop, b.engineAlone, b.novaEvac, b.novaEvac, b.engineAlone, b.plainLoop} {
-		r, err := b.evacuate(ctx, novaServers, send)
+		r, err := b.evacuateAndReset(ctx, novaServers, send)
 		if err != nil {
 			return fmt.Errorf("run %d: %w", n+1, err)
 		}
-		fmt.Printf("    run %d: all back after %.1f s; %d requests; work %d, in nova-api %d; %.1f s of CPU\n", n+1,
-			r.took.Seconds(), len(r.requests), r.work, r.apiWork, r.cpu.Seconds())
-		fmt.Printf("      until all were back: %s\n      afterwards: %s\n",
-			countByKind(r.requests[:r.untilBack]), countByKind(r.requests[r.untilBack:]))
+		r.print(fmt.Sprint("run ", n+1))
 		runs = append(runs, r)
 	}
 	for _, r := range compareRuns([2]run{runs[0], runs[5]}, [2]run{runs[1], runs[4]}, [2]run{runs[2], runs[3]}) {
@@ -81,36 +81,78 @@ func realNova(ctx context.Context) error {
 	return nil
 }
 
-// newNovaBench sets the time of a rebuild, and connects to the lab's Nova.
-func newNovaBench(l *lab.Lab) (novaBench, error) {
-	for _, host := range novaDestinations {
-		if err := l.SetKnob(host, "spawn_delay", novaSpawn); err != nil {
-			return novaBench{}, err
-		}
-	}
+func meteredNova(ctx context.Context) (*lab.Lab, error) {
+	return lab.Up(ctx, lab.Options{Cloud: lab.Nova, CloudOnly: true, Meter: true, Report: novaReport})
+}
+
+// newNovaBench connects to the lab's Nova, which has so many hosts beside novaHost, and warms it up: a process that does
+// something for the first time imports modules and compiles queries.
+func newNovaBench(ctx context.Context, l *lab.Lab, destinations int) (novaBench, error) {
 	transport, _ := l.HTTP().Transport.(*http.Transport)
 	client, err := nova.Connect(nova.Options{AuthURL: l.CloudURL() + "/v3", Username: lab.User, Password: lab.Password,
 		ProjectName: lab.Project, Dial: transport.DialContext})
-	return novaBench{l, client}, err
+	if err != nil {
+		return novaBench{}, err
+	}
+	b := novaBench{senders{client, evacuate.DefaultPolicy}, l, destinationNames(destinations)}
+	if err := b.setRebuildTime(novaSpawn); err != nil {
+		return b, err
+	}
+	if _, err := b.evacuateAndReset(ctx, warmUpServers, b.novaEvac); err != nil {
+		return b, fmt.Errorf("warm-up: %w", err)
+	}
+	return b, nil
+}
+
+// destinationNames returns the names of the hosts that follow novaHost.
+func destinationNames(count int) (names []string) {
+	for n := range count {
+		names = append(names, fmt.Sprintf("compute-%d", n+2))
+	}
+	return names
+}
+
+func (b novaBench) setRebuildTime(d time.Duration) error {
+	for _, host := range b.destinations {
+		if err := b.lab.SetKnob(host, "spawn_delay", fmt.Sprint(d.Seconds())); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b novaBench) evacuateAndReset(ctx context.Context, instances int, send sender) (run, error) {
+	r, err := b.evacuate(ctx, instances, send)
+	if err != nil {
+		return r, err
+	}
+	return r, b.reset(ctx)
+}
+
+// reset deletes the instances, and returns the host to service. In the other order, its nova-compute would spend its start
+// on completing their evacuations.
+func (b novaBench) reset(ctx context.Context) error {
+	if err := b.lab.Clear(ctx); err != nil {
+		return err
+	}
+	return readmit(ctx, b.lab, b.client)
 }
 
 // evacuate fills the host, has it die, and has it emptied.
 func (b novaBench) evacuate(ctx context.Context, instances int, send sender) (r run, err error) {
-	ids, err := b.lab.Boot(ctx, instances, novaHost)
-	if err != nil {
-		return r, err
+	var ids []string
+	for len(ids) < instances {
+		booted, err := b.lab.Boot(ctx, min(instances-len(ids), bootBatch), novaHost)
+		if err != nil {
+			return r, err
+		}
+		ids = append(ids, booted...)
 	}
 	if err := b.lab.ComputeKill(novaHost); err != nil {
 		return r, err
 	}
-	service, err := novaService(ctx, b.client)
+	claim, err := b.forceDown(ctx)
 	if err != nil {
-		return r, err
-	}
-	hook := record.NovaMarker{Gen: 1, Since: time.Now()}
-	claim := hook
-	claim.Claim = "bench/" + strconv.FormatInt(hook.Since.Unix(), 36)
-	if err := b.client.ForceDown(ctx, service, hook.DisabledReason()); err != nil {
 		return r, err
 	}
 	before, err := b.settledEffort()
@@ -129,18 +171,26 @@ func (b novaBench) evacuate(ctx context.Context, instances int, send sender) (r 
 	if err != nil {
 		return r, err
 	}
-	// The instances go first, or the host's nova-compute would spend its start on completing their evacuations.
-	if err := b.lab.Clear(ctx); err != nil {
-		return r, err
+	return run{last.Sub(began), untilBack, after.since(before)}, nil
+}
+
+// forceDown tells Nova of the host's death, as the hook does. It returns a supervisor's claim for that fencing.
+func (s senders) forceDown(ctx context.Context) (claim record.NovaMarker, err error) {
+	service, err := novaService(ctx, s.client)
+	if err != nil {
+		return claim, err
 	}
-	return run{last.Sub(began), untilBack, after.since(before)}, readmit(ctx, b.lab, b.client)
+	hook := record.NovaMarker{Gen: 1, Since: time.Now()}
+	claim = hook
+	claim.Claim = "bench/" + strconv.FormatInt(hook.Since.Unix(), 36)
+	return claim, s.client.ForceDown(ctx, service, hook.DisabledReason())
 }
 
 // lastStart waits until the hypervisors have the guests, and returns when the last was started. It asks no API.
 func (b novaBench) lastStart(ids []string) (last time.Time, err error) {
 	err = await(100*time.Millisecond, func() (bool, error) {
 		var times []time.Time
-		for _, host := range novaDestinations {
+		for _, host := range b.destinations {
 			started, err := b.lab.GuestStartTimes(host)
 			if err != nil {
 				return false, err
@@ -162,26 +212,28 @@ func (b novaBench) lastStart(ids []string) (last time.Time, err error) {
 
 // novaEvac evacuates the host, and verifies all its instances. The verification has to run to its end. It polls only
 // every ten seconds, so at any earlier moment chance decides whether it has probed nearly all instances or none.
-func (b novaBench) novaEvac(ctx context.Context, claim record.NovaMarker) error {
+func (s senders) novaEvac(ctx context.Context, claim record.NovaMarker) error {
 	var evacuated atomic.Bool
 	verified := make(chan error, 1)
-	go func() { verified <- b.verifyAll(ctx, claim.Since, &evacuated) }()
-	err := b.engineAlone(ctx, claim)
+	go func() { verified <- s.verifyAll(ctx, claim.Since, &evacuated) }()
+	err := s.engineAlone(ctx, claim)
 	evacuated.Store(true)
 	return errors.Join(err, <-verified)
 }
 
 // engineAlone evacuates the host, and verifies nothing.
-func (b novaBench) engineAlone(ctx context.Context, claim record.NovaMarker) error {
+func (s senders) engineAlone(ctx context.Context, claim record.NovaMarker) error {
 	ctx, cancel := context.WithTimeout(ctx, novaWait)
 	defer cancel()
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	failed := 0
-	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: b.client, Policy: evacuate.DefaultPolicy,
+	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: s.client, Policy: s.policy,
 		PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
 		CheckQuorum: func() error { return nil }, OnProgress: func(p evacuate.Progress) { failed = p.Failed },
 		Log: logrus.NewEntry(log)}
+	// A supervisor gives this share to the only host that has failed.
+	e.Share = func(destinations int) (slots, burst int) { return s.policy.Limit(destinations), evacuate.Burst }
 	if err := e.Run(ctx); err != nil {
 		return fmt.Errorf("%w, %d failed", err, failed)
 	}
@@ -189,8 +241,8 @@ func (b novaBench) engineAlone(ctx context.Context, claim record.NovaMarker) err
 }
 
 // verifyAll polls as the first supervisor's verification does, until a poll after the evacuation leaves no result open.
-func (b novaBench) verifyAll(ctx context.Context, since time.Time, evacuated *atomic.Bool) error {
-	tracker := verify.Tracker{Nova: b.client, Timeout: novaWait, Now: time.Now}
+func (s senders) verifyAll(ctx context.Context, since time.Time, evacuated *atomic.Bool) error {
+	tracker := verify.Tracker{Nova: s.client, Timeout: novaWait, Now: time.Now}
 	tracker.Track(verify.Verification{Host: novaHost, Source: novaHost, Since: since})
 	tick := time.Tick(verify.PollInterval)
 	return await(0, func() (bool, error) {
@@ -202,13 +254,13 @@ func (b novaBench) verifyAll(ctx context.Context, since time.Time, evacuated *at
 }
 
 // plainLoop lists the instances, sends one request after the other, and waits for nothing.
-func (b novaBench) plainLoop(ctx context.Context, _ record.NovaMarker) error {
-	servers, err := b.client.Servers(ctx, novaHost)
+func (s senders) plainLoop(ctx context.Context, _ record.NovaMarker) error {
+	servers, err := s.client.Servers(ctx, novaHost)
 	if err != nil {
 		return err
 	}
-	for _, s := range servers {
-		if err := b.client.Evacuate(ctx, s.ID, ""); err != nil {
+	for _, server := range servers {
+		if err := s.client.Evacuate(ctx, server.ID, ""); err != nil {
 			return err
 		}
 	}

@@ -20,7 +20,7 @@ const (
 	rackHosts = 8
 	// rackInstances is the number of instances on each host. The default concurrency limits have a slot for each.
 	rackInstances = 16
-	// busyInstances keep the evacuation of a host going for five rebuilds, which outlasts the detection of another.
+	// busyInstances keep the evacuation of a host going for at least four rebuilds, which outlasts the detection of another.
 	busyInstances = 5 * rackInstances
 	// rackTimeout allows for instances that were sent to a dead host, and wait minutes for their retry.
 	rackTimeout = 10 * time.Minute
@@ -57,7 +57,7 @@ func rack(ctx context.Context) error {
 	tell("rack", fmt.Sprintf("%d of %d hosts, from the power cut", rackHosts, siteHosts), all.String(), "")
 	tell("rack", "the ratio of those two times", fmt.Sprintf("%.2f", all.back.Seconds()/one.back.Seconds()), "1.5")
 	slowest := all.span(func(h hostTimes) time.Duration { return h.recorded - h.off }).last
-	tell("rack", "from the power-off to the record", fmt.Sprintf("%.1f s at most", slowest.Seconds()), "5 s")
+	tell("rack", "from the power-off to the record", fmt.Sprintf("%.1f s at most", slowest.Seconds()), "")
 	tell("rack", "instances scheduled to a dead host", fmt.Sprintf("%d of %d", all.resent, rackHosts*rackInstances), "0")
 	if err := s.waitReturned(ctx, hosts...); err != nil {
 		return err

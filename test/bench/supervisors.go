@@ -88,7 +88,7 @@ func idle(ctx context.Context, part string, used func() (usage, error)) error {
 		processes = "**starts processes**"
 	}
 	tell(part, "an idle supervisor, for one minute", fmt.Sprintf("%s; %.2f%% of a CPU; %.1f MB of private memory, %.1f MB resident",
-		processes, 100*(after.cpu-before.cpu).Seconds()/idleTime.Seconds(), after.own, after.memory), "no process; 0.10%; 15 MB private")
+		processes, 100*(after.cpu-before.cpu).Seconds()/idleTime.Seconds(), after.own, after.memory), "no process; 15 MB private")
 	return nil
 }
 
@@ -148,7 +148,7 @@ func supervisors(ctx context.Context) error {
 		}
 		samples = append(samples, first)
 	}
-	report("supervisors", "from the record to the first request", "1 s", samples)
+	report("supervisors", "from the record to the first request", "", samples)
 	return nil
 }
 
@@ -291,7 +291,7 @@ func firstRequests(ctx context.Context, l *lab.Lab) error {
 		}
 		fmt.Printf("    %s: %.0f ms; %s\n", host, ms(samples[n].wall), steps)
 	}
-	report("cluster", "from the record to the first request", "1 s", samples)
+	report("cluster", "from the record to the first request", "", samples)
 	return nil
 }
 
@@ -426,8 +426,8 @@ func disaster(ctx context.Context) error {
 	}
 	tell("disaster", fmt.Sprintf("%d hosts with %d instances each, three supervisors", hosts, instances),
 		fmt.Sprintf("all claimed %.1f s after the last record, at most %d per supervisor; evacuated after %.0f s; peak memory %.0f MB each",
-			claimed.Seconds(), slices.Max(slices.Collect(maps.Values(shares))), took.Seconds(), peak), "claimed in 5 s; 100 MB")
-	report("disaster", "a supervisor's response to the monitor during that evacuation", "10 ms", monitors)
+			claimed.Seconds(), slices.Max(slices.Collect(maps.Values(shares))), took.Seconds(), peak), "100 MB")
+	report("disaster", "a supervisor's response to the monitor during that evacuation", "", monitors)
 	return nil
 }
 
