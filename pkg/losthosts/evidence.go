@@ -14,43 +14,44 @@ import (
 type evidenceRule struct {
 	fact  func(host) bool
 	judge func(host) condition
+	text  string // the fact, for the log
 }
 
 // evidenceRules is ordered: the first fact that holds decides. A host to which none applies is protected.
 var evidenceRules = []evidenceRule{
-	{host.isSilentAndSpared, host.judgeSpared},
+	{host.isSilentAndSpared, host.judgeSpared, "spared, and nothing is heard of it"},
 
 	// A record covers one outage. It may be kept for months, for instances that are in error.
-	{host.isLateDespiteRecord, host.judgeLate},
-	{host.isDownAgainDespiteRecord, host.judgeNotUp},
-	{host.isUninspectedDespiteRecord, always(guestsMayBeOff)},
-	{host.isCoveredByRecord, always(recovering)},
+	{host.isLateDespiteRecord, host.judgeLate, "not reached since the cluster's start, despite a record"},
+	{host.isDownAgainDespiteRecord, host.judgeNotUp, "down again, despite a record"},
+	{host.isUninspectedDespiteRecord, always(guestsMayBeOff), "its guests are not inspected, despite a record"},
+	{host.isCoveredByRecord, always(recovering), "it has a record"},
 
 	// Guests that are known to be off precede an operator's choices.
-	{host.isAboutToBeRecorded, host.pendingOrInMaintenance},
-	{host.isBackWithGuestsOff, always(rebooted)},
-	{host.isAmissWhileDisarmed, always(inMaintenance)},
-	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode},
-	{host.wasForgotten, always(unused)},
+	{host.isAboutToBeRecorded, host.pendingOrInMaintenance, "its guests were just found off"},
+	{host.isBackWithGuestsOff, always(rebooted), "back, with guests that are off"},
+	{host.isAmissWhileDisarmed, always(inMaintenance), "not healthy while disarmed"},
+	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode, "not healthy in maintenance mode"},
+	{host.wasForgotten, always(unused), "an operator has had it forgotten"},
 
 	// The fence agent spares these hosts, and they are not silent.
-	{host.isHeard, host.judgeHeard},
-	{host.isLateAndUnheard, host.judgeLate},
+	{host.isHeard, host.judgeHeard, "spared, and only Nova hears from it"},
+	{host.isLateAndUnheard, host.judgeLate, "not reached since the cluster's start"},
 
 	// What Nova cannot tell.
-	{host.hasGateThatWaitsInVain, onceOverdue(awaitsBootRecord)},
-	{host.isAbsentWithoutNova, host.judgeNotUpAfterGrace},
-	{host.lacksNova, always(sharesCause)},
-	{host.isUnknownToNova, onceOverdue(unknownToNova)},
-	{host.isPresentInLostCell, onceOverdue(cellDown)},
+	{host.hasGateThatWaitsInVain, onceOverdue(awaitsBootRecord), "its gate waits for a record"},
+	{host.isAbsentWithoutNova, host.judgeNotUpAfterGrace, "absent, and Nova does not answer"},
+	{host.lacksNova, always(sharesCause), "Nova does not answer"},
+	{host.isUnknownToNova, onceOverdue(unknownToNova), "no single host in Nova has its name"},
+	{host.isPresentInLostCell, onceOverdue(cellDown), "its cell is down"},
 
 	// The evidence that a protected host needs.
-	{host.isReturningUninspected, always(guestsMayBeOff)},
-	{host.isNotUpInNova, host.judgeNotUpAfterGrace},
-	{host.isUnmonitored, onceOverdue(notMonitored)},
-	{host.isUninspected, host.judgeUninspected},
-	{host.isInMaintenanceMode, always(inMaintenance)},
-	{host.lacksQuorum, onceOverdue(withoutQuorum)},
+	{host.isReturningUninspected, always(guestsMayBeOff), "back, and its guests are not inspected"},
+	{host.isNotUpInNova, host.judgeNotUpAfterGrace, "not up in Nova"},
+	{host.isUnmonitored, onceOverdue(notMonitored), "the cluster does not monitor it"},
+	{host.isUninspected, host.judgeUninspected, "its guests are not inspected"},
+	{host.isInMaintenanceMode, always(inMaintenance), "maintenance mode"},
+	{host.lacksQuorum, onceOverdue(withoutQuorum), "no quorum"},
 }
 
 func always(c condition) func(host) condition { return func(host) condition { return c } }
@@ -59,13 +60,13 @@ func onceOverdue(c condition) func(host) condition {
 	return func(h host) condition { return h.afterGrace(c) }
 }
 
-func (h host) judgeEvidence() condition {
+func (h host) judgeEvidence() decision {
 	for _, rule := range evidenceRules {
 		if rule.fact(h) {
-			return rule.judge(h)
+			return decision{rule.judge(h), rule.text}
 		}
 	}
-	return protected
+	return decision{protected, "all evidence is good"}
 }
 
 func (h host) isDownAgainDespiteRecord() bool {

@@ -155,7 +155,7 @@ func (f Facts) otherOutage(h host, hosts []host) veto {
 // isInOutage reports whether the host is being recovered, or may soon be.
 func (h host) isInOutage() bool {
 	beingFenced := h.node.Unclean || len(h.fencings) > 0
-	c := h.classify()
+	c := h.classify().condition
 	down := c.pages() && c != unhealthy || c == parked
 	inDoubt := !h.isHealthy() && c == pending
 	return h.isOutOfService() || h.record != nil && h.record.Owner != "" || beingFenced || down || inDoubt

@@ -2,7 +2,6 @@ package losthosts
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -22,22 +21,6 @@ func (h host) judgeHeard() condition {
 		return onlyHeard
 	}
 	return notMonitored
-}
-
-// gatherHeardHosts names all hosts of which only Nova hears together, if they are many and one of them is due. They have
-// then lost the cluster's network, and none must be offered for fencing because it was the first.
-func gatherHeardHosts(hosts []host, conditions map[string]condition) {
-	heard := slices.DeleteFunc(slices.Clone(hosts), func(h host) bool {
-		c := conditions[h.name]
-		return !h.isHeard() || c != onlyHeard && c != notMonitored
-	})
-	isDue := func(h host) bool { return conditions[h.name] == onlyHeard }
-	if len(heard) < manyHosts || !slices.ContainsFunc(heard, isDue) {
-		return
-	}
-	for _, h := range heard {
-		conditions[h.name] = onlyHeard
-	}
 }
 
 // areOnlyHeard reports one host whose guests may hang, or many that have lost the cluster's network.

@@ -92,7 +92,7 @@ func (m *Monitor) explainDevices(ctx context.Context) {
 	quoted := allUnfenceable(hosts)
 	quoted = quoted[:min(len(quoted), 1)]
 	if len(quoted) == 0 {
-		named := slices.DeleteFunc(hosts, func(h host) bool { return h.classify() != unfenceable })
+		named := slices.DeleteFunc(hosts, func(h host) bool { return h.classify().condition != unfenceable })
 		quoted = slices.Concat(quotedOf(named), quotedOf(m.facts.unfenceableControllers()))
 	}
 	for _, h := range quoted {
