@@ -2,22 +2,8 @@ package evacuate
 
 import (
 	"cmp"
-	"math"
 	"slices"
 )
-
-// Limit returns the maximum number of concurrent evacuations from all hosts, given the number of usable destinations.
-// Nova itself does not limit the concurrent rebuilds on a destination.
-func (p Policy) Limit(destinations int) int {
-	limit := math.MaxInt32
-	if p.PerDestination > 0 {
-		limit = p.PerDestination * max(destinations, 1)
-	}
-	if p.Total > 0 {
-		limit = min(limit, p.Total)
-	}
-	return limit
-}
 
 // Share divides slots among hosts, given how many each can use, and returns the shares in the order of wants. The
 // smallest demands are served first, so that a small host does not wait for a large one. Each host that wants a slot

@@ -2,16 +2,12 @@
 // configuration do without the supervisor itself.
 package settings
 
-import (
-	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-)
+import "time"
 
 // Settings are the operator-configurable settings of a supervisor. Each field is set by a parameter in the table of
 // package config.
 type Settings struct {
-	Policy evacuate.Policy
+	Policy Policy
 	Guard  Guard
 	// EvacuateDelay is the time from a host's fencing to the start of its evacuation.
 	EvacuateDelay time.Duration

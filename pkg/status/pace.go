@@ -3,8 +3,8 @@ package status
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // Pace measures evacuation rates over successive polls. The zero Pace has no samples.
@@ -72,7 +72,7 @@ func (p Pace) remaining(h Host, now time.Time) (time.Duration, bool) {
 	}
 	// Instances that were submitted together arrive together. After the first of twenty, the estimate for the others
 	// was 44 minutes, and they needed two.
-	if h.Done < min(instances, evacuate.DefaultPolicy.MaxInFlight) {
+	if h.Done < min(instances, settings.DefaultPolicy.MaxInFlight) {
 		return 0, false
 	}
 	if h.Reason == record.ReasonControllerLost || hasMissedEstimate(h, instances, now) {
