@@ -55,9 +55,10 @@ func rebuildLost(i nova.Server, command string) record.Message {
 }
 
 func resizeCutOff(i nova.Server) record.Message {
-	return repairing(fmt.Sprintf("%s failed at the end of the migration or resize of %s, which runs there.", i.Host,
-		i.QuotedName()), "nova-evac resets its task. The host that it came from keeps its copy and its allocation.",
-		resetCommand(i))
+	problem := fmt.Sprintf("%s failed while it was finishing a migration or resize of %s. The guest runs on %[1]s, "+
+		"but Nova still shows the task. The instance's previous host keeps a copy of its disks, and its allocation.",
+		i.Host, i.QuotedName())
+	return repairing(problem, "nova-evac resets the task.", resetCommand(i))
 }
 
 func beingStopped(i nova.Server) record.Message {

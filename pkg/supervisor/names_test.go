@@ -467,7 +467,7 @@ func TestNothingOfNothingIsNoSuccessWhereTheServiceWasSilentForLong(t *testing.T
 				w.cutPower("hv-1")
 				w.runHook("compute-1", "")
 				r := w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByName })
-				if !strings.Contains(r.Status.String(), "compute-1 sent its last heartbeat long before it was fenced") {
+				if !strings.Contains(r.Status.String(), "Nova has no instances on compute-1") {
 					w.Error(r.Status)
 				}
 				c.do(w)

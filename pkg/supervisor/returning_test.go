@@ -532,7 +532,7 @@ func TestAnOperatorsWordFreesAHostWhoseOwnerIsNoNodeAnyMore(t *testing.T) {
 		w.members.set(func(v *cluster.View) { delete(v.Nodes, "ctl1") })
 		w.start("ctl2")
 		r := w.awaitRecord("named", func(r record.Record) bool {
-			return strings.Contains(r.Status.String(), "That node is no longer in the cluster")
+			return strings.Contains(r.Status.String(), "ctl1 was removed from the cluster")
 		})
 		if !strings.Contains(r.Status.String(), "nova-evac resume compute-1") {
 			w.Errorf("it does not say what to do: %s", r.Status)
@@ -577,7 +577,9 @@ func TestAHostReturnsAlthoughTheEvacuationOfAnotherOneStillPointsToIt(t *testing
 		w.fence()
 		w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 		w.bootHost()
-		w.awaitRecord("waiting for that one", func(r record.Record) bool { return strings.Contains(r.Status.String(), "still points to this host") })
+		w.awaitRecord("waiting for that one", func(r record.Record) bool {
+			return r.Status.Reason == record.ReasonInboundInstance
+		})
 		time.Sleep(5 * time.Minute)
 		if w.service().Up {
 			w.Errorf("it did not wait")
