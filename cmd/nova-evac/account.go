@@ -30,8 +30,8 @@ type accountant struct {
 
 // query returns the supervisor's response. If there is none, OK is false, and Hosts and Census are those of a survey.
 // Without a cluster there is no survey.
-func (a *accountant) query(ctx context.Context, instances bool) control.Response {
-	response := querySupervisor(ctx, a.c.String("state-dir"), instances)
+func (a *accountant) query(ctx context.Context, instances bool, names ...string) control.Response {
+	response := querySupervisor(ctx, a.c.String("state-dir"), instances, names...)
 	if response.OK || a.c.String("records") != "" {
 		return response
 	}

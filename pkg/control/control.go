@@ -35,6 +35,8 @@ type Request struct {
 	Op string `json:"op"`
 	// Instances makes OpStatus list the instances that remain on the hosts.
 	Instances bool `json:"instances,omitempty"`
+	// Names limits that to the hosts with these names. If there are none, it applies to all.
+	Names []string `json:"names,omitempty"`
 	// Verbose makes OpReload enable verbose logging.
 	Verbose bool `json:"verbose,omitempty"`
 }
@@ -58,6 +60,10 @@ var (
 	// ErrNoAnswer means that a process is listening, but does not respond.
 	ErrNoAnswer = errors.New("the supervisor does not answer")
 )
+
+// ListTimeout is how long a supervisor may take to list instances. It has to ask Nova about each failed attempt, and a
+// whole host may have had thousands.
+const ListTimeout = 5 * time.Minute
 
 const (
 	// maxRequestSize bounds the bytes read from one connection.

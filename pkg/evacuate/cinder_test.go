@@ -50,7 +50,8 @@ func TestAHalfDoneAttachmentAsksForAnOperatorSoonAfterCindersReturn(t *testing.T
 				}
 			}
 			observation := evacuate.Observation{Host: dead, Record: record.Record{Phase: record.Evacuating, Since: w.engine.Marker.Since}}
-			_, why, err := observation.Run(w.Context(), w.nova, w.engine.Policy, time.Now)
+			listing, err := observation.Run(w.Context(), w.nova, w.engine.Policy, time.Now)
+			why := listing.Why
 			if err != nil || !why[instance.ID].NeedsOperator() || !strings.Contains(why[instance.ID].Action, reset) {
 				w.Errorf("another controller: got %q, %v, want %q", why[instance.ID], err, reset)
 			}

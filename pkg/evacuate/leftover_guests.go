@@ -3,9 +3,7 @@ package evacuate
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -13,7 +11,7 @@ import (
 )
 
 // A rebuild whose result Nova's database has lost leaves a guest on its destination. Every retry fails there until an
-// operator has removed that guest. This file has the advice to do so.
+// operator has removed that guest. This file has the advice to do so, and decides when that is safe.
 
 // removalCost warns that such a guest may be serving its users.
 const removalCost = "Removing a guest is a power cut of up to 5 minutes, until the next retry, and loses its local disks."
@@ -60,42 +58,119 @@ func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
 		inst.Last.Dest != "" && inst.Last.Dest != inst.MigratedTo && !isLockedBySource(inst, s)
 }
 
-// maxLeftoverList keeps the list of guests, and the command after it, from being cut off in the host's record.
-const maxLeftoverList = 270
+// leftovers are the instances that the manual's procedure covers. It leaves out those with guests on more than one host,
+// whose order matters.
+type leftovers struct {
+	// hosts has, by instance, the host that has refused its last rebuild because it has a guest.
+	hosts map[string]string
+	// retried counts the instances that have another attempt on the host of their guest.
+	retried int
+}
 
-// leftoverSummary names the leftover guests of several instances, which an outage of the database leaves together. It
-// returns the zero Message unless there are several. It leaves out instances with guests on more than one host, whose
-// order matters. named has the instances that it covers.
-func leftoverSummary(plan Plan, s Situation) (m record.Message, named map[string]bool) {
-	byHost, named := map[string][]string{}, map[string]bool{}
+func findLeftovers(plan Plan, s Situation) leftovers {
+	l := leftovers{hosts: map[string]string{}}
 	for n, i := range plan.Instances {
-		if inst := s.History.Instances[n]; hasLeftoverGuest(i, inst, s) && len(inst.OtherGuestHosts(inst.Last.Dest)) == 0 {
-			byHost[inst.Last.Dest], named[i.ID] = append(byHost[inst.Last.Dest], i.ID), true
+		inst := s.History.Instances[n]
+		isTried := i.State == Waiting || i.State == Sent || i.State == Rebuilding && !i.Overdue
+		switch {
+		case hasLeftoverGuest(i, inst, s) && s.guest(inst).MayRun() && len(inst.OtherGuestHosts(inst.Last.Dest)) == 0:
+			l.hosts[i.ID] = inst.Last.Dest
+		case isTried && hasLeftGuest(inst, s):
+			l.retried++
 		}
 	}
-	if len(named) < 2 {
+	return l
+}
+
+// hasLeftGuest reports whether a failed attempt has left a guest of an instance that may still run. During a retry, Nova
+// no longer shows the fault, so an observer has only the events.
+func hasLeftGuest(inst history.Instance, s Situation) bool {
+	guest := s.guest(inst)
+	return guest.Exists && guest.MayRun() || inst.Failures() > 0 && len(inst.OtherGuestHosts("")) > 0
+}
+
+func (l leftovers) count() int { return len(l.hosts) + l.retried }
+
+// needHold reports whether the retries have to be paused before a guest is removed. A single instance has minutes
+// between its retries, but among several, one is nearly always under way.
+func (l leftovers) needHold() bool { return len(l.hosts) > 0 && l.count() > 1 }
+
+// followProcedure names the section of docs/recovery.md.
+const followProcedure = "Follow 'Leftover guests' in the manual."
+
+// referToProcedure replaces the advice to remove a guest in the instances' messages.
+func (l leftovers) referToProcedure(why map[string]record.Message) {
+	for id := range l.hosts {
+		why[id] = why[id].Requiring(followProcedure)
+	}
+}
+
+// leftoverSummary reports the leftover guests of several instances, which the loss of a controller or of the database
+// leaves together. It returns the zero Message unless there are several. covered has its instances.
+func leftoverSummary(plan Plan, s Situation) (m record.Message, covered map[string]string) {
+	l := findLeftovers(plan, s)
+	if !l.needHold() {
 		return record.Message{}, nil
-	}
-	steps := []string{"On each host, remove the leftover guests: " + nova.RemoveGuestCommand("ID")}
-	room, listed := maxLeftoverList, 0
-	for _, host := range slices.Sorted(maps.Keys(byHost)) {
-		ids, on := byHost[host], "Guests on "+host+": "
-		fitting := min((room-len(on)-len(record.Steps("", "")))/(len(ids[0])+1), len(ids))
-		if fitting <= 0 {
-			break
-		}
-		step := on + strings.Join(ids[:fitting], " ")
-		steps, room, listed = append(steps, step), room-len(record.Steps("", step)), listed+fitting
-	}
-	if listed < len(named) {
-		steps = append(steps, fmt.Sprintf("To see all: nova-evac status %s --instances", s.History.Host))
 	}
 	return record.Message{
 		Reason:  record.ReasonInstancesFailed,
-		Problem: fmt.Sprintf("The guests of %d instances probably run, but Nova has them in error.", len(named)),
-		Next:    removalCost,
-		Action:  record.Steps(steps...),
-	}, named
+		Problem: fmt.Sprintf("The guests of %d instances probably run, but Nova has them in error.", l.count()),
+		Next:    "Removing a guest is a power cut, and loses its local disks.",
+		Action: record.Steps("Pause the retries before you remove the leftover guests. "+followProcedure,
+			"To see all: "+record.InstancesCommand(s.History.Host)),
+	}, l.hosts
+}
+
+// Removal says whether an operator may remove a host's leftover guests. It is empty if there is nothing to say.
+type Removal string
+
+// The values of Removal. They are stable.
+const (
+	// RemovalNeedsHold: the owner may retry any instance at any moment.
+	RemovalNeedsHold Removal = "needs_hold"
+	// RemovalWaits: the evacuation is held, and its last requests have yet to end.
+	RemovalWaits Removal = "wait"
+	// RemovalUnconfirmed: a request that Nova does not show may still take effect. Only an owner waits for that.
+	RemovalUnconfirmed Removal = "unconfirmed"
+	// RemovalSafe: none of the guests can be replaced before the hold ends.
+	RemovalSafe Removal = "safe"
+)
+
+// removal returns the Removal for a host with the record r, which must have been read before Nova was polled.
+func (l leftovers) removal(r record.Record, plan Plan, s Situation) Removal {
+	marker, _ := record.ParseMarker(s.History.Service.DisabledReason)
+	hasOtherClaim := marker.Claim != "" && marker.Claim != r.Claim // the record may have lost an owner
+	switch {
+	case !r.IsPausedByOperator() && l.needHold():
+		return RemovalNeedsHold
+	case !r.IsPausedByOperator(), l.count() == 0:
+		return ""
+	case r.Owner != "":
+		return RemovalWaits
+	case r.Unconfirmed, hasOtherClaim:
+		return RemovalUnconfirmed
+	case s.Gap.IsOpen(), !isSettled(plan, s):
+		return RemovalWaits
+	}
+	return RemovalSafe
+}
+
+// isSettled reports whether Nova shows the result of every request. An overdue rebuild may never have one, and its
+// instance is not among the leftovers.
+func isSettled(plan Plan, s Situation) bool {
+	lacksEvents := func(e history.Evacuation) bool { // they may show a guest on another host
+		hasFailedThere := e.Source == s.History.Host && e.Status == nova.StatusFailed && e.Dest != ""
+		return hasFailedThere && !e.BeforeFencing && !e.Events.Fetched
+	}
+	for n, i := range plan.Instances {
+		inst := s.History.Instances[n]
+		isBusy := states[i.State].holdsSlot && !i.Overdue
+		hasNewTask := hasLeftoverGuest(i, inst, s) && inst.Server.TaskState != ""
+		if isBusy || hasNewTask || slices.ContainsFunc(inst.Evacuations, lacksEvents) {
+			return false
+		}
+	}
+	return true
 }
 
 // withdrawAdvice has the progress stored before a plan is executed, if the stored one may advise the removal of a guest

@@ -106,7 +106,7 @@ func notBegunMessage(plan Plan, s Situation) record.Message {
 	return withDownDestination(record.Message{
 		Reason: record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("No host has begun %s within %d minutes: %s.",
-			screen.Plural(len(names), "evacuation", "evacuations"), int(history.MinOverdue.Minutes()), hostname.Few(names)),
+			screen.Plural(len(names), "evacuation", "evacuations"), int(history.MinOverdue.Minutes()), s.few(names)),
 		Next: "Such a request may still arrive, and start a second guest beside a retry.",
 		Action: record.Steps(
 			"To rule that out, restart nova-api and nova-conductor on each controller, and wait a minute.",

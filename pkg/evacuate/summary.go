@@ -7,18 +7,19 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
 // stateSummary reports how many instances are in a state. It explains the most urgent one, and names the other causes.
 // It ignores the instances that another message has covered.
-func stateSummary(plan Plan, s Situation, state State, covered map[string]bool) record.Message {
+func stateSummary(plan Plan, s Situation, state State, covered map[string]string) record.Message {
 	var examples []record.Message // one for each cause
 	position := map[string]int{}  // of a cause in examples
 	n, inherited, lead := 0, 0, 0
 	for at, i := range plan.Instances {
-		if i.State != state || covered[i.ID] {
+		if i.State != state || covered[i.ID] != "" {
 			continue
 		}
 		n++
@@ -95,9 +96,14 @@ func oneOf(m record.Message, n int, all, host string) record.Message {
 		return m
 	}
 	m.Problem = fmt.Sprintf("%d instances %s. One of them: %s", n, all, m.Problem)
-	list := fmt.Sprintf("nova-evac status %s --instances", host)
+	list := record.InstancesCommand(host)
 	if m.NeedsOperator() && m.Action != "" {
 		m.Action = record.Steps(m.Action, "To see all: "+list)
 	}
 	return m.WithCommand("see all", list)
+}
+
+// few names some of the host's instances.
+func (s Situation) few(names []string) string {
+	return hostname.AbridgedInstances(names, hostname.MaxNamed, record.InstancesCommand(s.History.Host))
 }

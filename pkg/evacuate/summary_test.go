@@ -2,7 +2,6 @@ package evacuate
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -53,8 +52,15 @@ func TestSummaryNamesEachCause(t *testing.T) {
 	}
 }
 
-func TestLeftoverGuestsAreNamedTogether(t *testing.T) {
-	for _, c := range []struct{ guests, listed int }{{1, 1}, {5, 5}, {16, 6}} {
+func TestLeftoverGuestsNeedAHoldIfTheyAreSeveral(t *testing.T) {
+	for _, c := range []struct {
+		guests        int
+		want, omitted string
+	}{
+		{1, "remove the leftover guest: virsh destroy", "in the manual"},
+		{2, "in the manual. | To see all: nova-evac status src --instances", "virsh"},
+		{100, "in the manual. | To see all: nova-evac status src --instances", "virsh"},
+	} {
 		s := newScene(func(s *scene) {
 			for n := range c.guests {
 				i := inError(fmt.Sprintf("5b1c0a52-8f5a-4d0e-9a53-%012d", n))
@@ -70,10 +76,11 @@ func TestLeftoverGuestsAreNamedTogether(t *testing.T) {
 		}
 		status := record.Join(Messages(plan, s)...)
 		text := status.String()
-		listed := slices.Compact(uuid.FindAllString(text, -1))
-		if len(listed) != c.listed || !status.Pages() || !strings.Contains(text, "remove the leftover guest") ||
-			strings.HasSuffix(text, "src --instances") != (c.listed < c.guests) {
-			t.Errorf("%d guests: %s", c.guests, text)
+		for _, m := range instanceMessages(plan, s) {
+			text += "\n" + m.String()
+		}
+		if !status.Pages() || !strings.Contains(text, c.want) || strings.Contains(text, c.omitted) {
+			t.Errorf("%d guests: got %s, want an alert with %q and without %q", c.guests, text, c.want, c.omitted)
 		}
 	}
 }

@@ -279,3 +279,12 @@ func Abridged(names []string, limit int) string {
 
 // Few is Abridged with the usual limit.
 func Few(names []string) string { return Abridged(names, MaxNamed) }
+
+// AbridgedInstances is Abridged for instances, whose whole list an operator may have to work through. If it omits any,
+// it says which command lists them.
+func AbridgedInstances(names []string, limit int, command string) string {
+	if len(names) <= limit {
+		return Abridged(names, limit)
+	}
+	return fmt.Sprintf("%s, which '%s' lists", Abridged(names, limit), command)
+}

@@ -2,11 +2,9 @@ package status
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -64,79 +62,4 @@ func adviceStyle(h Host) screen.Style {
 		return screen.Red
 	}
 	return screen.Plain
-}
-
-// states lists the instance states with their labels, the most urgent first.
-var states = []struct {
-	state evacuate.State
-	label string
-	style screen.Style
-}{
-	{evacuate.Failed, "failed", screen.Red},
-	{evacuate.Unconfirmed, "unconfirmed", screen.Yellow},
-	{evacuate.Skipped, "stays", screen.Yellow},
-	{evacuate.Rebuilding, "starting", screen.Cyan},
-	{evacuate.Sent, "starting", screen.Cyan},
-	{evacuate.Waiting, "queued", screen.Plain},
-}
-
-// instances renders the instances that remain on a host, if they were requested.
-func instances(h Host, view Viewer) string {
-	var b strings.Builder
-	if down, _ := h.downWithHost(); view.Instances && len(h.Instances) == 0 && down > 0 {
-		noNames := "Its instances are not listed yet. Retry in a few seconds."
-		if h.Phase == Unfenced { // supervisors only count those
-			noNames = "To list its instances: openstack server list --all-projects --host " + h.Host
-		}
-		b.WriteString(screen.Indented(noNames, screen.Plain, view.Terminal))
-	}
-	type row struct {
-		Instance
-		urgency int
-		state   screen.Cell
-	}
-	var rows []row
-	width := 0 // of the state column
-	for _, i := range h.Instances {
-		r := row{Instance: i, urgency: len(states), state: plain(screen.OneLine(string(i.State)))}
-		for n, s := range states {
-			if s.state == i.State {
-				r.urgency, r.state = n, screen.Cell{Text: s.label, Style: s.style}
-			}
-		}
-		if h.mayRun() && i.State == evacuate.Waiting {
-			r.state = screen.Cell{Text: "may run", Style: screen.Red}
-		}
-		rows, width = append(rows, r), max(width, screen.Width(r.state.Text))
-	}
-	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.urgency, b.urgency) })
-	textWidth := max(view.Width-len(screen.Indent)-width-screen.Gap, 8)
-	first := map[string]string{} // name of the first instance with each reason
-	for _, r := range rows {
-		if r.Name != "" && r.Why != "" {
-			name := record.QuoteName(r.Name)
-			if reason := strings.ReplaceAll(r.Why, name, ""); first[reason] != "" {
-				r.Why = "same as " + first[reason]
-			} else {
-				first[reason] = name
-			}
-		}
-		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, textWidth}))
-	}
-	return b.String()
-}
-
-// text describes an instance, except for its state.
-func (i Instance) text() string {
-	text := record.QuoteName(i.Name) + " " + i.ID
-	if i.Dest != "" {
-		text += ", on " + i.Dest
-	}
-	if i.Began != "" {
-		text += ", since " + i.Began
-	}
-	if i.Why != "" {
-		text += ": " + i.Why
-	}
-	return screen.OneLine(text)
 }

@@ -41,6 +41,10 @@ type Host struct {
 	GuestsDown int `json:"guests_down,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
+	// InstancesError is why they could not be listed.
+	InstancesError string `json:"instances_error,omitempty"`
+	// GuestRemoval says whether the leftover guests among them may be removed now.
+	GuestRemoval evacuate.Removal `json:"guest_removal,omitempty"`
 	// Arrivals are the instances that have moved to other hosts.
 	Arrivals Arrivals `json:"arrivals,omitzero"`
 }
@@ -130,12 +134,16 @@ const (
 type Instance struct {
 	ID   string `json:"id"`
 	Name string `json:"name,omitempty"`
-	// State is the instance's evacuation state, and Why explains it.
+	// State is the instance's evacuation state. Cause explains it to a script, and Why to an operator.
 	State evacuate.State `json:"state"`
+	Cause evacuate.Cause `json:"cause,omitempty"`
 	Why   string         `json:"why,omitempty"`
 	// Dest is the host that is rebuilding the instance, and Began is when that began, on Nova's clock.
 	Dest  string `json:"dest,omitempty"`
 	Began string `json:"began,omitempty"`
+	// GuestOn is the host that has a leftover guest of the instance. Removable is true if it is safe to remove that now.
+	GuestOn   string `json:"guest_on,omitempty"`
+	Removable bool   `json:"removable,omitempty"`
 }
 
 // OfRecord returns the status of a host according to its record. malformed is the record's parse error, if any.

@@ -17,7 +17,13 @@ func Newest(records []cib.Stored, known []Host) []Host {
 	for _, r := range records {
 		h := OfRecord(r.Record, r.Err)
 		for _, k := range known {
-			if k.Host == h.Host && k.Gen == h.Gen && k.Phase == h.Phase && k.Owner == h.Owner {
+			if k.Host != h.Host || k.Gen != h.Gen {
+				continue
+			}
+			if r.Unfinished() && (k.inProgress() || k.Phase == Held) {
+				h = h.withInstancesOf(k)
+			}
+			if k.Phase == h.Phase && k.Owner == h.Owner {
 				hasMovedOn := k.WaitingFor == "" && k.Done > h.Done
 				if k.Reason == "" && !hasMovedOn { // from an earlier version, or without a status
 					k = k.WithStatus(r.Status)

@@ -8,7 +8,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -28,7 +27,7 @@ func (s *Supervisor) Handle(ctx context.Context, request control.Request) contro
 		return control.Response{OK: true, Node: s.Owner, Degraded: s.Degraded()}
 	case control.OpStatus:
 		census := s.currentCensus(ctx)
-		hosts := s.status(ctx, request.Instances)
+		hosts := s.status(ctx, request)
 		return control.Response{OK: true, Node: s.Owner, Hosts: hosts, Census: census, Degraded: s.Degraded()}
 	}
 	return control.Response{Error: fmt.Sprintf("unknown request %q", request.Op)}
@@ -53,11 +52,11 @@ func (s *Supervisor) Degraded() string {
 
 // Status returns the state of all hosts according to their records. Hosts that this supervisor has claimed show their
 // latest progress.
-func (s *Supervisor) Status() []status.Host { return s.status(context.Background(), false) }
+func (s *Supervisor) Status() []status.Host { return s.status(context.Background(), control.Request{}) }
 
-// status is like Status, but also lists the hosts' instances if instances is true.
-func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
-	hosts := []status.Host{}
+// status is like Status, but also lists the instances that the request asks for.
+func (s *Supervisor) status(ctx context.Context, request control.Request) []status.Host {
+	hosts, records := []status.Host{}, map[string]record.Record{}
 	for _, r := range s.cache.all() {
 		current, c := r.Record, s.claims.of(r.Host)
 		if c != nil && c.current().NovaMarker().SameFencing(r.NovaMarker()) {
@@ -67,51 +66,16 @@ func (s *Supervisor) status(ctx context.Context, instances bool) []status.Host {
 		if s.backend.hasPower() {
 			h = h.WithMembership(s.cluster.last())
 		}
-		if instances && r.Err == nil {
-			var err error
-			if h.Instances, err = s.instancesOn(ctx, current); err != nil {
-				s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
-			}
-			if err != nil && c != nil { // the owner's last poll is better than nothing
-				h.Instances = c.listed()
-			}
+		if r.Err == nil {
+			records[h.Host] = current
 		}
 		hosts = append(hosts, h)
 	}
-	hosts = s.account().AddTo(hosts, instances)
+	if request.Instances {
+		s.listInstances(ctx, hosts, records, request.Names)
+	}
+	hosts = s.account().AddTo(hosts, request.Instances)
 	return s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
-}
-
-// instancesOn lists a host's instances from Nova: those that are down if the host is in service, otherwise all that
-// have not moved. The owner queries Nova like any other supervisor, so that all report the same.
-func (s *Supervisor) instancesOn(ctx context.Context, r record.Record) ([]status.Instance, error) {
-	if !r.Unfinished() && r.Total > 0 && r.Failed+r.Skipped == 0 {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
-	defer cancel()
-	services, err := s.Nova.Services(ctx)
-	if err != nil {
-		return nil, err
-	}
-	m := s.cloud(services).Of(r)
-	if m.State != hostname.Unique {
-		return nil, nil
-	}
-	if r.Unfinished() || !m.Service.Up {
-		instances, why, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
-		return listed(instances, why), err
-	}
-	down, err := s.stillDown(ctx, r, m.Service, map[string]bool{})
-	var instances []status.Instance
-	for _, i := range down {
-		state := evacuate.Skipped
-		if i.Remedy.Manual() {
-			state = evacuate.Failed
-		}
-		instances = append(instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.Why.String()})
-	}
-	return instances, err
 }
 
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
@@ -124,6 +88,3 @@ func (s *Supervisor) observation(r record.Record, host string) evacuate.Observat
 		FencedHosts: func(services []nova.Service) evacuate.FencedHosts { return s.fencedHosts(s.cloud(services)) },
 	}
 }
-
-// observeTimeout is the timeout for querying Nova about a host's instances.
-const observeTimeout = 8 * time.Second

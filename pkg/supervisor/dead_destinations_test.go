@@ -2,7 +2,6 @@ package supervisor_test
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -87,37 +86,20 @@ func (n checkedNova) Evacuate(ctx context.Context, id, dest string) error {
 }
 
 // A colleague who has not seen the first operator remove a guest would destroy the new one.
-func TestLeftoverGuestsAreNamedUntilTheyAreRebuilt(t *testing.T) {
-	simulate(t, 3, func(w *world) {
-		restore := w.cloud.Backup()
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		w.must(w.cloud.SetService("compute-1", nova.Down("")))
-		instances := w.cloud.State().Instances
-		for _, i := range instances {
-			w.must(w.cloud.Evacuate(i.ID, "compute-2", false, "req-"+i.ID))
-		}
-		time.Sleep(time.Minute)
-		restore()
+func TestLeftoverGuestIsNamedUntilItIsRebuilt(t *testing.T) {
+	simulate(t, 1, func(w *world) {
+		id := w.leaveGuestsOnCompute2()[0]
 		w.options = func(o *fakes) {
 			o.Nova = checkedNova{o.Nova, func(id string) {
-				if text := w.record().Status.String(); strings.Contains(text, "virsh destroy") && strings.Contains(text, id) {
+				if text := w.record().Status.String(); strings.Contains(text, "virsh destroy") {
 					w.Errorf("%s is sent while the record says: %s", id, text)
 				}
 			}}
 		}
-		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
-		w.must(w.cloud.SetService("compute-3", nova.Down("in repair")))
-		w.guard.Share = 100
 		w.start("ctl1")
 		w.fence()
-		w.awaitRecord("naming all guests", func(r record.Record) bool {
-			return !slices.ContainsFunc(instances, func(i novasim.InstanceState) bool {
-				return !strings.Contains(r.Status.String(), i.ID)
-			})
-		})
-		for _, i := range instances {
-			w.cloud.Undefine(i.ID, "compute-2")
-		}
+		w.awaitRecord("naming the guest", func(r record.Record) bool { return strings.Contains(r.Status.String(), id) })
+		w.cloud.Undefine(id, "compute-2")
 		w.awaitRecord("evacuated", isFinished)
 		w.requireNoViolations()
 	})

@@ -183,8 +183,8 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 	case err == nil:
 	case strings.Contains(err.Error(), "nova-evac retry"):
 		w.retryOverdue(host)
-	case leftoverList.MatchString(err.Error()):
-		w.removeListedGuests(err.Error())
+	case leftoverSteps.MatchString(err.Error()):
+		w.removeLeftoverGuests(host)
 	case leftoverGuest.MatchString(err.Error()):
 		guest := leftoverGuest.FindStringSubmatch(err.Error())
 		w.cloud.Undefine(guest[2], guest[1])

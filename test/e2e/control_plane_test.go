@@ -70,6 +70,14 @@ type controlPlaneDay struct {
 	run *plane.Run
 }
 
+// aidedLimit is how long the day may last in all. A wide wave takes minutes to build up, and loads the lab's CPUs.
+func (d controlPlaneDay) aidedLimit() time.Duration {
+	if d.day.Wave > 0 {
+		return aidedLimit + 5*time.Minute
+	}
+	return aidedLimit
+}
+
 func (c *cluster) beginDay(day plane.Day) controlPlaneDay {
 	run, err := day.Begin(c.Context(), c.Lab, c.Logf)
 	c.must(err)
@@ -120,21 +128,29 @@ var guestToRemove = regexp.MustCompile(`[Oo]n (\S+), remove the .*?virsh destroy
 func (d controlPlaneDay) followAdvice() {
 	var followedAt time.Time
 	for {
-		s := d.await(aidedLimit, func(s plane.State) bool {
+		s := d.await(d.aidedLimit(), func(s plane.State) bool {
 			return s.AllRan > 0 || s.NeedsOperator() && time.Since(followedAt) > 30*time.Second
 		})
 		if s.AllRan > 0 {
 			return
 		}
-		if strings.Contains(s.Source.WaitingFor, "may still arrive") {
-			d.restartNova()
+		d.retryIfAsked(s)
+		if strings.Contains(s.Source.WaitingFor, "'Leftover guests'") {
+			d.removeLeftoverGuests(d.day.Source)
+		} else {
+			d.removeGuests()
 		}
-		if strings.Contains(s.Source.WaitingFor, "nova-evac retry") {
-			out, err := d.Exec(d.Context(), plane.Witness, "nova-evac", "retry", "--yes", d.day.Source)
-			d.Logf("an operator retries: %s%v", out, err)
-		}
-		d.removeGuests()
 		followedAt = time.Now()
+	}
+}
+
+func (d controlPlaneDay) retryIfAsked(s plane.State) {
+	if strings.Contains(s.Source.WaitingFor, "may still arrive") {
+		d.restartNova()
+	}
+	if strings.Contains(s.Source.WaitingFor, "nova-evac retry") {
+		out, err := d.Exec(d.Context(), plane.Witness, "nova-evac", "retry", "--yes", d.day.Source)
+		d.Logf("an operator retries: %s%v", out, err)
 	}
 }
 

@@ -3,6 +3,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,10 +22,12 @@ const (
 	Failed = "ctl1"
 	// Witness is a controller that survives.
 	Witness = "ctl3"
-	// instances is the number of instances on the host that fails.
+	// instances is the usual number of instances on the host that fails, and the most that boot together.
 	instances = 16
 	// spawnTime is how long the hypervisors take for a guest.
 	spawnTime = 10 * time.Second
+	// waveEnd is how long after the controller's failure the guests of a Day.Wave start.
+	waveEnd = 15 * time.Second
 )
 
 // Day says what fails, and when.
@@ -34,8 +37,11 @@ type Day struct {
 	Source string
 	// After is how long after the first evacuation request the controller fails. If 0, it fails with Source.
 	After time.Duration
-	// Owns is true if that controller is to own the evacuation. It needs After.
+	// Owns is true if that controller is to own the evacuation. It needs After or Wave.
 	Owns bool
+	// Wave, if not 0, is the number of instances on Source. The controller fails once all are being rebuilt, which the
+	// cluster's limits have to allow.
+	Wave int
 }
 
 // The days.
@@ -46,6 +52,7 @@ var (
 	EarlyBystander = Day{Name: "early-bystander", Source: "compute-1", After: 3 * time.Second}
 	LateBystander  = Day{Name: "late-bystander", Source: "compute-1", After: 18 * time.Second}
 	Controller     = Day{Name: "controller"}
+	WideWave       = Day{Name: "wide-wave", Source: "compute-1", Owns: true, Wave: 40}
 )
 
 // Options returns those of a lab for the day. A lab serves for one day.
@@ -96,10 +103,12 @@ func (r *Run) prepare(ctx context.Context) (err error) {
 		}
 		count := 1
 		if host == r.day.Source {
-			count = instances
+			count = cmp.Or(r.day.Wave, instances)
 		}
-		if _, err := r.lab.Boot(ctx, count, host); err != nil {
-			return err
+		for ; count > 0; count -= instances {
+			if _, err := r.lab.Boot(ctx, min(count, instances), host); err != nil {
+				return err
+			}
 		}
 		if err := r.lab.SetKnob(host, "spawn_delay", strconv.Itoa(int(spawnTime.Seconds()))); err != nil {
 			return err
@@ -113,6 +122,8 @@ func (r *Run) fail(ctx context.Context) error {
 	switch d := r.day; {
 	case d.Source == "", d.Source == Failed:
 		return r.cutPower(ctx, Failed)
+	case d.Wave > 0:
+		return r.failInWave(ctx)
 	case d.After == 0:
 		return r.cutPower(ctx, Failed, d.Source)
 	}
@@ -131,6 +142,38 @@ func (r *Run) fail(ctx context.Context) error {
 	}
 	time.Sleep(r.day.After)
 	return r.cutPower(ctx, Failed)
+}
+
+// failInWave keeps the guests from starting until all rebuilds are under way, and the controller has failed.
+func (r *Run) failInWave(ctx context.Context) error {
+	hangSpawns := func(value string) (err error) {
+		for _, host := range r.day.Healthy() {
+			err = errors.Join(err, r.lab.SetKnob(host, "spawn_hang", value))
+		}
+		return err
+	}
+	if err := errors.Join(hangSpawns("yes"), r.cutPower(ctx, r.day.Source)); err != nil {
+		return err
+	}
+	if err := r.chooseOwner(ctx); err != nil {
+		return err
+	}
+	err := lab.Wait(ctx, 5*time.Minute, "all rebuilds to be under way", func(ctx context.Context) error {
+		rows, err := r.lab.Query(ctx, Witness, "select 1 from instances where task_state = 'rebuild_spawning'")
+		r.note("rebuilds under way", strconv.Itoa(len(rows)))
+		if err == nil && len(rows) < r.day.Wave {
+			err = fmt.Errorf("got %d, want %d", len(rows), r.day.Wave)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := r.cutPower(ctx, Failed); err != nil {
+		return err
+	}
+	time.Sleep(waveEnd)
+	return hangSpawns("")
 }
 
 func (r *Run) cutPower(ctx context.Context, nodes ...string) error {

@@ -1,0 +1,157 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/screen"
+)
+
+// WithListing returns the host with the instances of a listing.
+func (h Host) WithListing(l evacuate.Listing) Host {
+	h.Instances, h.GuestRemoval = nil, l.Removal
+	for _, i := range l.Instances {
+		one := Instance{ID: i.ID, Name: i.Name, State: i.State, Cause: l.CauseOf(i), Why: l.Why[i.ID].String(),
+			Dest: i.Dest, GuestOn: l.Leftovers[i.ID]}
+		one.Removable = one.GuestOn != "" && l.Removal == evacuate.RemovalSafe
+		if !i.Began.IsZero() {
+			one.Began = i.Began.String()
+		}
+		h.Instances = append(h.Instances, one)
+	}
+	return h
+}
+
+// withInstancesOf returns the host with the instances that were listed under another owner or hold. That list does not
+// show whether a guest may be removed now.
+func (h Host) withInstancesOf(other Host) Host {
+	h.Instances, h.InstancesError = slices.Clone(other.Instances), other.InstancesError
+	for n := range h.Instances {
+		h.Instances[n].Removable = false
+	}
+	if other.GuestRemoval != "" && h.Phase == Held {
+		h.GuestRemoval = evacuate.RemovalWaits
+	}
+	return h
+}
+
+// states lists the instance states with their labels, the most urgent first. A row with a cause applies only to that.
+var states = []struct {
+	state evacuate.State
+	cause evacuate.Cause
+	label string
+	style screen.Style
+}{
+	{evacuate.Failed, evacuate.CauseLeftoverGuest, "leftover", screen.Red},
+	{evacuate.Failed, "", "failed", screen.Red},
+	{evacuate.Rebuilding, evacuate.CauseOverdue, "overdue", screen.Red},
+	{evacuate.Rebuilding, evacuate.CauseNotBegun, "not begun", screen.Red},
+	{evacuate.Unconfirmed, "", "unconfirmed", screen.Yellow},
+	{evacuate.Skipped, "", "stays", screen.Yellow},
+	{evacuate.Rebuilding, "", "starting", screen.Cyan},
+	{evacuate.Sent, "", "starting", screen.Cyan},
+	{evacuate.Waiting, "", "queued", screen.Plain},
+}
+
+// instances renders the instances that remain on a host, if they were requested.
+func instances(h Host, view Viewer) string {
+	var b strings.Builder
+	if down, _ := h.downWithHost(); view.Instances && len(h.Instances) == 0 && down > 0 {
+		b.WriteString(screen.Indented(h.whyNotListed(view), screen.Plain, view.Terminal))
+	}
+	type row struct {
+		Instance
+		urgency int
+		state   screen.Cell
+	}
+	var rows []row
+	width := 0 // of the state column
+	for _, i := range h.Instances {
+		r := row{Instance: i, urgency: len(states), state: plain(screen.OneLine(string(i.State)))}
+		for n, s := range states {
+			if s.state == i.State && (s.cause == "" || s.cause == i.Cause) {
+				r.urgency, r.state = n, screen.Cell{Text: s.label, Style: s.style}
+				break
+			}
+		}
+		if h.mayRun() && i.State == evacuate.Waiting {
+			r.state = screen.Cell{Text: "may run", Style: screen.Red}
+		}
+		rows, width = append(rows, r), max(width, screen.Width(r.state.Text))
+	}
+	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.urgency, b.urgency) })
+	textWidth := max(view.Width-len(screen.Indent)-width-screen.Gap, 8)
+	first := map[string]string{} // name of the first instance with each reason
+	for _, r := range rows {
+		if r.Name != "" && r.Why != "" {
+			name := record.QuoteName(r.Name)
+			if reason := strings.ReplaceAll(r.Why, name, ""); first[reason] != "" {
+				r.Why = "same as " + first[reason]
+			} else {
+				first[reason] = name
+			}
+		}
+		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, textWidth}))
+	}
+	for _, line := range commandLines(h.removalAdvice(), view) {
+		b.WriteString(screen.Indented(line, screen.Bold, view.Terminal))
+	}
+	return b.String()
+}
+
+// text describes an instance, except for its state.
+func (i Instance) text() string {
+	text := record.QuoteName(i.Name) + " " + i.ID
+	if i.Dest != "" {
+		text += ", on " + i.Dest
+	}
+	if i.GuestOn != "" {
+		text += ", guest on " + i.GuestOn
+	}
+	if i.Began != "" {
+		text += ", since " + i.Began
+	}
+	if i.Why != "" {
+		text += ": " + i.Why
+	}
+	return screen.OneLine(text)
+}
+
+// whyNotListed explains why a host with instances that are down has no list of them.
+func (h Host) whyNotListed(view Viewer) string {
+	inNova := "To list its instances: openstack server list --all-projects --host " + h.Host
+	switch {
+	case h.Phase == Unfenced: // supervisors only count those
+		return inNova
+	case h.InstancesError != "":
+		return fmt.Sprintf("Its instances cannot be listed (%s).", record.Foreign(h.InstancesError))
+	case view.NoSupervisor:
+		return "Only a controller whose supervisor runs knows the state of its instances. " + inNova
+	}
+	return "Its instances are not listed yet. Retry in a few seconds."
+}
+
+// removalAdvice says whether the host's leftover guests may be removed, and what to do next.
+func (h Host) removalAdvice() []string {
+	resume := "nova-evac resume " + h.Host
+	if h.mayRun() { // with resume, an operator vouches that no guest runs there
+		resume = fmt.Sprintf("see 'DANGER: risk of split brain' in the manual, because %s is on.", h.Host)
+	}
+	switch h.GuestRemoval {
+	case evacuate.RemovalNeedsHold:
+		return []string{"Remove no guest yet: a retry may replace it at any moment. " +
+			"To pause the retries: nova-evac hold " + h.Host}
+	case evacuate.RemovalWaits:
+		return []string{"Remove no guest yet: the last requests have not ended. Repeat this command."}
+	case evacuate.RemovalUnconfirmed:
+		return []string{"Remove no guest: an unanswered request may still arrive. Begin again when status asks for it. " +
+			"Until then: " + resume}
+	case evacuate.RemovalSafe:
+		return []string{"It is safe to remove the leftover guests now: no retry is under way. Afterwards: " + resume}
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// observeTimeout is the timeout for one look at Nova. Only a Nova that has answered within it is given the time that a
+// long list takes.
+const observeTimeout = 8 * time.Second
+
+// listInstances adds their instances to the hosts with the given names, or to all. records has the hosts' records.
+func (s *Supervisor) listInstances(
+	ctx context.Context, hosts []status.Host, records map[string]record.Record, names []string,
+) {
+	ctx, cancel := context.WithTimeout(ctx, control.ListTimeout)
+	defer cancel()
+	services := sync.OnceValues(func() ([]nova.Service, error) {
+		ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+		defer cancel()
+		return s.Nova.Services(ctx)
+	})
+	for _, h := range status.Named(hosts, names...) {
+		r, isReadable := records[h.Host]
+		hasAllMoved := !r.Unfinished() && r.Total > 0 && r.Failed+r.Skipped == 0
+		if !isReadable || hasAllMoved {
+			continue
+		}
+		all, err := services()
+		if err == nil {
+			h, err = s.withInstances(ctx, h, r, all)
+		}
+		if err != nil {
+			s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
+			h.InstancesError = err.Error()
+			if c := s.claims.of(r.Host); c != nil { // the owner's last poll is better than nothing
+				h = h.WithListing(c.listing())
+			}
+		}
+		hosts[slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })] = h
+	}
+}
+
+// withInstances lists a host's instances from Nova: those that are down if the host is in service, otherwise all that
+// have not moved. The owner queries Nova like any other supervisor, so that all report the same.
+func (s *Supervisor) withInstances(
+	ctx context.Context, h status.Host, r record.Record, services []nova.Service,
+) (status.Host, error) {
+	m := s.cloud(services).Of(r)
+	if m.State != hostname.Unique {
+		return h, nil
+	}
+	if r.Unfinished() || !m.Service.Up {
+		listing, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
+		if listing.Removal == evacuate.RemovalSafe && !s.hasStayedPaused(ctx, r) {
+			listing.Removal = evacuate.RemovalWaits
+		}
+		return h.WithListing(listing), err
+	}
+	down, err := s.stillDown(ctx, r, m.Service, map[string]bool{})
+	for _, i := range down {
+		state := evacuate.Skipped
+		if i.Remedy.Manual() {
+			state = evacuate.Failed
+		}
+		h.Instances = append(h.Instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.Why.String()})
+	}
+	return h, err
+}
+
+// hasStayedPaused reports whether an evacuation that was held without an owner still is, and has had no owner since. A
+// list takes its time, and somebody may have resumed the evacuation meanwhile.
+func (s *Supervisor) hasStayedPaused(ctx context.Context, before record.Record) bool {
+	all, err := s.Records.Query(ctx)
+	now, found := cib.Find(all, before.Host)
+	return err == nil && found && now.Err == nil &&
+		now.IsPausedByOperator() && now.Claim == before.Claim && !now.Unconfirmed
+}
