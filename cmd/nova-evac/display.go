@@ -46,6 +46,7 @@ type display struct {
 	size func() (width, height int, err error)
 
 	mu     sync.Mutex
+	whole  string // a command that prints what a frame has to omit, or empty
 	shown  string // the frame on the terminal
 	width  int    // of the terminal when the frame was drawn
 	height int
@@ -102,6 +103,13 @@ func (d *display) erase() string {
 	return "\r\x1b[J"
 }
 
+// referTo sets the command that a truncated frame names.
+func (d *display) referTo(command string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.whole = command
+}
+
 // truncate cuts a frame to the terminal's height, since a taller one would scroll away, and remembers it as shown.
 func (d *display) truncate(frame string) string {
 	if limit := d.height - 1; d.height > 0 && screen.Height(frame, d.width) > limit {
@@ -113,7 +121,11 @@ func (d *display) truncate(frame string) string {
 				break
 			}
 		}
-		frame = strings.Join(lines[:shown], "") + fmt.Sprintf("… and %d more lines\n", len(lines)-shown)
+		count := fmt.Sprintf("… and %d more lines", len(lines)-shown)
+		if withCommand := count + ": " + d.whole; d.whole != "" && screen.Width(withCommand) <= d.width {
+			count = withCommand
+		}
+		frame = strings.Join(lines[:shown], "") + count + "\n"
 	}
 	d.shown = frame
 	return frame

@@ -257,6 +257,8 @@ func TestAPictureTakesThePlaceOfTheOneBefore(t *testing.T) {
 	long := strings.Repeat("x", 81) + "\n"
 	step("a folded line takes two rows", "\r\x1b[4A\x1b[J"+long+"… and 2 more lines\n", func() { d.draw(long + long + "c\n") })
 	step("and both are erased", "\r\x1b[3A\x1b[Jc\n", func() { d.draw("c\n") })
+	d.referTo("ls")
+	step("a cut one names the command", "\r\x1b[1A\x1b[J1\n2\n3\n… and 2 more lines: ls\n", func() { d.draw("1\n2\n3\n4\n5\n") })
 	width = 40
 	step("a terminal that was made narrower is cleared", "\x1b[H\x1b[2Jc\n", func() { d.draw("c\n") })
 	width = 120

@@ -61,6 +61,7 @@ func newRenderer(out io.Writer, d *display, instances bool, hint string, viewer 
 	if d == nil {
 		return lineRenderer(out)
 	}
+	d.referTo("nova-evac status --instances")
 	var live status.Live
 	return func(hosts []status.Host, pollErr error, ended bool) {
 		t, _ := terminalOf(out)

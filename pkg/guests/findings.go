@@ -51,7 +51,12 @@ type page struct {
 	since   time.Time
 	// down is how many instances are down because of it.
 	down int
+	// guests are those that it is about, without their cause and reason.
+	guests []status.Guest
 }
+
+// guestOn returns the value of page.guests for one guest.
+func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id, On: h.displayName()}} }
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
@@ -65,7 +70,8 @@ func (m *memory) findings(restarts bool) *Findings {
 		f.Entries = append(f.Entries, entryOf(&host{name: record.AllHosts}, []page{m.ioErrorPage(paused)}))
 	}
 	for _, p := range m.pausesWhere((*pause).isNamed) {
-		pages[p.host] = append(pages[p.host], page{status.GuestPaused, m.pauseMessage(p), p.activeSince, 1})
+		pages[p.host] = append(pages[p.host],
+			page{status.GuestPaused, m.pauseMessage(p), p.activeSince, 1, guestOn(p.host, p.domain.ID)})
 	}
 	for _, h := range m.hosts {
 		for _, c := range h.openCrashes() {
@@ -74,7 +80,7 @@ func (m *memory) findings(restarts bool) *Findings {
 				f.Avoided = append(f.Avoided, h.name)
 			}
 			if restarts && m.pages(c, v) {
-				pages[h] = append(pages[h], page{status.Crashed, crashMessage(h, c, v), c.changedAt, 1})
+				pages[h] = append(pages[h], page{status.Crashed, crashMessage(h, c, v), c.changedAt, 1, guestOn(h, c.id)})
 			}
 		}
 		if len(pages[h]) > 0 {
@@ -96,7 +102,8 @@ func (m *memory) secondGuestPages() map[*host][]page {
 	for _, id := range slices.Sorted(maps.Keys(m.suspects)) {
 		if s := m.suspects[id]; s.isNamed() {
 			stray := m.strayHosts(id)[0]
-			pages[stray] = append(pages[stray], page{status.SecondGuest, m.secondGuestMessage(id, stray), s.changedAt, 0})
+			pages[stray] = append(pages[stray],
+				page{status.SecondGuest, m.secondGuestMessage(id, stray), s.changedAt, 0, guestOn(stray, id)})
 		}
 	}
 	return pages
@@ -114,11 +121,14 @@ func (m *memory) hostsWithIOErrors() []*host {
 
 func (m *memory) ioErrorPage(hosts []*host) page {
 	var ids []string
+	var guests []status.Guest
 	for _, h := range hosts {
-		ids = append(ids, m.pausedOn(h)...)
+		for _, id := range m.pausedOn(h) {
+			ids, guests = append(ids, id), append(guests, guestOn(h, id)...)
+		}
 	}
 	first := slices.MinFunc(hosts, func(a, b *host) int { return a.ioErrorSince.Compare(b.ioErrorSince) })
-	return page{status.IOError, ioErrorMessage(displayNames(hosts), ids), first.ioErrorSince, len(ids)}
+	return page{status.IOError, ioErrorMessage(displayNames(hosts), ids), first.ioErrorSince, len(ids), guests}
 }
 
 // entryOf returns the entry for a host's pages. The first one is the most urgent, and gives it its cause.
@@ -127,9 +137,16 @@ func entryOf(h *host, pages []page) status.Host {
 	var lines []string
 	for _, p := range pages {
 		lines, e.GuestsDown = append(lines, p.message.String()), e.GuestsDown+p.down
+		for _, g := range p.guests {
+			g.Cause = p.cause
+			if len(p.guests) == 1 {
+				g.Why = p.message.String()
+			}
+			e.Guests = append(e.Guests, g)
+		}
 	}
 	if len(lines) > maxLines {
-		rest := fmt.Sprintf("%d more findings follow when these are resolved.", len(lines)-maxLines)
+		rest := fmt.Sprintf("To see all %d findings: %s", len(lines), record.InstancesCommand(e.Host))
 		lines = append(lines[:maxLines], rest)
 	}
 	e.WaitingFor, e.Reason, e.Urgency = record.Steps(lines...), pages[0].message.Reason, record.ActionRequired

@@ -185,6 +185,22 @@ func TestIOErrorsPageOnce(t *testing.T) {
 	})
 }
 
+func TestIOErrorsOfManyGuestsAreAllListed(t *testing.T) {
+	onSite(t, novasim.Batch{Count: 5}, func(s *site) {
+		for _, id := range s.ids {
+			s.must(s.SetIOError(id, true))
+		}
+		s.watch(3 * time.Minute)
+		e := s.entry("a", status.IOError, "and 2 more, which 'nova-evac status --instances' lists")
+		shown := status.Table([]status.Host{e}, status.Viewer{Instances: true, Now: time.Now()})
+		for _, id := range s.ids {
+			if want := id + " on a: io_error"; !strings.Contains(shown, want) {
+				t.Errorf("status: got %s, want %q in it", shown, want)
+			}
+		}
+	})
+}
+
 func TestAMonitorOrALibvirtThatDoesNotAnswerWarns(t *testing.T) {
 	onSite(t, novasim.Batch{}, func(s *site) {
 		s.silence("a")

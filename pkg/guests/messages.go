@@ -55,10 +55,11 @@ func (m *memory) secondGuestMessage(id string, stray *host) record.Message {
 
 func ioErrorMessage(hosts, ids []string) record.Message {
 	return record.Message{
-		Reason:  record.ReasonIOError,
-		Problem: fmt.Sprintf("Guests on %s are paused for an I/O error: %s.", some(hosts), some(ids)),
-		Next:    "Nova still shows them as active.",
-		Action:  "Repair the storage, which may be full. Then resume each guest on its host: virsh resume ID",
+		Reason: record.ReasonIOError,
+		Problem: fmt.Sprintf("Guests on %s are paused for an I/O error: %s.", some(hosts),
+			hostname.AbridgedInstances(ids, hostname.MaxNamed, "nova-evac status --instances")),
+		Next:   "Nova still shows them as active.",
+		Action: "Repair the storage, which may be full. Then resume each guest on its host: virsh resume ID",
 	}
 }
 

@@ -3,9 +3,11 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
@@ -29,6 +31,9 @@ func (r Report) Text(terminal screen.Terminal) string {
 		rows = append(rows, []string{clockTime(e.Time), r.elapsed(e.Time), e.What})
 	}
 	b.WriteString("\n" + screen.Grid(rows, terminal))
+	if slices.ContainsFunc(r.Events, func(e TimelineEntry) bool { return len(e.Instances) > hostname.MaxNamed }) {
+		b.WriteString(screen.Note("With --output json, each event lists all its instances.", terminal))
+	}
 	if len(r.Instances) > 0 {
 		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "ID"}}
 		for n, why := range r.explanations() {

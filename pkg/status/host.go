@@ -39,6 +39,8 @@ type Host struct {
 	Outage record.Outage `json:"outage,omitzero"`
 	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.
 	GuestsDown int `json:"guests_down,omitempty"`
+	// Guests are those that the instance monitors have found to need an operator. They are listed only on request.
+	Guests []Guest `json:"guests,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 	// InstancesError is why they could not be listed.
@@ -144,6 +146,14 @@ type Instance struct {
 	// GuestOn is the host that has a leftover guest of the instance. Removable is true if it is safe to remove that now.
 	GuestOn   string `json:"guest_on,omitempty"`
 	Removable bool   `json:"removable,omitempty"`
+}
+
+// Guest is a guest that has crashed, is paused or runs twice. ID is that of its instance, and On is its host.
+type Guest struct {
+	ID    string `json:"id"`
+	On    string `json:"on"`
+	Cause Cause  `json:"cause"`
+	Why   string `json:"why,omitempty"`
 }
 
 // OfRecord returns the status of a host according to its record. malformed is the record's parse error, if any.

@@ -86,7 +86,7 @@ func WithGuests(hosts, known []Host) []Host {
 			k.WaitingFor = record.Steps(k.WaitingFor, h.WaitingFor)
 		}
 		h.WaitingFor, h.Reason, h.Urgency, h.TimeoutSeconds = k.WaitingFor, k.Reason, k.Urgency, 0
-		h.GuestsDown = k.GuestsDown
+		h.GuestsDown, h.Guests = k.GuestsDown, k.Guests
 	}
 	return hosts
 }

@@ -97,6 +97,9 @@ func instances(h Host, view Viewer) string {
 		}
 		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, textWidth}))
 	}
+	for _, g := range h.Guests {
+		b.WriteString(screen.Indented(g.text(), screen.Plain, view.Terminal))
+	}
 	for _, line := range commandLines(h.removalAdvice(), view) {
 		b.WriteString(screen.Indented(line, screen.Bold, view.Terminal))
 	}
@@ -119,6 +122,10 @@ func (i Instance) text() string {
 		text += ": " + i.Why
 	}
 	return screen.OneLine(text)
+}
+
+func (g Guest) text() string {
+	return strings.TrimSpace(fmt.Sprintf("%s on %s: %s. %s", g.ID, g.On, g.Cause, g.Why))
 }
 
 // whyNotListed explains why a host with instances that are down has no list of them.

@@ -75,7 +75,13 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 		s.listInstances(ctx, hosts, records, request.Names)
 	}
 	hosts = s.account().AddTo(hosts, request.Instances)
-	return s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
+	hosts = s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
+	if !request.Instances {
+		for n := range hosts {
+			hosts[n].Guests = nil
+		}
+	}
+	return hosts
 }
 
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
