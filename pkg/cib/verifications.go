@@ -15,18 +15,18 @@ import (
 // Verifications is a store of verifications. They are stored next to the records, in a form that older versions ignore.
 // The last write wins; see verify.Verification.Merge.
 type Verifications interface {
-	// Verifications returns all verifications, ordered by host. It omits the malformed ones.
+	// Verifications returns all verifications, ordered by key. It omits the malformed ones.
 	Verifications(ctx context.Context) ([]verify.Verification, error)
-	// PutVerifications stores verifications, replacing those of the same hosts.
+	// PutVerifications stores verifications, replacing those with the same keys.
 	PutVerifications(ctx context.Context, all []verify.Verification) error
-	// DeleteVerification deletes the verification of a host, if there is one.
-	DeleteVerification(ctx context.Context, host string) error
+	// DeleteVerification deletes the verification that has a key, if there is one.
+	DeleteVerification(ctx context.Context, key string) error
 }
 
 // verificationPrefix begins the name of a verification's nvpair.
 const verificationPrefix = "verify-"
 
-// parseVerifications parses stored values, by host.
+// parseVerifications parses stored values, by key.
 func parseVerifications(values map[string]string) []verify.Verification {
 	var all []verify.Verification
 	for _, host := range slices.Sorted(maps.Keys(values)) {
@@ -54,7 +54,7 @@ func (p Pacemaker) Verifications(ctx context.Context) ([]verify.Verification, er
 func (p Pacemaker) PutVerifications(ctx context.Context, all []verify.Verification) error {
 	var batches []string
 	for _, v := range all {
-		name := escape(verificationPrefix + v.Host)
+		name := escape(verificationPrefix + v.Key())
 		pair := fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, name, escape(v.Encode()))
 		if len(batches) == 0 || len(batches[len(batches)-1])+len(pair) > verify.MaxEncoded {
 			batches = append(batches, "")
@@ -95,8 +95,8 @@ func (f File) Verifications(ctx context.Context) ([]verify.Verification, error) 
 func (f File) PutVerifications(ctx context.Context, all []verify.Verification) error {
 	return f.changeSibling(ctx, verificationsSuffix, func(lines []Stored) []Stored {
 		for _, v := range all {
-			lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == v.Host })
-			lines = append(lines, Stored{Record: record.Record{Host: v.Host}, raw: v.Encode()})
+			lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == v.Key() })
+			lines = append(lines, Stored{Record: record.Record{Host: v.Key()}, raw: v.Encode()})
 		}
 		return lines
 	})
@@ -124,7 +124,7 @@ func (m *Memory) PutVerifications(_ context.Context, all []verify.Verification) 
 		m.verifications = map[string]string{}
 	}
 	for _, v := range all {
-		m.verifications[v.Host] = v.Encode()
+		m.verifications[v.Key()] = v.Encode()
 	}
 	m.verificationsChanged()
 	return nil

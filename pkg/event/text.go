@@ -65,6 +65,13 @@ func (n Notification) sentences(quote func(string) string) string {
 	if n.Instance == "" { // another supervisor has probed it
 		evacuated = "An instance that was evacuated from " + host
 	}
+	started := evacuated
+	switch {
+	case n.restarted && n.Instance == "":
+		started = "An instance that nova-evac has started on " + host
+	case n.restarted:
+		started = fmt.Sprintf("Instance %s, which nova-evac has started on %s,", instance, host)
+	}
 	switch n.Name {
 	case Fenced:
 		what = host + " was fenced."
@@ -88,11 +95,11 @@ func (n Notification) sentences(quote func(string) string) string {
 	case ReturnedToService:
 		what = fmt.Sprintf(cmp.Or(deletionTexts[n.Cause], deletionTexts[status.Unknown]), host)
 	case NeedsLook:
-		what = evacuated + " needs a look."
+		what = started + " needs a look."
 	case DiskReplaced:
 		what = evacuated + " may have lost its data."
 	case Working:
-		what = evacuated + " works now."
+		what = started + " works now."
 	case NotVerified:
 		return "The instances evacuated from " + host + " cannot be verified: " + n.Reason + "."
 	case GuestCrashed:

@@ -60,10 +60,12 @@ func TestVerificationEventsAndNotifications(t *testing.T) {
 
 func TestVerificationTexts(t *testing.T) {
 	for want, e := range map[string]Event{
-		"Instance `web-1`, evacuated from compute-1, needs a look. `No network: port p is down on compute-2.": resultEvent(verify.Result{
+		"Instance `web-1`, evacuated from compute-1, needs a look. `No network: port p is down on compute-2.": resultEvent(verify.Verification{}, verify.Result{
 			State: verify.NeedsLook, Cause: verify.PortDown, Instance: "id-1", Name: "web-1", Host: "compute-2", Subject: "p"}),
+		"Instance `web-1`, which nova-evac has started on compute-1, needs a look.": resultEvent(
+			verify.Verification{OfRestarts: true}, verify.Result{State: verify.NeedsLook, Instance: "id-1", Name: "web-1"}),
 		"An instance that was evacuated from compute-1 works now.": {Name: Working, Resolved: true},
-		"The instances evacuated from compute-1 cannot be verified: Neutron": resultEvent(verify.Result{
+		"The instances evacuated from compute-1 cannot be verified: Neutron": resultEvent(verify.Verification{}, verify.Result{
 			State: verify.Unverified, Cause: verify.NoNeutron}),
 	} {
 		e.Host = "compute-1"
@@ -77,7 +79,7 @@ func TestVerificationEventKeepsItsResult(t *testing.T) {
 	for state := range eventOfResult {
 		r := verify.Result{Evacuation: 7, State: state, Cause: verify.PortDown, Instance: "id-1", Name: "web-1", Host: "compute-2",
 			Subject: "p", SilentAt: t0, AliveAt: t0.Add(time.Second)}
-		if got := resultEvent(r).Result(); got != r {
+		if got := resultEvent(verify.Verification{}, r).Result(); got != r {
 			t.Errorf("%+v", got)
 		}
 	}

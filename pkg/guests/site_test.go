@@ -82,7 +82,7 @@ func (s *site) failOver() {
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
 	s.watcher = New(Options{State: s, Ask: s.ask, Nova: cloud{novasim.Direct{Cloud: s.Cloud}, s}, Rules: restarts,
-		Observer: s, Now: time.Now, Log: logrus.NewEntry(quiet)})
+		OnStart: func(string, string) {}, Observer: s, Now: time.Now, Log: logrus.NewEntry(quiet)})
 	s.watcher.Round(s.Context())
 }
 

@@ -64,6 +64,8 @@ type Options struct {
 	Ask   func(context.Context, losthosts.HostState) (instancemonitor.Report, error)
 	Nova  Nova
 	Rules rules.Restarts
+	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
+	OnStart func(host, instance string)
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -177,6 +179,9 @@ func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
 	log := w.logAbout(h, c)
 	c.requestErr = w.Nova.Start(ctx, c.id)
 	c.requested = !errors.Is(c.requestErr, nova.ErrNotSent)
+	if c.requestErr == nil || errors.Is(c.requestErr, nova.ErrUnknownOutcome) {
+		w.OnStart(h.name, c.id)
+	}
 	if c.requestErr != nil {
 		log.Warnf("%s: %v", permit.RestartGuest, c.requestErr)
 		return

@@ -114,10 +114,10 @@ const (
 	ReasonInstancesDown Reason = "instances_down"
 	// ReasonVerifying: evacuated instances have started, and show no sign of life yet.
 	ReasonVerifying Reason = "verifying"
-	// ReasonInstanceSuspect: an evacuated guest is not running, has disk errors, or lacks disk writes or traffic after
-	// `verify_timeout`.
+	// ReasonInstanceSuspect: an evacuated or restarted guest is not running, has disk errors, or lacks disk writes or
+	// traffic after `verify_timeout`.
 	ReasonInstanceSuspect Reason = "instance_suspect"
-	// ReasonInstanceBroken: an evacuated instance is in error, or has a faulty port or volume attachment.
+	// ReasonInstanceBroken: such an instance is in error, or has a faulty port or volume attachment.
 	ReasonInstanceBroken Reason = "instance_broken"
 	// ReasonDiskReplaced: an evacuated instance has a local disk, which Nova may have replaced by a blank one.
 	ReasonDiskReplaced Reason = "disk_replaced"

@@ -92,7 +92,7 @@ func deleteOrphanedVerifications(ctx context.Context) error {
 	store := cib.Pacemaker{}
 	all, err := store.Verifications(ctx)
 	for _, v := range all {
-		err = errors.Join(err, store.DeleteVerification(ctx, v.Host))
+		err = errors.Join(err, store.DeleteVerification(ctx, v.Key()))
 	}
 	return err
 }

@@ -16,7 +16,7 @@ import (
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	return guests.New(guests.Options{
 		State: sharedState{s}, Ask: s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
-		Observer: s.Observer, Now: s.Now, Log: s.Log,
+		OnStart: s.verifyStart, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }
 

@@ -156,6 +156,9 @@ func (c *claim) apply(i remaining.Instance) error {
 	if err == nil {
 		log.Info("it " + became)
 	}
+	if i.Remedy != remaining.ByStop && (err == nil || errors.Is(err, nova.ErrUnknownOutcome)) {
+		c.s.verifyStart(i.Host, i.ID)
+	}
 	return err
 }
 

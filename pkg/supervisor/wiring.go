@@ -183,7 +183,8 @@ func (s *Supervisor) wire() {
 		add("queues", s.keepQueuesEmpty)
 	}
 	if s.does(Verifying) {
-		add("verifier", s.newVerifier().Run)
+		s.verifier = s.newVerifier()
+		add("verifier", s.verifier.Run)
 	}
 }
 

@@ -77,7 +77,7 @@ func (e Evidence) Covers(c Cause) bool {
 		return false
 	case c == InError:
 		return true
-	case c == PortUnbound, c == PortDown, c == SubportDown:
+	case c.isOfPort():
 		return !e.portsUnknown()
 	case c == VolumeDetached, c == VolumeElsewhere:
 		return !e.volumesUnknown()

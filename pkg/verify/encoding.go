@@ -26,6 +26,17 @@ const (
 // briefKey begins the key of a list of results without details.
 const briefKey = "more"
 
+// restartsPrefix begins the Key of a verification of restarts. No host has an underscore in its name.
+const restartsPrefix = "restarts_on_"
+
+// Key returns the name under which the verification is stored.
+func (v Verification) Key() string {
+	if v.OfRestarts {
+		return restartsPrefix + v.Host
+	}
+	return v.Host
+}
+
 // Among returns the verification for a store that has those of so many hosts. They share the room for details equally.
 func (v Verification) Among(hosts int) Verification {
 	v.hosts = hosts
@@ -46,9 +57,15 @@ func (v Verification) Among(hosts int) Verification {
 // 0.7.0 skip:
 //
 //	disk,at_risk=h,1 disk,kept=j
+//
+// A verification of restarts keeps only its findings. It has the key on in place of source, so versions up to 0.7.0 omit
+// it as malformed.
 func (v Verification) Encode() string {
+	if v.OfRestarts {
+		v.Results = slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.State != NeedsLook })
+	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "source=%s since=%s", url.QueryEscape(v.Source), v.Since.UTC().Format(time.RFC3339))
+	b.WriteString(v.head())
 	detailed, brief := v.split()
 	for _, r := range detailed {
 		b.WriteString(v.pair(r))
@@ -64,10 +81,25 @@ func (v Verification) Encode() string {
 	return b.String()
 }
 
+func (v Verification) head() string {
+	return fmt.Sprintf("%s=%s since=%s", sourceKey(v.OfRestarts), url.QueryEscape(v.Source),
+		v.Since.UTC().Format(time.RFC3339))
+}
+
+func sourceKey(ofRestarts bool) string {
+	if ofRestarts {
+		return "on"
+	}
+	return "source"
+}
+
 // split divides the results into those whose details fit into the host's room, findings first, and the others.
 func (v Verification) split() (detailed, brief []Result) {
 	others := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.State == NeedsLook })
 	all, room := append(v.Findings(), others...), maxDetails/max(v.hosts, 1)
+	if v.OfRestarts { // a blackout concerns all hosts, so all of the value has to fit
+		room -= len(v.head()) + len(strings.Join(briefLists(v.Results), ""))
+	}
 	n := 0
 	for ; n < len(all); n++ {
 		if room -= len(v.pair(all[n])); room < 0 {
@@ -199,7 +231,7 @@ func (v Verification) Adds(stored Verification) bool {
 	switch {
 	case slices.ContainsFunc(v.Results, lacks):
 		// A value at its limit lacks results, however often it is written.
-		written, _ := Parse(v.Host, v.Encode())
+		written, _ := Parse(v.Key(), v.Encode())
 		return slices.ContainsFunc(written.Results, lacksDetails)
 	case slices.ContainsFunc(v.Results, lacksDetails):
 		detailed, _ := v.split()
@@ -214,16 +246,17 @@ func (v Verification) ExceedsShare(hosts int) bool { return v.size > len(v.Among
 // ErrMalformed is the error of Parse.
 var ErrMalformed = errors.New("malformed verification")
 
-// Parse parses a value that Encode wrote. It skips the keys and states that it does not know: their instances are
-// verified again. It fails if the value lacks its source or its time.
-func Parse(host, value string) (Verification, error) {
-	v := Verification{Host: host, size: len(value)}
+// Parse parses a value that Encode wrote, and that is stored under key. It skips the keys and states that it does not
+// know: their instances are verified again. It fails if the value lacks its source or its time.
+func Parse(key, value string) (Verification, error) {
+	host, ofRestarts := strings.CutPrefix(key, restartsPrefix)
+	v := Verification{Host: host, OfRestarts: ofRestarts, size: len(value)}
 	pairs := map[string]string{}
 	for pair := range strings.FieldsSeq(value) {
 		key, text, _ := strings.Cut(pair, "=")
 		pairs[key] = text
 	}
-	v.Source, _ = url.QueryUnescape(pairs["source"])
+	v.Source, _ = url.QueryUnescape(pairs[sourceKey(ofRestarts)])
 	v.Since, _ = time.Parse(time.RFC3339, pairs["since"])
 	if v.Source == "" || v.Since.IsZero() {
 		return Verification{}, fmt.Errorf("%w of host %s", ErrMalformed, host)

@@ -42,7 +42,7 @@ func (t *Tracker) listing(ctx context.Context, starting map[string]time.Time, la
 	for _, seen := range starting {
 		earliest = timing.Earlier(earliest, seen)
 	}
-	since := t.novaTime(earliest).Add(-lateness - timing.ClockMargin).Truncate(time.Second)
+	since := novaTime(t.Nova, earliest).Add(-lateness - timing.ClockMargin).Truncate(time.Second)
 	servers, _ := timed(ctx, t.Nova.ServersChangedSince, since)
 	cloud := listedCloud{t.Nova, map[string]nova.Server{}}
 	t.bystanders = 0

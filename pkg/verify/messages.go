@@ -71,7 +71,7 @@ func (r Result) Explain() Explanation {
 			[]string{agents, "To see the subport: openstack port show " + subject}}
 	case VolumeDetached:
 		return Explanation{fmt.Sprintf("No disk: Cinder does not have volume %s attached on %s.", subject, host),
-			"Likely cause: the evacuation did not complete the attachment.", []string{attachments, console}}
+			"Likely cause: an evacuation or a migration did not complete the attachment.", []string{attachments, console}}
 	case VolumeElsewhere:
 		return Explanation{fmt.Sprintf("Volume %s is attached on %s, and also on another host.", subject, host),
 			"Likely cause: the old attachment was not deleted. If a guest runs there too, the volume can be corrupted.",
@@ -89,8 +89,10 @@ func (r Result) Explain() Explanation {
 			[]string{console, "To look for a lock: rbd lock ls POOL/" + disk}}
 	case NoPackets:
 		return Explanation{"The guest has exchanged no packets with its network.",
-			"Likely causes: " + host + " has no uplink to that network, or the guest has not configured its interface.",
-			[]string{console, "To check the bridges and uplinks on " + host + ": ovs-vsctl show"}}
+			"Likely causes: " + host + " has no uplink to that network, or the guest has not configured its interface. " +
+				"An idle guest may be healthy: ping it, and a reply resolves this finding.",
+			[]string{console, "To check the bridges and uplinks on " + host + ": ovs-vsctl show",
+				"To find the address to ping: openstack server show -c addresses " + id}}
 	}
 	return Explanation{fmt.Sprintf("A later version has found a problem (%s).", record.Foreign(string(r.Cause))),
 		"Its controller can explain it.", []string{console}}

@@ -107,7 +107,8 @@ func watchHosts(ctx context.Context, key string, hosts int) error {
 		_ = group.Wait() // ask counts the failures
 	})
 	before := liveHeap()
-	watcher := guests.New(guests.Options{State: cloud, Ask: ask, Nova: cloud, Now: time.Now, Log: log})
+	watcher := guests.New(guests.Options{State: cloud, Ask: ask, Nova: cloud, OnStart: func(string, string) {},
+		Now: time.Now, Log: log})
 	watcher.Round(ctx)
 	first := cloud.requests.Swap(0)
 	round := cpuPerCall(func() { watcher.Round(ctx) })
