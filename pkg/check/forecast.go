@@ -80,6 +80,9 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 		c.Notes = append(c.Notes, "A health check fails on "+abridged(f.Unhealthy)+
 			". Capacity there is not counted, and is used only for instances that no other host accepts.")
 	}
+	if hosts := f.hostsWithoutNetwork(host); len(hosts) > 0 {
+		c.Notes = append(c.Notes, "Neutron has no live network agent on "+abridged(hosts)+". Capacity there is not counted.")
+	}
 	obstacleOf := forecast.Obstacles(&f.Cloud.Cloud, host)
 	var sent []string
 	for _, i := range predictions {

@@ -191,6 +191,10 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []cib.Stored, h
 			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: "+
 				"'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
+	case f.lacksNetwork(s):
+		ck.add(Warning, Down, s.Host,
+			"Neutron has no live network agent on it: its guests may have no network, and its capacity is not counted",
+			"start its agent, such as ovn-controller: 'openstack network agent list --host "+s.Host+"'")
 	case s.Up && s.DisabledByNova():
 		ck.add(Hint, Down, s.Host,
 			"Its nova-compute has disabled it ("+s.OperatorReason()+"): no instances are evacuated to it",

@@ -181,7 +181,7 @@ func (d *Drain) disable(ctx context.Context) error {
 			return err
 		}
 		n := slices.IndexFunc(services, func(s nova.Service) bool { return s.Host == host })
-		if n < 0 || !services[n].MeantToBeEnabled() || services[n].ForcedDown {
+		if n < 0 || !services[n].InUse() || services[n].DisabledForDrain() || services[n].ForcedDown {
 			continue
 		}
 		if err := d.Nova.Disable(ctx, services[n], nova.DrainReason); err != nil {

@@ -51,6 +51,8 @@ type Cloud struct {
 	Backends Result[[]nova.VolumeBackend]
 	// Attachments are those of all volumes, in any state. Only check queries them.
 	Attachments Result[[]nova.Attachment]
+	// NetworkAgents show the hosts that have no network, and so no capacity.
+	NetworkAgents Result[nova.NetworkAgents]
 	// Aggregates and server Groups further restrict where instances fit.
 	Aggregates Result[[]nova.Aggregate]
 	Groups     Result[[]nova.Group]

@@ -38,6 +38,9 @@ func (c *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set rul
 		return client.HasShares(ctx, i.ID)
 	})
 	c.VNICs = ResultOf(client.SpecialVNICs(ctx))
+	if !nova.IsUnreachable(c.VNICs.Err) { // one timeout of Neutron is enough
+		c.NetworkAgents = ResultOf(client.NetworkAgents(ctx))
+	}
 	if slices.ContainsFunc(c.ListedInstances(), func(i nova.Server) bool { return len(i.Volumes) > 0 }) {
 		c.queryVolumes(ctx, client)
 	}

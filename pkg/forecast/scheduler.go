@@ -157,7 +157,8 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		reserve := rules.InReserve(f.Supervisor.Reserve, service, f.Cloud.Aggregates.Value) && !f.isInMaintenance(h.Host)
 		isOffered := reserve || service.Enabled && !dest.traits[disabledTrait]
 		_, inPlacement := p.Usage[h.ID]
-		dest.usable = service.Up && !service.ForcedDown && isOffered && inPlacement && !slices.Contains(avoided, h.Host)
+		works := service.Up && !service.ForcedDown && !f.Cloud.NetworkAgents.Value.LacksNetwork(h.Host)
+		dest.usable = works && isOffered && inPlacement && !slices.Contains(avoided, h.Host)
 		dest.isReserve, dest.version = reserve, h.Version
 		inv.hosts = append(inv.hosts, dest)
 		inv.byName[h.Host] = append(inv.byName[h.Host], dest)

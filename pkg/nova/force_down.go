@@ -50,9 +50,9 @@ func (s Service) Fenced() bool {
 }
 
 // Disowned returns the change that removes the marker from a service, which remains disabled. An operator's reason is
-// restored. MaintenanceReason and DrainReason are not: the end of the maintenance would enable the host.
+// restored. nova-evac's own reasons are not: their end would enable the host.
 func (s Service) Disowned() ServiceChange {
-	if s.DisabledByUs() || s.DisabledForMaintenance() || s.DisabledForDrain() {
+	if s.DisabledByUs() || s.DisabledForMaintenance() || s.isDisabledWithGuests() {
 		return Disabled(DisownedReason)
 	}
 	return s.Unmarked()

@@ -30,8 +30,10 @@ func (s Service) DisabledForDrain() bool { return !s.Enabled && s.OperatorReason
 // AwaitsEndOfDrain reports whether nothing but DrainReason keeps the host from taking instances.
 func (s Service) AwaitsEndOfDrain() bool { return s.DisabledForDrain() && !s.Marked() && !s.ForcedDown }
 
-// InUse is MeantToBeEnabled, and also true during a drain.
-func (s Service) InUse() bool { return s.MeantToBeEnabled() || s.DisabledForDrain() && !s.Marked() }
+// InUse is MeantToBeEnabled, and also true during a drain, and while the host awaits its network.
+func (s Service) InUse() bool { return s.MeantToBeEnabled() || s.isDisabledWithGuests() && !s.Marked() }
 
-// TakenOutOfUse is DisabledByOperator, but false during a drain.
-func (s Service) TakenOutOfUse() bool { return s.DisabledByOperator() && !s.DisabledForDrain() }
+// TakenOutOfUse is DisabledByOperator, but false during a drain, and while the host awaits its network.
+func (s Service) TakenOutOfUse() bool { return s.DisabledByOperator() && !s.isDisabledWithGuests() }
+
+func (s Service) isDisabledWithGuests() bool { return s.DisabledForDrain() || s.DisabledForNetwork() }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -36,7 +35,7 @@ func (f *fixture) wantReset(ids ...string) {
 
 // collidedNova shows that two destinations have begun the request for one instance.
 type collidedNova struct {
-	evacuate.Nova
+	Nova
 	instance string
 }
 

@@ -110,6 +110,8 @@ const (
 	ReasonEvacuationsOpen Reason = "evacuations_open"
 	// ReasonAwaitingAdmit: the host returns to service only by `nova-evac admit`.
 	ReasonAwaitingAdmit Reason = "awaiting_admit"
+	// ReasonNoNetwork: the host's network agent is dead. After a fencing, the host stays disabled until it is alive.
+	ReasonNoNetwork Reason = "no_network"
 	// ReasonInstancesDown: the host is in service, and instances on it do not run.
 	ReasonInstancesDown Reason = "instances_down"
 	// ReasonVerifying: evacuated instances have started, and show no sign of life yet.

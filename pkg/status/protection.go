@@ -79,7 +79,8 @@ func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
 // seconds newer than the census.
 func (s Snapshot) contradictsProtection(host string) bool {
 	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
-		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining || h.Cause == NoMonitor
+		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining ||
+			h.Cause == NoMonitor || h.Cause == NoNetwork
 		return !wouldBeEvacuated && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
 	})
 }

@@ -34,8 +34,8 @@ func (s *Supervisor) newKeeper() *parking.Keeper {
 	})
 }
 
-// notifyingLoops wraps the query of Nova's services, so that the monitor, the disabler and controllerLosses get every
-// result, and need no poll of their own.
+// notifyingLoops wraps the query of Nova's services, so that the other loops and controllerLosses get every result, and
+// need no poll of their own.
 func (s *Supervisor) notifyingLoops(
 	list func(context.Context) ([]nova.Service, error),
 ) func(context.Context) ([]nova.Service, error) {
@@ -49,6 +49,9 @@ func (s *Supervisor) notifyingLoops(
 		}
 		if s.disabler != nil && err == nil {
 			s.disabler.OnServices(services)
+		}
+		if s.networks != nil && err == nil {
+			s.networks.OnServices(services)
 		}
 		return services, err
 	}

@@ -88,6 +88,8 @@ func (c *claim) returnToService() error {
 		c.log.Info("the host is back; it stays disabled until its maintenance ends")
 	case service.DisabledForDrain():
 		c.log.Info("the host is back; it stays disabled until an operator continues or ends its drain")
+	case service.DisabledForNetwork():
+		c.log.Warn("the host is back; it stays disabled until Neutron has its network agent as alive")
 	case service.DisabledByOperator():
 		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
 	case service.DisabledByNova():
@@ -100,15 +102,18 @@ func (c *claim) returnToService() error {
 }
 
 // removeMarker removes the trace of the fencing from a host that is up, and returns its service after that. A host that
-// nova-evac has disabled is enabled, unless it is in maintenance.
+// nova-evac has disabled is enabled, unless it is in maintenance, or lacks its network.
 func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
-	isOurs := service.DisabledByUs() && !service.DisabledByNova() || service.DisabledForMaintenance()
+	isOurs := service.DisabledByUs() && !service.DisabledByNova() || service.DisabledForMaintenance() ||
+		service.DisabledForNetwork()
+	isAdmitted := service.DisabledForNetwork() && c.stored().Request == record.RequestAdmit
 	switch {
-	case !service.Marked():
+	case !service.Marked() && !isAdmitted:
 		return service, nil
 	case !isOurs:
 		return service, c.unmark(service)
 	}
+	awaitsNetwork := c.mustAwaitNetwork(service.Host)
 	inMaintenance, err := c.s.readMaintenance(c.ctx, []nova.Service{service})
 	if err != nil {
 		return service, err
@@ -116,8 +121,11 @@ func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
 	if err := c.s.CheckQuorum(); err != nil {
 		return service, err
 	}
-	if len(inMaintenance) > 0 {
-		service.DisabledReason = nova.MaintenanceReason
+	if len(inMaintenance) > 0 || awaitsNetwork {
+		service.DisabledReason = nova.NoNetworkReason
+		if len(inMaintenance) > 0 {
+			service.DisabledReason = nova.MaintenanceReason
+		}
 		return service, c.s.Nova.Disable(context.WithoutCancel(c.ctx), service, service.DisabledReason)
 	}
 	if err := c.s.Nova.Enable(context.WithoutCancel(c.ctx), service); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/hostnetwork"
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -57,6 +58,7 @@ type GuestNova interface {
 	losthosts.Nova
 	guests.Nova
 	verify.Nova
+	hostnetwork.Nova
 }
 
 // Cluster is Pacemaker, as a controller reaches it. cluster.Controller implements it.
@@ -82,7 +84,7 @@ type Observer interface {
 	OnProgress(r record.Record, p evacuate.Progress)
 	losthosts.Observer
 	guests.Observer
-	// OnVerifications receives all verifications of evacuated instances, every few seconds.
+	// OnVerifications receives all verifications, every few seconds.
 	OnVerifications(all []verify.Verification)
 }
 
@@ -138,7 +140,7 @@ const (
 	WatchingGates                       // remember which hosts have a gate
 	NotingGates                         // keep and use the note of gated members, to power them on without Nova
 	JudgingCauses                       // decide the causes that the hook has left open; otherwise such a host has failed
-	Verifying                           // verify evacuated instances
+	Verifying                           // verify the guests that nova-evac starts, and the networks of their hosts
 	Forecasting                         // order destinations by Options.Forecast
 	ProbingAddresses                    // use Options.Probe where the cluster has no address of a host
 )
@@ -183,8 +185,9 @@ func (s *Supervisor) wire() {
 		add("queues", s.keepQueuesEmpty)
 	}
 	if s.does(Verifying) {
-		s.verifier = s.newVerifier()
+		s.verifier, s.networks = s.newVerifier(), s.newNetworkWatcher()
 		add("verifier", s.verifier.Run)
+		add("networks", s.networks.Run)
 	}
 }
 

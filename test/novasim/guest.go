@@ -88,7 +88,7 @@ func (c *Cloud) count(i *instance) {
 		return
 	}
 	size := int64(packetSize)
-	if h.noUplink {
+	if h.noUplink || !h.agentStopped.IsZero() {
 		size = arpSize
 	}
 	i.counters.SentPackets += n
@@ -98,12 +98,16 @@ func (c *Cloud) count(i *instance) {
 
 // setUplink connects a host to the tenants' networks, or disconnects it.
 func (c *Cloud) setUplink(h *host, connected bool) {
+	c.countAllOn(h)
+	h.noUplink = !connected
+}
+
+func (c *Cloud) countAllOn(h *host) {
 	for _, i := range c.instances {
 		if i.host == h.name {
 			c.count(i)
 		}
 	}
-	h.noUplink = !connected
 }
 
 // Guest is what a hypervisor says of a guest.

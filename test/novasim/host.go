@@ -25,6 +25,7 @@ type host struct {
 	startFault      string    // see HostChange.StartFault
 	resume          bool      // nova-compute starts the guests that its host has lost
 	lastBeat        time.Time // of the previous nova-compute
+	agentStopped    time.Time // zero unless the network agent is stopped
 	firstBeat       time.Time // when the first one of the present nova-compute is due
 	enabled, forced bool
 	reason          string
@@ -157,6 +158,8 @@ type HostChange struct {
 	CutOff *bool `json:"cut_off,omitempty"`
 	// Uplink is false while the host has no connection to the tenants' networks. Its guests send, and receive only ARP.
 	Uplink *bool `json:"uplink,omitempty"`
+	// NetworkAgent is false while the host's network agent is stopped, also across a boot. Its guests receive only ARP.
+	NetworkAgent *bool `json:"network_agent,omitempty"`
 	// ResumeGuests is resume_guests_state_on_host_boot of the host's nova.conf, read when
 	// nova-compute starts.
 	ResumeGuests *bool `json:"resume_guests,omitempty"`
@@ -219,6 +222,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.CutOff != nil {
 		h.cutOff = *change.CutOff
+	}
+	if change.NetworkAgent != nil {
+		c.setNetworkAgent(h, *change.NetworkAgent)
 	}
 	if change.Uplink != nil {
 		c.setUplink(h, *change.Uplink)

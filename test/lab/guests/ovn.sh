@@ -107,6 +107,7 @@ join() {
         -- --may-exist add-port br-lab eth0
     keep_taps_up &
     ovs-vswitchd --detach --pidfile --log-file
+    [ ! -e /etc/lab-no-ovn-controller ] || return 0     # a test has disabled it
     ovn-controller --detach --pidfile --log-file
     # Neutron 21 reads the mappings from external_ids, and OVN 23.03 writes them to other_config.
     ovn-sbctl --db="$SOUTH" --timeout=300 wait-until chassis "$1" -- set chassis "$1" external_ids:ovn-bridge-mappings=lab:br-lab

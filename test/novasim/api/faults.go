@@ -48,7 +48,7 @@ type Match struct {
 var Kinds = []string{
 	"keystone", "version", "services", "service", "servers", "server", "delete", "evacuate", "action", "actions",
 	"migrations", "hypervisors", "aggregates", "groups", "flavors", "images", "placement", "ports", "volumes",
-	"diagnostics", "projects", "probe", "unknown",
+	"agents", "diagnostics", "projects", "probe", "unknown",
 }
 
 // answers reports whether the client of a request gets an answer.

@@ -133,6 +133,7 @@ func (s *Server) routes() {
 		"GET /volume/v3/{project}/attachments":                    {"volumes", s.dependency(nova.Cinder, s.listAttachments)},
 		"GET /volume/v3/{project}/os-services":                    {"volumes", s.dependency(nova.Cinder, s.listVolumeServices)},
 		"GET /volume/v3/{project}/scheduler-stats/get_pools":      {"volumes", s.dependency(nova.Cinder, s.listPools)},
+		"GET /network/v2.0/agents":                                {"agents", s.dependency(nova.Neutron, s.listNetworkAgents)},
 		"GET /network/v2.0/ports":                                 {"ports", s.dependency(nova.Neutron, s.listPorts)},
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},

@@ -1,0 +1,78 @@
+package supervisor
+
+import (
+	"context"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/hostnetwork"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// This file keeps instances off a host that has returned from a fencing without its network agent.
+
+func (s *Supervisor) newNetworkWatcher() *hostnetwork.Watcher {
+	return hostnetwork.New(hostnetwork.Options{
+		Nova: s.Nova, Records: s.cache.all, IsOurs: s.isOurHost, Enable: s.enableWithNetwork, Now: s.Now, Log: s.Log,
+	})
+}
+
+// isOurHost reports whether a host, by its name in Nova, is a node of the cluster. Without a cluster, all hosts count.
+func (s *Supervisor) isOurHost(host string) bool {
+	return s.monitor == nil || slices.Contains(s.account().Census.Names, host)
+}
+
+// enableWithNetwork enables a host that awaits its network.
+func (s *Supervisor) enableWithNetwork(ctx context.Context, host string) error {
+	if err := s.ensureQuorum(ctx); err != nil {
+		return err
+	}
+	services, err := s.Nova.Services(ctx)
+	n := slices.IndexFunc(services, func(one nova.Service) bool { return one.Host == host && one.AwaitsNetwork() })
+	if err != nil || n < 0 {
+		return err
+	}
+	inMaintenance, err := s.readMaintenance(ctx, services[n:n+1])
+	if err != nil || len(inMaintenance) > 0 { // the disabler replaces the reason
+		return err
+	}
+	s.Log.WithField("host", host).Info("Neutron no longer has the host's network agent as dead: enabling the host in Nova")
+	if err := s.Nova.Enable(ctx, services[n]); err != nil {
+		return err
+	}
+	_, err = s.Nova.Services(ctx) // for status
+	return err
+}
+
+// mustAwaitNetwork reports whether the claimed host stays disabled for its network agent. That takes evidence, and a
+// supervisor that will enable the host later.
+func (c *claim) mustAwaitNetwork(host string) bool {
+	if c.s.networks == nil || c.stored().Request == record.RequestAdmit {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, hostnetwork.ListTimeout)
+	defer cancel()
+	agents, err := c.s.Nova.NetworkAgents(ctx)
+	if err != nil && !nova.IsDenied(err) {
+		c.log.Warnf("%v; the host is enabled without that check", err)
+	}
+	return err == nil && agents.LacksNetwork(host)
+}
+
+// withNetworkFindings adds the hosts without a network to the entries of status. Such an entry replaces one that
+// only has the verification of the host's guests.
+func (s *Supervisor) withNetworkFindings(hosts []status.Host) []status.Host {
+	if s.networks == nil {
+		return hosts
+	}
+	entries := s.networks.Entries()
+	for _, e := range entries {
+		n := slices.IndexFunc(hosts, func(h status.Host) bool { return h.Host == e.Host && h.Phase == status.Verifying })
+		if n >= 0 {
+			e.Arrivals = hosts[n].Arrivals
+			hosts[n] = e
+		}
+	}
+	return status.WithUnprotected(hosts, entries)
+}
