@@ -1,6 +1,7 @@
 // Package hostname resolves a name to the host it refers to. Nova, the cluster, the fence device, the machine itself
 // and operators may each use a different name for one host: short or fully qualified, in a different case, mapped by
-// pcmk_host_map, or from before a rename. Host names are compared only in this package.
+// pcmk_host_map, or from before a rename. Only this package decides which host a name means. Others
+// compare names that are already resolved, or shortlist candidates that Nova then confirms, as package nova does.
 //
 // The package does no I/O and never guesses. If a name does not identify one host, it returns a MatchState that
 // gives the cause, together with all candidates.
