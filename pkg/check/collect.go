@@ -70,7 +70,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	for n, u := range users {
 		clients[n], accounts[n] = c.authenticate(ctx, u)
 	}
-	cloud := queryCloud(ctx, clients[0], accounts, facts.Supervisor.Policy.Rules)
+	cloud := queryCloud(ctx, clients[0], accounts, facts.Supervisor)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
 	listed := cloud.ListedInstances()
 	for n, u := range users {

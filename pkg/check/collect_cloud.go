@@ -9,7 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // migrationProbeAge is the age of the oldest evacuation record that the check requests, only to test whether the user
@@ -17,7 +17,8 @@ import (
 const migrationProbeAge = 24 * time.Hour
 
 // queryCloud queries Nova and placement. It queries nothing if the first account cannot log in.
-func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials, set rules.Set) Cloud {
+func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials, supervisor settings.Settings) Cloud {
+	set := supervisor.Policy.Rules
 	cloud := Cloud{Accounts: accounts, Reached: accounts[0].Err == nil}
 	if !cloud.Reached {
 		return cloud
@@ -40,6 +41,7 @@ func queryCloud(ctx context.Context, client *nova.Client, accounts []Credentials
 		func(ctx context.Context, host string) (map[string]nova.Migration, error) {
 			return client.LiveMigrations(ctx, host, cloud.Instances[host].Value, time.Now())
 		}))
+	cloud.RecentEvacuations = forecast.ResultOf(client.RecentEvacuations(ctx, supervisor.Flapping.Within))
 	cloud.ActionsErr = probeActions(ctx, client, cloud.ListedInstances())
 	cloud.Dangling = set.Dangling(ctx, client)
 	cloud.Masakari = forecast.ResultOf(client.MasakariHosts(ctx, time.Now().Add(-MasakariReportMaxAge)))

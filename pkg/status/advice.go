@@ -25,7 +25,7 @@ func (h Host) advice(view Viewer) []string {
 
 // displayLines returns the messages and steps of the host's status, worded for a screen.
 func (h Host) displayLines(now time.Time) []string {
-	return record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity()))
+	return append(record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity())), record.Lines(h.Unstable)...)
 }
 
 // activity explains a record that has no status while its owner returns the host to service. That may take minutes.

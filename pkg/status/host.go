@@ -41,6 +41,8 @@ type Host struct {
 	GuestsDown int `json:"guests_down,omitempty"`
 	// Guests are those that the instance monitors have found to need an operator. They are listed only on request.
 	Guests []Guest `json:"guests,omitempty"`
+	// Unstable is the warning that the host keeps failing, if it is listed for another cause.
+	Unstable string `json:"unstable,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 	// InstancesError is why they could not be listed.
@@ -116,6 +118,8 @@ const (
 	NoLibvirt Cause = "no_libvirt"
 	// NoMonitor: the host's instance monitor does not answer.
 	NoMonitor Cause = "no_monitor"
+	// Unstable: the host was evacuated three times or more within flapping_time.
+	Unstable Cause = "unstable"
 	// SecondGuest: the host has a guest of an instance that Nova has elsewhere.
 	SecondGuest Cause = "second_guest"
 	// IOError: guests are paused for an I/O error.

@@ -61,7 +61,7 @@ func WithUnfenced(recorded, unfenced []Host) []Host {
 // WithUnprotected adds the unprotected hosts among known, except those already listed with a more urgent status.
 func WithUnprotected(hosts, known []Host) []Host {
 	for _, k := range known {
-		if k.Phase == Unprotected && len(Named(hosts, k.Host)) == 0 {
+		if k.Phase == Unprotected && !k.IsOnlyUnstable() && len(Named(hosts, k.Host)) == 0 {
 			hosts = append(hosts, k)
 		}
 	}
@@ -192,7 +192,7 @@ type Unrecorded struct {
 func (u Unrecorded) AddTo(hosts []Host) []Host {
 	hosts = withWaiting(WithDisarmed(WithUnfenced(hosts, u.Asked), u.Disarmed), u.Census, u.Disarmed)
 	hosts = withDraining(WithUnprotected(WithGuests(hosts, u.Known), u.Known), u.Census)
-	return WithNewestVerifications(hosts, u.Verifications, u.Known)
+	return withUnstable(WithNewestVerifications(hosts, u.Verifications, u.Known), u.Known)
 }
 
 // Named returns the hosts that match one of the names, or all hosts if no names are given. A name may be Nova's or the

@@ -1,0 +1,36 @@
+package status
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// unstableAt returns the entry of compute-1 after three failures.
+func unstableAt(now time.Time) []Host {
+	return Failures{"compute-1": {now.Add(-time.Hour), now.Add(-time.Minute), now}}.UnstableHosts(now, 24*time.Hour)
+}
+
+func TestAnUnstableHostKeepsItsOtherEntryAndGetsTheWarning(t *testing.T) {
+	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	for want, c := range map[record.Phase]struct {
+		recorded []Host
+		others   Unrecorded
+	}{
+		Unprotected:      {},
+		record.Evacuated: {recorded: []Host{{Host: "compute-1", Phase: record.Evacuated, Updated: now, Urgency: record.NoAction}}},
+		Draining:         {others: Unrecorded{Census: &Census{Draining: []string{"compute-1"}}}},
+	} {
+		c.others.Known = unstableAt(now)
+		hosts := c.others.AddTo(c.recorded)
+		if len(hosts) != 1 || hosts[0].Phase != want || hosts[0].NeedsOperator(now) {
+			t.Fatalf("got %+v, want one entry in the phase %s, without a call for an operator", hosts, want)
+		}
+		if !slices.ContainsFunc(hosts[0].displayLines(now), func(line string) bool { return strings.Contains(line, "3 times within 24h") }) {
+			t.Errorf("%s: got %q, want the warning", want, hosts[0].displayLines(now))
+		}
+	}
+}
