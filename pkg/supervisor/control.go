@@ -74,7 +74,7 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 	if request.Instances {
 		s.listInstances(ctx, hosts, records, request.Names)
 	}
-	hosts = s.account().AddTo(hosts, request.Instances)
+	hosts = s.withNetworkFindings(s.account().AddTo(hosts, request.Instances))
 	hosts = s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
 	if !request.Instances {
 		for n := range hosts {

@@ -65,7 +65,7 @@ func (s *Supervisor) withGuestFindings(hosts []status.Host) []status.Host {
 			hosts[n].Instances[k].Why = found.Answer(i.Why)
 		}
 	}
-	hosts = status.WithUnprotected(s.withNetworkFindings(hosts), found.Entries)
+	hosts = status.WithUnprotected(hosts, found.Entries)
 	for _, e := range found.Entries {
 		if e.Phase == status.Guests {
 			hosts = append(hosts, e)

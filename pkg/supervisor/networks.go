@@ -60,18 +60,19 @@ func (c *claim) mustAwaitNetwork(host string) bool {
 	return err == nil && agents.LacksNetwork(host)
 }
 
-// withNetworkFindings adds the hosts without a network to the entries of status. Such an entry replaces one that
-// only has the verification of the host's guests.
+// withNetworkFindings adds the hosts without a network to the entries of status. One that has kept its record, because
+// guests are down, has both texts.
 func (s *Supervisor) withNetworkFindings(hosts []status.Host) []status.Host {
 	if s.networks == nil {
 		return hosts
 	}
 	entries := s.networks.Entries()
-	for _, e := range entries {
-		n := slices.IndexFunc(hosts, func(h status.Host) bool { return h.Host == e.Host && h.Phase == status.Verifying })
-		if n >= 0 {
-			e.Arrivals = hosts[n].Arrivals
-			hosts[n] = e
+	for n, h := range hosts {
+		if h.Phase != record.Returning || h.WaitingFor == "" {
+			continue
+		}
+		for _, e := range status.Named(entries, h.Host) {
+			hosts[n].WaitingFor = record.Steps(h.WaitingFor, e.WaitingFor)
 		}
 	}
 	return status.WithUnprotected(hosts, entries)

@@ -119,6 +119,18 @@ func TestAHostWithoutItsNetworkIsEnabledOnlyOnEvidenceOrAdmit(t *testing.T) {
 	})
 }
 
+func TestAHostWhoseGuestsAreDownAlsoShowsThatItLacksItsNetwork(t *testing.T) {
+	newVerifyingSite(t, func(s *verifyingSite) {
+		s.supervise()
+		s.changeHost("compute-1", novasim.HostChange{StartFault: new("no storage")})
+		s.returnWithoutNetwork()
+		_, hosts := s.headline("ctl1")
+		if len(hosts) != 1 || hosts[0].Failed == 0 || !strings.Contains(hosts[0].WaitingFor, "network agent") {
+			s.Errorf("got %+v, want guests that are down, and the network agent", hosts)
+		}
+	})
+}
+
 func TestAHostReturnsToServiceIfNeutronDoesNotAnswer(t *testing.T) {
 	newVerifyingSite(t, func(s *verifyingSite) {
 		s.supervise()
