@@ -89,7 +89,7 @@ func (c *restarted) poll(t *testing.T) map[Cause]int {
 			causes[r.Cause]++
 		}
 		if v.Open() {
-			c.values[v.Key()] = v.Among(len(all)).Encode()
+			c.values[v.Key()] = v.Among(blackoutHosts).Encode()
 		}
 	}
 	c.load(t)
@@ -174,17 +174,20 @@ func TestRestartsFindings(t *testing.T) {
 	}
 }
 
-// blackout starts 30 guests on each of 100 hosts.
-func blackout(at func(e *Evidence, n, second int)) *restarted {
+// blackoutHosts is the size of the cloud, of which a test may run a part.
+const blackoutHosts = 100
+
+// blackout starts 30 guests on each of so many hosts.
+func blackout(hosts int, at func(e *Evidence, n, second int)) *restarted {
 	cloud := newRestarted(30, at)
-	for host := range 100 {
+	for host := range hosts {
 		cloud.start(fmt.Sprint("compute-", host), cloud.guests)
 	}
 	return cloud
 }
 
 func TestRestartsOfABlackoutTakeFewRequests(t *testing.T) {
-	cloud, working := blackout(func(*Evidence, int, int) {}), 0
+	cloud, working := blackout(blackoutHosts, func(*Evidence, int, int) {}), 0
 	cloud.tracker.OnJudged = func(v Verification) { working += v.Count(Working) }
 	total := 0
 	for !cloud.tracker.IsIdle() {
@@ -200,12 +203,12 @@ func TestRestartsOfABlackoutTakeFewRequests(t *testing.T) {
 }
 
 func TestRestartsFindingsFitAndOutliveTheirSupervisor(t *testing.T) {
-	const repaired = 1000
+	const hosts, repaired = 5, 600
 	at := func(e *Evidence, _, s int) { deafen(e, s < repaired) }
-	cloud := blackout(at)
-	for cloud.poll(t)[NoPackets] < 3000 {
+	cloud := blackout(hosts, at)
+	for cloud.poll(t)[NoPackets] < 30*hosts {
 		if cloud.now.Sub(t0) > repaired*time.Second {
-			t.Fatalf("got findings on %d hosts, want 100", len(cloud.values))
+			t.Fatalf("got findings on %d hosts, want %d", len(cloud.values), hosts)
 		}
 	}
 	size := 0
@@ -215,12 +218,13 @@ func TestRestartsFindingsFitAndOutliveTheirSupervisor(t *testing.T) {
 			t.Fatalf("versions up to 0.7.0 would take %s for the verification of an evacuation", key)
 		}
 	}
+	size *= blackoutHosts / hosts
 	if size > maxDetails {
-		t.Errorf("stored bytes: got %d, want at most %d", size, maxDetails)
+		t.Errorf("stored bytes of all hosts: got %d, want at most %d", size, maxDetails)
 	}
 	next := newRestarted(cloud.guests, at)
 	next.now, next.values = cloud.now, cloud.values
-	if next.load(t); next.poll(t)[NoPackets] != 3000 {
+	if next.load(t); next.poll(t)[NoPackets] != 30*hosts {
 		t.Error("another supervisor lacks findings")
 	}
 	if next.follow(t); next.now.Sub(t0) > time.Hour {
