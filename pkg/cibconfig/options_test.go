@@ -53,10 +53,11 @@ func TestEveryOptionIsJudged(t *testing.T) {
 }
 
 func TestTheReferenceHasTheOptions(t *testing.T) {
-	rows := [][]string{{"option", "good value", "otherwise", "`setup` sets it"}}
+	rows := [][]string{{"option", "good value", "otherwise"}}
 	for _, o := range Options {
-		set := map[bool]string{true: "yes", false: "no"}[o.WhySet != ""]
-		rows = append(rows, []string{"`" + o.Name + "`", "`" + o.Want + "`", o.Effect, set})
+		if o.WhySet != "" {
+			rows = append(rows, []string{"`" + o.Name + "`", "`" + o.Want + "`", o.Effect})
+		}
 	}
 	golden.Table(t, "../../docs/reference/cluster.md", "options", rows)
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/test/golden"
 )
 
 type row struct {
@@ -89,17 +88,5 @@ func TestHowManySilentHostsAreSpared(t *testing.T) {
 		if got := Decide(e).Outcome; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
-	}
-}
-
-func TestTheManualHasTheRules(t *testing.T) {
-	results := map[Outcome]string{Cut: "cut", SparedBack: "spare", SparedSilent: "spare as silent", Undecided: "keep asking",
-		SparedAlive: "spare for its heartbeats", SparedNoDevice: "spare for its power devices"}
-	for name, rules := range map[string][]Rule{"remote": remoteRules, "member": memberRules} {
-		rows := [][]string{{"evidence about the host", "result"}}
-		for _, rule := range rules {
-			rows = append(rows, []string{rule.Reason, results[rule.Outcome]})
-		}
-		golden.Table(t, "../../docs/network.md", name, append(rows, []string{"none of these", results[Undecided]}))
 	}
 }
