@@ -81,9 +81,9 @@ func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
 		if down[loss.Host] {
 			format = "This host is down, and there is no capacity for %d of its %s (%s). Missing: %s"
 		}
-		found := fmt.Sprintf(format, loss.Unplaced, count(loss.Instances, "instance"), abridged(loss.Names),
+		found := fmt.Sprintf(format, loss.Unplaced, count(loss.Instances, "instance"), abridgedInstances(loss.Names),
 			forecast.JoinShortages(loss.Shortages))
-		ck.add(Warning, NPlusOne, loss.Host, found+loss.OtherZoneNote(), loss.Remedy())
+		ck.addListing(Warning, NPlusOne, loss.Host, loss.Names, found+loss.OtherZoneNote(), loss.Remedy())
 	}
 	severity, proviso := Fine, ""
 	if ck.checkStrains(losses) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
@@ -30,7 +29,7 @@ func Caveats(f Facts, hosts ...string) (caveats []string) {
 			}
 		}
 	}
-	uncertain.each(func(_ *forecast.Obstacle, sentence string) { caveats = append(caveats, sentence+".") })
+	uncertain.each(func(_ *obstacleGroup, sentence string) { caveats = append(caveats, sentence+".") })
 	if len(undeclared) > 0 {
 		caveats = append(caveats, undeclaredDisks(undeclared, hosts)+". 'nova-evac check' shows how to declare them.")
 	}

@@ -176,7 +176,7 @@ func (ck *checker) countRestartable(f Facts) {
 	case len(names) == 0:
 		ck.add(Hint, Monitors, "restart_rules", found, "check the rules; names, tags and keys are case-sensitive")
 	default:
-		ck.add(Fine, Monitors, "restart_rules", found+": "+abridged(names), "")
+		ck.addListing(Fine, Monitors, "restart_rules", names, found+": "+abridgedInstances(names), "")
 	}
 }
 

@@ -25,7 +25,7 @@ func (b byObstacle) add(o *forecast.Obstacle, name string) {
 }
 
 // each calls report for each obstacle that has instances, in the order of obstacles, with a sentence about them.
-func (b byObstacle) each(report func(o *forecast.Obstacle, sentence string)) {
+func (b byObstacle) each(report func(o *obstacleGroup, sentence string)) {
 	for _, id := range forecast.ObstacleIDs() {
 		h := b[id]
 		if h == nil {
@@ -40,6 +40,6 @@ func (b byObstacle) each(report func(o *forecast.Obstacle, sentence string)) {
 		}
 		slices.Sort(h.Evidence)
 		h.Evidence = slices.Compact(h.Evidence)
-		report(&h.Obstacle, describeInstances(h.names)+" "+verdict+": "+h.Explanation())
+		report(h, describeInstances(h.names)+" "+verdict+": "+h.Explanation())
 	}
 }
