@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -59,7 +60,11 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 	if err != nil {
 		return response, fmt.Errorf("check the compute hosts: %w", err)
 	}
-	return control.Response{Hosts: account.AddTo(nil, instances), Census: &account.Census}, nil
+	within := conn.cfg.Supervisor.Flapping.Within
+	evacuations, _ := conn.nova.RecentEvacuations(ctx, within) // the account reports a Nova that fails
+	failures := status.Failures(lifecycle.FailureTimes(evacuations)).Among(&account.Census)
+	unstable := failures.UnstableHosts(time.Now().Add(conn.nova.Skew().Min), within)
+	return control.Response{Hosts: append(account.AddTo(nil, instances), unstable...), Census: &account.Census}, nil
 }
 
 // rebooted returns the hosts whose guests a boot has left off, by their names in Nova.

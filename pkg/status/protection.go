@@ -80,7 +80,7 @@ func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
 func (s Snapshot) contradictsProtection(host string) bool {
 	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining ||
-			h.Cause == NoMonitor || h.Cause == NoNetwork
+			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork
 		return !wouldBeEvacuated && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
 	})
 }

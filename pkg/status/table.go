@@ -131,7 +131,8 @@ func Table(hosts []Host, view Viewer) string {
 				text = h.textAt(view.Now)
 			}
 			text = screen.OneLine(record.DisplayText(text))
-			cells = append(cells, screen.Cell{Text: cmp.Or(text, h.activity(), "-"), Style: adviceStyle(h)})
+			text = record.Steps(append(record.Lines(cmp.Or(text, h.activity())), record.Lines(h.Unstable)...)...)
+			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
 		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))

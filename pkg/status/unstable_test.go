@@ -32,5 +32,16 @@ func TestAnUnstableHostKeepsItsOtherEntryAndGetsTheWarning(t *testing.T) {
 		if !slices.ContainsFunc(hosts[0].displayLines(now), func(line string) bool { return strings.Contains(line, "3 times within 24h") }) {
 			t.Errorf("%s: got %q, want the warning", want, hosts[0].displayLines(now))
 		}
+		if got := Table(hosts, Viewer{Now: now}); !strings.HasPrefix(got, "WARNING for compute-1.") || !strings.Contains(got, "keeps failing") {
+			t.Errorf("%s: got %q, want the warning in the headline and in the row", want, got)
+		}
+	}
+}
+
+func TestAnUnstableHostIsStillProtected(t *testing.T) {
+	names := []string{"compute-1"}
+	s := Snapshot{Hosts: unstableAt(time.Now()), Census: &Census{Names: names, ProtectedNames: names}}
+	if got := s.Protection(); !got.IsComplete() {
+		t.Errorf("got %+v, want compute-1 protected", got)
 	}
 }
