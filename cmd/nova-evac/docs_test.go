@@ -234,6 +234,8 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 			measured("from a power cut, with four real guests")},
 		{"a host hangs, or loses its network", "it keeps its power for 50 seconds, and is then fenced and evacuated",
 			measured("from the loss of a host's network")},
+		{"a host has 100 instances, whose rebuilds take 60 s †", "with ten destinations, they move in one wave",
+			measured("`large` | 100 instances, 10 destinations") + " of evacuation, on a simulated clock"},
 		{"three hosts hang †", "that looks like a failed switch, so they keep their power until you decide, or for ten minutes and 50 seconds",
 			measured("from the hang of three")},
 		{"a plug is pulled, without a PDU", "the BMC is dead too, so nothing proves that the host is off; a critical alert fires",
