@@ -285,6 +285,32 @@ func TestAVersionThatIsNoLongerKnownIsNegotiatedAgain(t *testing.T) {
 	}
 }
 
+func TestVersionIsNegotiatedAgainAfterAnUpgrade(t *testing.T) {
+	cloud := newCloud(t, func(http.ResponseWriter, *http.Request) {})
+	client := cloud.client()
+	for _, step := range []struct {
+		name, highest string
+		age           time.Duration
+		want          bool
+	}{
+		{"before the upgrade", "2.93", 0, false},
+		{"Nova was asked a moment ago", "2.95", 0, false},
+		{"discovery fails", "broken", renegotiationInterval, false},
+		{"it has failed a moment ago", "2.95", 0, false},
+		{"after the upgrade", "2.95", renegotiationInterval, true},
+	} {
+		cloud.mu.Lock()
+		cloud.max = step.highest
+		cloud.mu.Unlock()
+		if a := client.api.Load(); a != nil {
+			a.askedAt = a.askedAt.Add(-step.age)
+		}
+		if got, err := client.CanEvacuateStopped(t.Context()); got != step.want || err != nil {
+			t.Errorf("%s: got %t and the error %v, want %t", step.name, got, err, step.want)
+		}
+	}
+}
+
 func TestTheComputeEndpointMayBeWrittenInEveryWayOfTheField(t *testing.T) {
 	tests := []struct{ name, endpoint, document, want string }{
 		{"v2.1", "/compute/v2.1", "/compute/v2.1/", "/compute/v2.1/os-services"},

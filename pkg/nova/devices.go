@@ -181,7 +181,7 @@ const sharesVersion microversion = 97
 // for shares.
 func (c *Client) HasShares(ctx context.Context, id string) (bool, error) {
 	op := "list the shares of instance " + id
-	if _, a, err := c.ready(ctx, op); err != nil || !a.shares {
+	if a, err := c.versionFor(ctx, op, sharesVersion); err != nil || !a.shares {
 		return false, err
 	}
 	shares, err := get[[]struct{}](ctx, c,

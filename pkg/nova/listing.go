@@ -19,7 +19,7 @@ func (c *Client) Servers(ctx context.Context, host string) ([]Server, error) {
 
 // ServersWithPins is Servers with each instance's Pin, if Nova shows that. It costs Nova more.
 func (c *Client) ServersWithPins(ctx context.Context, host string) ([]Server, error) {
-	_, a, err := c.ready(ctx, "list instances of "+host)
+	a, err := c.versionFor(ctx, "list instances of "+host, pinsVersion)
 	if err != nil {
 		return nil, err
 	}

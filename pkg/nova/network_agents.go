@@ -76,7 +76,9 @@ func (all NetworkAgents) LacksNetwork(host string) bool {
 const NoNetworkReason = "disabled by nova-evac until its network agent is alive"
 
 // DisabledForNetwork reports whether the service has NoNetworkReason, with or without a marker after it.
-func (s Service) DisabledForNetwork() bool { return !s.Enabled && s.OperatorReason() == NoNetworkReason }
+func (s Service) DisabledForNetwork() bool {
+	return !s.Enabled && s.OperatorReason() == NoNetworkReason
+}
 
 // AwaitsNetwork reports whether nothing but NoNetworkReason keeps the host from taking instances.
 func (s Service) AwaitsNetwork() bool { return s.DisabledForNetwork() && !s.Marked() && !s.ForcedDown }
