@@ -55,4 +55,7 @@ func TestLogHasEachChangeOfAConditionWithItsRule(t *testing.T) {
 			t.Errorf("%s: the log has %q, want %q", step.name, got, step.want)
 		}
 	}
+	if named := Classify(r.Facts).Named; len(named) != 2 || named[0].Condition != "lost" {
+		t.Errorf("status has %+v, want two hosts with the condition lost", named)
+	}
 }

@@ -20,9 +20,11 @@ type Host struct {
 	Phase record.Phase `json:"phase"`
 	// Cause says why a host has the phase Unfenced, Unprotected or Guests. It is also Rebooted while the guests of such a
 	// host are started.
-	Cause Cause  `json:"cause,omitempty"`
-	Gen   int    `json:"gen"`
-	Owner string `json:"owner"`
+	Cause Cause `json:"cause,omitempty"`
+	// Condition is finer than Cause, for a host without a record of its outage. The supervisors' logs have the same name.
+	Condition string `json:"condition,omitempty"`
+	Gen       int    `json:"gen"`
+	Owner     string `json:"owner"`
 	// Power is "off", "on", or "running" if nova-compute was seen running.
 	Power string `json:"power"`
 	record.Counts
