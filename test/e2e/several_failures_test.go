@@ -92,6 +92,7 @@ func twoHostsAndAnOwnerDie(c *cluster) {
 // scenario of its lab may freeze the database.
 func databaseIsDown(c *cluster) {
 	const host = "compute-1"
+	c.limitSlots()
 	ids := c.boot(slots+4, host)
 	c.watchForSplitBrain(ids)
 	release := c.holdSpawns(ids)
