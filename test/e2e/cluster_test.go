@@ -131,6 +131,9 @@ func (c *cluster) hostStatus(host string) (status.Host, error) {
 	if err := json.Unmarshal([]byte(out), &hosts); err != nil || len(hosts) != 1 {
 		return status.Host{}, fmt.Errorf("status printed %q: %w", out, err)
 	}
+	if hosts[0].IsOnlyUnstable() { // a test may fail one host many times
+		return status.Host{}, fmt.Errorf("there is no record of host %s, only a warning of its failures", host)
+	}
 	return hosts[0], nil
 }
 

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -202,7 +204,7 @@ func (s *soak) pollOnce() {
 			s.Errorf("instance %s runs on %v", id, on)
 		}
 	}
-	status, err := s.execOnAnyController("nova-evac", "status")
+	status, err := s.statusRows()
 	if err != nil {
 		return
 	}
@@ -221,6 +223,19 @@ func (s *soak) pollOnce() {
 	}
 }
 
+// statusRows returns a line for each host that status lists for more than its repeated failures, which all have here.
+func (s *soak) statusRows() (rows string, err error) {
+	out, err := s.execOnAnyController("nova-evac", "status", "--output", "json")
+	var hosts []status.Host
+	if err == nil {
+		err = json.Unmarshal([]byte(out), &hosts)
+	}
+	for _, h := range slices.DeleteFunc(hosts, status.Host.IsOnlyUnstable) {
+		rows += fmt.Sprintln(h.Host, h.Phase, h.WaitingFor)
+	}
+	return rows, err
+}
+
 // settle waits until all hosts are back, and has Nova and the hypervisors say that each
 // instance runs on exactly one.
 func (s *soak) settle() {
@@ -230,8 +245,8 @@ func (s *soak) settle() {
 		if len(s.down) > 0 {
 			return fmt.Errorf("%v", s.down)
 		}
-		status, err := s.execOnAnyController("nova-evac", "status")
-		if err == nil && !strings.Contains(status, "No compute host is down") && !strings.Contains(status, "No host has a record") {
+		status, err := s.statusRows()
+		if err == nil && status != "" {
 			err = errors.New(status)
 		}
 		return err

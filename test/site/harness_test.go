@@ -224,7 +224,7 @@ func (s *site) records() (map[string]status.Host, error) {
 		return nil, fmt.Errorf("status printed %q: %w", out, err)
 	}
 	records := map[string]status.Host{}
-	for _, h := range hosts {
+	for _, h := range slices.DeleteFunc(hosts, status.Host.IsOnlyUnstable) { // a test may fail one host many times
 		records[h.Host] = h
 	}
 	return records, nil
