@@ -34,7 +34,7 @@ const (
 	// agentStartTime is how long after nova-compute the agent of an enabled host may come alive without a warning.
 	agentStartTime = 2 * time.Minute
 	// watchTime is for how long the agents are listed after a host has come up. Neutron notices an agent's death after
-	// one to three minutes, which a reboot may undercut.
+	// about a minute, which a reboot may undercut.
 	watchTime = timing.NormalBoot
 )
 

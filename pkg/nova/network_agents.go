@@ -11,7 +11,8 @@ import (
 type NetworkAgent struct {
 	// Host is the name that Neutron binds ports to, and so that in Nova.
 	Host string
-	// Alive stays true for at least agent_down_time, 75 seconds, after the agent's death.
+	// Alive stays true for agent_down_time, 75 seconds, after the agent's last sign of life. OVN's agents give one when
+	// Neutron asks, every 37 seconds or more.
 	Alive bool
 }
 

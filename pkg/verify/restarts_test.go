@@ -193,7 +193,7 @@ func TestRestartsOfABlackoutTakeFewRequests(t *testing.T) {
 	for !cloud.tracker.IsIdle() {
 		cloud.poll(t)
 		requests := int(cloud.requests.Swap(0))
-		if total += requests; requests > maxRestartProbes+5 || len(cloud.values) > 0 {
+		if total += requests; requests > 55 || len(cloud.values) > 0 {
 			t.Fatalf("a poll has sent %d requests, and stored %v", requests, cloud.values)
 		}
 	}

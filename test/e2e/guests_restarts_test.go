@@ -36,7 +36,7 @@ func TestGuestsThatAreRestarted(t *testing.T) {
 	step("a fenced host returns without its ovn-controller", func(c *cluster) { hostReturnsWithoutNetwork(c, guests) })
 	step("a host reboots", func(c *cluster) {
 		c.requireSoundStart(guests, func() {
-			c.mustRun("nova-evac", "maintenance", restartedHost)
+			c.mustRun("nova-evac", "maintenance", "--reason", "a new kernel", restartedHost)
 			c.must(c.Power(c.Context(), "reboot", restartedHost))
 			c.must(lab.Wait(c.Context(), time.Minute, "the host to answer", func(ctx context.Context) error {
 				_, err := c.Exec(ctx, "ctl1", "bash", "-c", "timeout 2 bash -c '</dev/tcp/"+restartedHost+"/3121'")

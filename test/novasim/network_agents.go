@@ -7,7 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// agentDownTime is for how long Neutron has a dead agent as alive.
+// agentDownTime is for how long Neutron has a dead agent as alive, if it has just reported.
 const agentDownTime = 75 * time.Second
 
 // setNetworkAgent starts or stops a host's network agent. One that is stopped does not start with its host.
