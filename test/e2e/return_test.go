@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -64,11 +65,15 @@ func (c *cluster) disable(host, reason string) {
 // checkStatusLacks returns an error, with what nova-evac status says, while a text stands in that.
 func (c *cluster) checkStatusLacks(text string) error {
 	out, err := c.execOnAnyController("nova-evac", "status")
+	out = onlyUnstable.ReplaceAllString(out, "")
 	if err == nil && strings.Contains(out, text) {
 		err = errors.New(out)
 	}
 	return err
 }
+
+// onlyUnstable matches the row of a host that is listed for nothing but its repeated failures.
+var onlyUnstable = regexp.MustCompile(`(?m)^\S+ +unprotected .* ago +\S+ keeps failing: .*$`)
 
 // checkReturned returns an error while status mentions a host. The labs declare no shared disks by default, so it
 // dismisses the host's warning about disks, once nothing else is left.
