@@ -52,17 +52,26 @@ func removeLeftoverGuests(inst history.Instance) string {
 	return record.Steps(steps...)
 }
 
-// hasLeftoverGuest reports whether the message about an instance advises the removal of a guest from Last.Dest.
+// hasLeftoverGuest reports whether a guest on Last.Dest, and on no other host, may keep an instance from being rebuilt.
+// A rebuild that has failed after its spawn counts before a retry has found the guest. That retry could only fail, and a
+// hold comes too early for some of a whole host's instances.
 func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
-	return i.State == Failed && i.Reason == RebuildFailed && i.GuestAt == "" && inst.Guest.Exists &&
-		inst.Last.Dest != "" && inst.Last.Dest != inst.MigratedTo && !isLockedBySource(inst, s)
+	if i.State != Failed || i.Reason != RebuildFailed || i.GuestAt != "" || isLockedBySource(inst, s) {
+		return false
+	}
+	guest, dest := s.guest(inst), inst.Last.Dest
+	isLeftBehind := inst.Guest.Exists || history.FailedAfterSpawn(inst.Server.Fault)
+	isOnlyGuest := guest.MayRun() && guest.Host == dest && len(inst.OtherGuestHosts(dest)) == 0
+	return isLeftBehind && isOnlyGuest && dest != inst.MigratedTo
 }
 
 // leftovers are the instances that the manual's procedure covers. It leaves out those with guests on more than one host,
 // whose order matters.
 type leftovers struct {
-	// hosts has, by instance, the host that has refused its last rebuild because it has a guest.
+	// hosts has, by instance, the host on which its last rebuild has failed, and has found or may have left a guest.
 	hosts map[string]string
+	// isConfirmed is true if a hypervisor has found one of those guests.
+	isConfirmed bool
 	// retried counts the instances that have another attempt on the host of their guest.
 	retried int
 }
@@ -73,8 +82,8 @@ func findLeftovers(plan Plan, s Situation) leftovers {
 		inst := s.History.Instances[n]
 		isTried := i.State == Waiting || i.State == Sent || i.State == Rebuilding && !i.Overdue
 		switch {
-		case hasLeftoverGuest(i, inst, s) && s.guest(inst).MayRun() && len(inst.OtherGuestHosts(inst.Last.Dest)) == 0:
-			l.hosts[i.ID] = inst.Last.Dest
+		case hasLeftoverGuest(i, inst, s):
+			l.hosts[i.ID], l.isConfirmed = inst.Last.Dest, l.isConfirmed || inst.Guest.Exists
 		case isTried && hasLeftGuest(inst, s):
 			l.retried++
 		}
@@ -93,7 +102,7 @@ func (l leftovers) count() int { return len(l.hosts) + l.retried }
 
 // needHold reports whether the retries have to be paused before a guest is removed. A single instance has minutes
 // between its retries, but among several, one is nearly always under way.
-func (l leftovers) needHold() bool { return len(l.hosts) > 0 && l.count() > 1 }
+func (l leftovers) needHold() bool { return l.isConfirmed && l.count() > 1 }
 
 // followProcedure names the section of docs/recovery.md.
 const followProcedure = "Follow 'Leftover guests' in the manual."

@@ -102,6 +102,30 @@ func TestLeftoverProcedureHealsAWholeHost(t *testing.T) {
 	})
 }
 
+// The hold comes before any retry has found a guest.
+func TestLeftoverProcedureNeedsNoFailedRetry(t *testing.T) {
+	simulate(t, 3, func(w *world) {
+		cutOff := func(is bool) {
+			for _, host := range []string{"compute-2", "compute-3"} {
+				w.must(w.cloud.ChangeHost(host, novasim.HostChange{CutOff: &is}))
+			}
+		}
+		cutOff(true)
+		w.start("ctl1")
+		w.start("ctl2")
+		w.fence()
+		w.awaitRecord("in progress", func(r record.Record) bool { return r.Status.Reason == record.ReasonInProgress })
+		w.holdAndAwaitRelease()
+		cutOff(false)
+		for _, i := range w.expectRemoval(evacuate.RemovalSafe, 3) {
+			w.cloud.Undefine(i.ID, i.GuestOn)
+		}
+		w.must(w.operator().Resume(w.Context(), "compute-1"))
+		w.awaitRecord("evacuated", isFinished)
+		w.requireNoViolations()
+	}, func(c *novasim.Config) { c.RebuildTime = 10 * time.Second })
+}
+
 func TestLeftoverGuestsAreRemovableBesideAnOverdueRebuild(t *testing.T) {
 	simulate(t, 3, func(w *world) {
 		early := w.failWithLeftovers()[0]

@@ -47,7 +47,10 @@ func TestOwnerDiesInWideWave(t *testing.T) {
 		retriedAt = time.Now()
 	}
 
-	removed := d.removeLeftoverGuests(day.Source)
+	removed, missed := d.removeLeftoverGuests(day.Source)
+	if len(missed) > 0 {
+		t.Errorf("guests that the procedure has missed: got %v, want none", missed)
+	}
 	d.Logf("%4.0f s  the procedure has removed the guests of %d of the %d instances that were down",
 		d.run.Elapsed().Seconds(), len(removed), len(s.Down))
 	d.await(d.aidedLimit(), func(s plane.State) bool {
@@ -76,8 +79,8 @@ const fakeLibvirt = `ssh() { (at=$2; eval "$3"); }; virsh() { echo "virsh on $at
 var undefined = regexp.MustCompile(`virsh on (\S+): destroy (\S+)\nvirsh on \S+: undefine --nvram \S+\n`)
 
 // removeLeftoverGuests follows "Leftover guests" of docs/recovery.md on a controller. It returns, by instance, the hosts
-// of the guests that it has removed.
-func (d controlPlaneDay) removeLeftoverGuests(host string) map[string]string {
+// of the guests that it has removed, and the instances in error whose guests it has not.
+func (d controlPlaneDay) removeLeftoverGuests(host string) (removed map[string]string, missed []string) {
 	d.Helper()
 	typeIn := func(command string) string {
 		d.Helper()
@@ -108,31 +111,40 @@ func (d controlPlaneDay) removeLeftoverGuests(host string) map[string]string {
 		on, id := call[1], call[2]
 		removed[id], byHost[on] = on, append(byHost[on], id)
 	}
-	d.requireLeftovers(host, removed)
+	leftovers := d.guestsInError(host)
+	for id, on := range removed {
+		if at, isIdle := leftovers[id]; !isIdle || at != on && at != "" {
+			d.Fatalf("the procedure removes %s from %s; want one of the instances in error %v", id, on, leftovers)
+		}
+		delete(leftovers, id)
+	}
 	for _, on := range slices.Sorted(maps.Keys(byHost)) {
 		d.must(d.SetKnob(on, "undefine", strings.Join(byHost[on], " ")))
 	}
 	typeIn(resume)
-	return removed
+	maps.DeleteFunc(leftovers, func(_, on string) bool { return on == "" })
+	return removed, slices.Sorted(maps.Keys(leftovers))
 }
 
-// requireLeftovers fails unless each of the guests exists, and Nova's database has its instance idle and in error on
-// the failed host.
-func (d controlPlaneDay) requireLeftovers(host string, guests map[string]string) {
+// guestsInError returns the instances that Nova's database has idle and in error on the failed host, each with the host
+// of its guest, or "".
+func (d controlPlaneDay) guestsInError(host string) map[string]string {
 	d.Helper()
 	rows, err := d.Query(d.Context(), plane.Witness, fmt.Sprintf(
 		"select uuid from instances where host = '%s' and vm_state = 'error' and task_state is null", host))
 	d.must(err)
-	if len(guests) == 0 {
-		d.Fatal("the procedure has removed no guest")
+	leftovers := map[string]string{}
+	for _, row := range rows {
+		leftovers[row[0]] = ""
 	}
-	for id, on := range guests {
+	for _, on := range d.day.Healthy() {
 		running, err := d.Guests(on)
 		d.must(err)
-		isIdle := slices.ContainsFunc(rows, func(row []string) bool { return row[0] == id })
-		if !isIdle || !running[id] {
-			d.Fatalf("the procedure removes %s from %s: idle and in error: %v, runs there: %v; want both",
-				id, on, isIdle, running[id])
+		for id := range leftovers {
+			if running[id] {
+				leftovers[id] = on
+			}
 		}
 	}
+	return leftovers
 }
