@@ -131,7 +131,7 @@ func confirmDiskStakes(c *cli.Context, stakes []diskStake) error {
 
 // warnOfOldDisks says that admitting the hosts deletes the old disks of the instances that have left them.
 func (conn connections) warnOfOldDisks(c *cli.Context, hosts []operator.Host) error {
-	all, err := conn.records.Verifications(c.Context)
+	all, err := verify.Load(c.Context, conn.records)
 	for _, v := range all {
 		holdsDisks := func(h operator.Host) bool {
 			hasNotStarted := h.Record.Power == record.PowerOff || h.Record.HoldsGate()

@@ -32,7 +32,8 @@ func TestImports(t *testing.T) {
 		t.Fatalf("list the packages: %v", err)
 	}
 	layers := documentedLayers(t)
-	forbidden := map[string]string{"config": "supervisor", "check": "supervisor", "lifecycle": "loop", "permit": "lifecycle"}
+	forbidden := map[string]string{"config": "supervisor", "check": "supervisor", "lifecycle": "loop", "permit": "lifecycle",
+		"cib": "nova", "hostname": "cib", "settings": "evacuate", "status": "evacuate"}
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Split(line, ":")
 		pkg, imports, dependencies := fields[0], strings.Fields(fields[1]), strings.Fields(fields[2])
@@ -47,8 +48,7 @@ func TestImports(t *testing.T) {
 		}
 		for _, path := range imports {
 			other, isOurs := strings.CutPrefix(path, prefix)
-			isExcepted := pkg == "cib" && other == "verify"
-			if isOurs && layers[other] < layers[pkg] && !isExcepted {
+			if isOurs && layers[other] < layers[pkg] {
 				t.Errorf("%s imports %s, which is in a higher layer", pkg, other)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/report"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // reportFormats are the formats of the commands that print reports.
@@ -111,7 +112,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 		return report.Report{},
 			refused("report: host %s: Nova shows no evacuation from it, and no fencing of it is recorded here", name)
 	}
-	stored, err := conn.records.Verifications(c.Context)
+	stored, err := verify.Load(c.Context, conn.records)
 	if err != nil {
 		return report.Report{}, err
 	}

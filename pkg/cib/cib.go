@@ -44,15 +44,8 @@ type Store interface {
 	Verifications
 }
 
-// Stored is a record as read from the store. It retains the raw value for compare-and-swap.
-type Stored struct {
-	record.Record
-	// Err is non-nil if the stored value is malformed. Host is always set; the other fields are set as far as they
-	// could be parsed.
-	Err error
-
-	raw string
-}
+// Stored is a record as read from the store.
+type Stored = record.Stored
 
 // Sentinel errors of a store. Test for them with errors.Is.
 var (
@@ -203,7 +196,7 @@ func create(ctx context.Context, store bulkStore, r record.Record) (Stored, erro
 	if err := record.CheckHost(r.Host); err != nil {
 		return Stored{}, err
 	}
-	added := stored(r.Host, r.Encode())
+	added := record.ParseStored(r.Host, r.Encode())
 	return added, store.update(ctx, func(records []Stored) ([]Stored, error) {
 		if _, found := Find(records, r.Host); found {
 			return nil, fmt.Errorf("create the record of host %s: %w", r.Host, ErrExists)
@@ -213,9 +206,9 @@ func create(ctx context.Context, store bulkStore, r record.Record) (Stored, erro
 }
 
 func replace(ctx context.Context, store bulkStore, old Stored, r record.Record) (Stored, error) {
-	changed := stored(old.Host, r.Encode())
+	changed := record.ParseStored(old.Host, r.Encode())
 	return changed, store.update(ctx, func(records []Stored) ([]Stored, error) {
-		n := slices.IndexFunc(records, func(s Stored) bool { return s.Host == old.Host && s.raw == old.raw })
+		n := slices.IndexFunc(records, func(s Stored) bool { return s.Host == old.Host && s.Raw() == old.Raw() })
 		if n < 0 {
 			return nil, fmt.Errorf("write the record of host %s: %w", old.Host, ErrConflict)
 		}
@@ -226,18 +219,11 @@ func replace(ctx context.Context, store bulkStore, old Stored, r record.Record) 
 
 func remove(ctx context.Context, store bulkStore, old Stored) error {
 	return store.update(ctx, func(records []Stored) ([]Stored, error) {
-		if s, found := Find(records, old.Host); found && s.raw != old.raw {
+		if s, found := Find(records, old.Host); found && s.Raw() != old.Raw() {
 			return nil, fmt.Errorf("delete the record of host %s: %w", old.Host, ErrConflict)
 		}
 		return slices.DeleteFunc(records, func(s Stored) bool { return s.Host == old.Host }), nil
 	})
-}
-
-func stored(host, value string) Stored {
-	// Both may be parts of the whole store's text, which a record that is kept would otherwise keep in memory.
-	host, value = strings.Clone(host), strings.Clone(value)
-	r, err := record.Parse(host, value)
-	return Stored{Record: r, Err: err, raw: value}
 }
 
 func sortByHost(records []Stored) {

@@ -68,7 +68,7 @@ func (f File) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
 	lines, err := f.readSibling(ctx, disarmedSuffix)
 	var all []record.Disarmed
 	for _, line := range lines {
-		all = append(all, record.ParseDisarmed(line.Host, line.raw))
+		all = append(all, record.ParseDisarmed(line.Host, line.Raw()))
 	}
 	return sorted(all), err
 }
@@ -87,14 +87,14 @@ func (f File) All(ctx context.Context) ([]Stored, []record.Disarmed, error) {
 func (f File) Disarm(ctx context.Context, d record.Disarmed) error {
 	return f.changeSibling(ctx, disarmedSuffix, func(lines []Stored) []Stored {
 		lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == d.Host })
-		return append(lines, Stored{Record: record.Record{Host: d.Host}, raw: d.Encode()})
+		return append(lines, record.Unparsed(d.Host, d.Encode()))
 	})
 }
 
 // Arm deletes the window's line.
 func (f File) Arm(ctx context.Context, d record.Disarmed) error {
 	return f.changeSibling(ctx, disarmedSuffix, func(lines []Stored) []Stored {
-		return slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == d.Host && s.raw == d.Encode() })
+		return slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == d.Host && s.Raw() == d.Encode() })
 	})
 }
 

@@ -72,7 +72,7 @@ func read(path string) ([]Stored, error) {
 		// Values escape their control characters, so a tab is an editor's.
 		host, value, _ := strings.Cut(strings.TrimSpace(strings.ReplaceAll(line, "\t", " ")), " ")
 		if host != "" && !strings.HasPrefix(host, "#") {
-			records = append(records, stored(host, value))
+			records = append(records, record.ParseStored(host, value))
 		}
 	}
 	sortByHost(records)
@@ -157,7 +157,7 @@ func (f File) update(ctx context.Context, change func([]Stored) ([]Stored, error
 	sortByHost(records)
 	var b strings.Builder
 	for _, s := range records {
-		b.WriteString(s.Host + " " + s.raw + "\n")
+		b.WriteString(s.Host + " " + s.Raw() + "\n")
 	}
 	if b.Len() > safefile.MaxSize {
 		return fmt.Errorf("%w: %s would exceed %d MiB, and could not be read back", ErrUnavailable,

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // Memory is an in-process store for simulations and tests. Like a real CIB after two partitions merge, it can lose
@@ -23,9 +22,8 @@ type Memory struct {
 	// disarmed holds the windows by host. Restore does not roll them back: if a simulation dropped an operator's
 	// window, it could not check that the supervisors honour it.
 	disarmed map[string]record.Disarmed
-	// verifications holds their raw values by host; see RestoreVerifications. verified is its cache, like parsed.
+	// verifications holds their raw values by host; see RestoreVerifications.
 	verifications map[string]string
-	verified      []verify.Verification
 	changes       int
 }
 
@@ -68,7 +66,7 @@ func (m *Memory) update(ctx context.Context, change func([]Stored) ([]Stored, er
 	}
 	values := map[string]string{}
 	for _, s := range records {
-		values[s.Host] = s.raw
+		values[s.Host] = s.Raw()
 	}
 	m.set(values)
 	return nil
@@ -78,7 +76,7 @@ func (m *Memory) update(ctx context.Context, change func([]Stored) ([]Stored, er
 func (m *Memory) set(values map[string]string) {
 	m.values, m.parsed = values, nil
 	for _, host := range slices.Sorted(maps.Keys(values)) {
-		m.parsed = append(m.parsed, stored(host, values[host]))
+		m.parsed = append(m.parsed, record.ParseStored(host, values[host]))
 	}
 	m.writes++
 	m.changed()
@@ -163,11 +161,5 @@ func (m *Memory) RestoreVerifications(values map[string]string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.verifications = maps.Clone(values)
-	m.verificationsChanged()
-}
-
-// verificationsChanged renews the cache, and wakes the subscribers. The caller holds mu.
-func (m *Memory) verificationsChanged() {
-	m.verified = parseVerifications(m.verifications)
 	m.changed()
 }

@@ -83,7 +83,7 @@ func parsePairs(pairs []*cibconfig.Element) (records []Stored, disarmed []record
 	for _, pair := range pairs {
 		name, value := pair.Attr("name"), pair.Attr("value")
 		if host, ours := strings.CutPrefix(name, namePrefix); ours {
-			records = append(records, stored(host, value))
+			records = append(records, record.ParseStored(host, value))
 		} else if host, one := strings.CutPrefix(name, disarmedName+"-"); one {
 			disarmed = append(disarmed, record.ParseDisarmed(host, value))
 		} else if name == disarmedName {
@@ -118,7 +118,7 @@ func (p Pacemaker) Create(ctx context.Context, r record.Record) (Stored, error) 
 	case err != nil:
 		return Stored{}, fmt.Errorf("create the record of host %s: %w", r.Host, err)
 	}
-	return stored(r.Host, value), nil
+	return record.ParseStored(r.Host, value), nil
 }
 
 // CreateWithConstraint adds a record and a constraint, given as XML, in one transaction. It writes nothing and fails
@@ -143,7 +143,7 @@ func (p Pacemaker) CreateWithConstraint(ctx context.Context, r record.Record, re
 	if err != nil {
 		return Stored{}, fmt.Errorf("create the record of host %s with a constraint: %w", r.Host, err)
 	}
-	return stored(r.Host, value), nil
+	return record.ParseStored(r.Host, value), nil
 }
 
 // setWith returns the XML of the property set with one record.
@@ -158,7 +158,7 @@ func (p Pacemaker) Replace(ctx context.Context, old Stored, r record.Record) (St
 	value := r.Encode()
 	id := idPrefix + old.Host
 	_, code, err := run(ctx, "--modify", "--xpath",
-		"//nvpair[@id="+xpathLiteral(id)+" and @value="+xpathLiteral(old.raw)+"]",
+		"//nvpair[@id="+xpathLiteral(id)+" and @value="+xpathLiteral(old.Raw())+"]",
 		"--xml-text", fmt.Sprintf(`<nvpair id="%s" value="%s"/>`, escape(id), escape(value)))
 	switch {
 	case code == pacemaker.ExitNoSuch:
@@ -166,7 +166,7 @@ func (p Pacemaker) Replace(ctx context.Context, old Stored, r record.Record) (St
 	case err != nil:
 		return Stored{}, fmt.Errorf("write the record of host %s: %w", old.Host, err)
 	}
-	return stored(old.Host, value), nil
+	return record.ParseStored(old.Host, value), nil
 }
 
 // Delete removes the record's nvpair through an XPath that matches the whole old value. cibadmin exits with 0 even
@@ -174,7 +174,7 @@ func (p Pacemaker) Replace(ctx context.Context, old Stored, r record.Record) (St
 // CIB, which reflects a write by the time cibadmin returns.
 func (p Pacemaker) Delete(ctx context.Context, old Stored) error {
 	id := "//nvpair[@id=" + xpathLiteral(idPrefix+old.Host)
-	_, code, err := run(ctx, "--delete", "--xpath", id+" and @value="+xpathLiteral(old.raw)+"]")
+	_, code, err := run(ctx, "--delete", "--xpath", id+" and @value="+xpathLiteral(old.Raw())+"]")
 	if err == nil {
 		_, code, err = run(ctx, "--query", "--xpath", id+"]")
 		if err == nil {

@@ -32,7 +32,7 @@ func TestEveryPacemakerStoresAlike(t *testing.T) {
 		all, _ := parsePairs(pairs)
 		values := map[string]string{}
 		for _, s := range all {
-			values[s.Host] = s.raw
+			values[s.Host] = s.Raw()
 		}
 		if diff := cmp.Diff(map[string]string{"compute-1": "2", "compute-2": `it's "a" <b> & 100%`}, values); diff != "" {
 			t.Error(diff)

@@ -9,16 +9,15 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
-// Verifications is a store of verifications. They are stored next to the records, in a form that older versions ignore.
-// The last write wins; see verify.Verification.Merge.
+// Verifications is a store of encoded verifications, by key. They are stored next to the records, in a form that older
+// versions ignore. The last write wins. Package verify encodes and merges them.
 type Verifications interface {
-	// Verifications returns all verifications, ordered by key. It omits the malformed ones.
-	Verifications(ctx context.Context) ([]verify.Verification, error)
-	// PutVerifications stores verifications, replacing those with the same keys.
-	PutVerifications(ctx context.Context, all []verify.Verification) error
+	// VerificationValues returns all values.
+	VerificationValues(ctx context.Context) (map[string]string, error)
+	// PutVerificationValues stores values, replacing those with the same keys.
+	PutVerificationValues(ctx context.Context, values map[string]string) error
 	// DeleteVerification deletes the verification that has a key, if there is one.
 	DeleteVerification(ctx context.Context, key string) error
 }
@@ -26,19 +25,11 @@ type Verifications interface {
 // verificationPrefix begins the name of a verification's nvpair.
 const verificationPrefix = "verify-"
 
-// parseVerifications parses stored values, by key.
-func parseVerifications(values map[string]string) []verify.Verification {
-	var all []verify.Verification
-	for _, host := range slices.Sorted(maps.Keys(values)) {
-		if v, err := verify.Parse(host, values[host]); err == nil {
-			all = append(all, v)
-		}
-	}
-	return all
-}
+// maxBatch limits the nvpairs of one argument of cibadmin. Linux allows 128 KiB.
+const maxBatch = 100 << 10
 
-// Verifications reads the local node's copy of the CIB, like Query.
-func (p Pacemaker) Verifications(ctx context.Context) ([]verify.Verification, error) {
+// VerificationValues reads the local node's copy of the CIB, like Query.
+func (p Pacemaker) VerificationValues(ctx context.Context) (map[string]string, error) {
 	pairs, err := querySet(ctx)
 	values := map[string]string{}
 	for _, pair := range pairs {
@@ -46,17 +37,17 @@ func (p Pacemaker) Verifications(ctx context.Context) ([]verify.Verification, er
 			values[host] = pair.Attr("value")
 		}
 	}
-	return parseVerifications(values), err
+	return values, err
 }
 
-// PutVerifications writes as many verifications in one transaction as fit into an argument of cibadmin, because each
+// PutVerificationValues writes as many values in one transaction as fit into an argument of cibadmin, because each
 // transaction restarts Pacemaker's scheduler.
-func (p Pacemaker) PutVerifications(ctx context.Context, all []verify.Verification) error {
+func (p Pacemaker) PutVerificationValues(ctx context.Context, values map[string]string) error {
 	var batches []string
-	for _, v := range all {
-		name := escape(verificationPrefix + v.Key())
-		pair := fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, name, escape(v.Encode()))
-		if len(batches) == 0 || len(batches[len(batches)-1])+len(pair) > verify.MaxEncoded {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		name := escape(verificationPrefix + key)
+		pair := fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, name, escape(values[key]))
+		if len(batches) == 0 || len(batches[len(batches)-1])+len(pair) > maxBatch {
 			batches = append(batches, "")
 		}
 		batches[len(batches)-1] += pair
@@ -81,22 +72,22 @@ func (p Pacemaker) DeleteVerification(ctx context.Context, host string) error {
 // verificationsSuffix names the file of the verifications; see File.sibling.
 const verificationsSuffix = ".verifications"
 
-// Verifications implements Verifications.
-func (f File) Verifications(ctx context.Context) ([]verify.Verification, error) {
+// VerificationValues implements Verifications.
+func (f File) VerificationValues(ctx context.Context) (map[string]string, error) {
 	lines, err := f.readSibling(ctx, verificationsSuffix)
 	values := map[string]string{}
 	for _, line := range lines {
-		values[line.Host] = line.raw
+		values[line.Host] = line.Raw()
 	}
-	return parseVerifications(values), err
+	return values, err
 }
 
-// PutVerifications writes a line for each verification.
-func (f File) PutVerifications(ctx context.Context, all []verify.Verification) error {
+// PutVerificationValues writes a line for each verification.
+func (f File) PutVerificationValues(ctx context.Context, values map[string]string) error {
 	return f.changeSibling(ctx, verificationsSuffix, func(lines []Stored) []Stored {
-		for _, v := range all {
-			lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == v.Key() })
-			lines = append(lines, Stored{Record: record.Record{Host: v.Key()}, raw: v.Encode()})
+		for _, key := range slices.Sorted(maps.Keys(values)) {
+			lines = slices.DeleteFunc(lines, func(s Stored) bool { return s.Host == key })
+			lines = append(lines, record.Unparsed(key, values[key]))
 		}
 		return lines
 	})
@@ -109,24 +100,22 @@ func (f File) DeleteVerification(ctx context.Context, host string) error {
 	})
 }
 
-// Verifications implements Verifications.
-func (m *Memory) Verifications(context.Context) ([]verify.Verification, error) {
+// VerificationValues implements Verifications.
+func (m *Memory) VerificationValues(context.Context) (map[string]string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return slices.Clone(m.verified), nil
+	return maps.Clone(m.verifications), nil
 }
 
-// PutVerifications implements Verifications.
-func (m *Memory) PutVerifications(_ context.Context, all []verify.Verification) error {
+// PutVerificationValues implements Verifications.
+func (m *Memory) PutVerificationValues(_ context.Context, values map[string]string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.verifications == nil {
 		m.verifications = map[string]string{}
 	}
-	for _, v := range all {
-		m.verifications[v.Key()] = v.Encode()
-	}
-	m.verificationsChanged()
+	maps.Copy(m.verifications, values)
+	m.changed()
 	return nil
 }
 
@@ -135,6 +124,6 @@ func (m *Memory) DeleteVerification(_ context.Context, host string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.verifications, host)
-	m.verificationsChanged()
+	m.changed()
 	return nil
 }

@@ -17,17 +17,17 @@ func TestVerificationsAreStoredBesideTheRecords(t *testing.T) {
 		}
 		expect := func(err error, want ...verify.Verification) {
 			t.Helper()
-			got, readErr := store.Verifications(t.Context())
+			got, readErr := verify.Load(t.Context(), store)
 			if diff := cmp.Diff(want, got); diff != "" || err != nil || readErr != nil {
 				t.Fatal(diff, err, readErr)
 			}
 		}
 		starting, other := of("a", verify.Result{Evacuation: 1, State: verify.Starting}), of("b", verify.Result{Evacuation: 2, State: verify.Working})
 		finding := of("a", verify.Result{Evacuation: 1, State: verify.NeedsLook, Cause: verify.NoWrites, Name: `<a> "b" & 'c'`})
-		expect(store.PutVerifications(t.Context(), []verify.Verification{other, starting}), starting, other)
+		expect(verify.Save(t.Context(), store, []verify.Verification{other, starting}), starting, other)
 		_, err := records.Create(t.Context(), record.NewlyFenced("a", "", record.Stamp{At: t0}))
 		expect(err, starting, other)
-		expect(store.PutVerifications(t.Context(), []verify.Verification{finding}), finding, other)
+		expect(verify.Save(t.Context(), store, []verify.Verification{finding}), finding, other)
 		for range 2 {
 			expect(store.DeleteVerification(t.Context(), "a"), other)
 		}

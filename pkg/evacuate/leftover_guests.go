@@ -130,38 +130,23 @@ func leftoverSummary(plan Plan, s Situation) (m record.Message, covered map[stri
 	}, l.hosts
 }
 
-// Removal says whether an operator may remove a host's leftover guests. It is empty if there is nothing to say.
-type Removal string
-
-// The values of Removal. They are stable.
-const (
-	// RemovalNeedsHold: the owner may retry any instance at any moment.
-	RemovalNeedsHold Removal = "needs_hold"
-	// RemovalWaits: the evacuation is held, and its last requests have yet to end.
-	RemovalWaits Removal = "wait"
-	// RemovalUnconfirmed: a request that Nova does not show may still take effect. Only an owner waits for that.
-	RemovalUnconfirmed Removal = "unconfirmed"
-	// RemovalSafe: none of the guests can be replaced before the hold ends.
-	RemovalSafe Removal = "safe"
-)
-
 // removal returns the Removal for a host with the record r, which must have been read before Nova was polled.
-func (l leftovers) removal(r record.Record, plan Plan, s Situation) Removal {
+func (l leftovers) removal(r record.Record, plan Plan, s Situation) record.Removal {
 	marker, _ := record.ParseMarker(s.History.Service.DisabledReason)
 	hasOtherClaim := marker.Claim != "" && marker.Claim != r.Claim // the record may have lost an owner
 	switch {
 	case !r.IsPausedByOperator() && l.needHold():
-		return RemovalNeedsHold
+		return record.RemovalNeedsHold
 	case !r.IsPausedByOperator(), l.count() == 0:
 		return ""
 	case r.Owner != "":
-		return RemovalWaits
+		return record.RemovalWaits
 	case r.Unconfirmed, hasOtherClaim:
-		return RemovalUnconfirmed
+		return record.RemovalUnconfirmed
 	case s.Gap.IsOpen(), !isSettled(plan, s):
-		return RemovalWaits
+		return record.RemovalWaits
 	}
-	return RemovalSafe
+	return record.RemovalSafe
 }
 
 // isSettled reports whether Nova shows the result of every request. An overdue rebuild may never have one, and its

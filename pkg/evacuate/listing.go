@@ -13,31 +13,18 @@ type Listing struct {
 	Why       map[string]record.Message
 	// Leftovers has, by id, the host of each leftover guest. Removal says whether an operator may remove them now.
 	Leftovers map[string]string
-	Removal   Removal
+	Removal   record.Removal
 }
 
-// Cause says in a word or two why an instance is in its state. Scripts may rely on the values that are declared here.
-type Cause string
-
-// The stable causes.
-const (
-	// CauseLeftoverGuest: a failed rebuild has left a guest, and each retry fails until an operator has removed it.
-	CauseLeftoverGuest Cause = "leftover_guest"
-	// CauseOverdue: its rebuild has taken too long, and may be dead.
-	CauseOverdue Cause = "overdue"
-	// CauseNotBegun: its request is overdue, and no destination has begun it.
-	CauseNotBegun Cause = "not_begun"
-)
-
 // CauseOf returns the cause of an instance's state, or "" if the state needs no explanation.
-func (l Listing) CauseOf(i Verdict) Cause {
+func (l Listing) CauseOf(i Verdict) record.InstanceCause {
 	switch {
 	case l.Leftovers[i.ID] != "":
-		return CauseLeftoverGuest
+		return record.CauseLeftoverGuest
 	case i.Overdue && i.NotBegun:
-		return CauseNotBegun
+		return record.CauseNotBegun
 	case i.Overdue:
-		return CauseOverdue
+		return record.CauseOverdue
 	}
-	return Cause(strings.ReplaceAll(string(i.Reason), " ", "_"))
+	return record.InstanceCause(strings.ReplaceAll(string(i.Reason), " ", "_"))
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -155,10 +154,10 @@ func TestOfAHostInTwoCellsTheServiceCountsThatWasHeardLast(t *testing.T) {
 }
 
 func TestWhichRecordANameMeans(t *testing.T) {
-	records := func(text string) (all []cib.Stored) {
+	records := func(text string) (all []record.Stored) {
 		for _, word := range strings.Fields(text) {
 			host, node, _ := strings.Cut(word, "=")
-			all = append(all, cib.Stored{Record: record.NewlyFenced(host, node, record.Stamp{At: t0})})
+			all = append(all, record.Stored{Record: record.NewlyFenced(host, node, record.Stamp{At: t0})})
 		}
 		return all
 	}
@@ -184,9 +183,9 @@ func TestWhichRecordANameMeans(t *testing.T) {
 }
 
 func TestTheRecordsOfOneHostAreThoseThatNovaHasOneHostFor(t *testing.T) {
-	var all []cib.Stored
+	var all []record.Stored
 	for n, host := range []string{"c1", "c1.a.org", "C1.A.ORG", "c1.b.org", "c2", "x"} {
-		all = append(all, cib.Stored{Record: record.NewlyFenced(host, "", record.Stamp{At: t0.Add(time.Duration(n) * time.Minute)})})
+		all = append(all, record.Stored{Record: record.NewlyFenced(host, "", record.Stamp{At: t0.Add(time.Duration(n) * time.Minute)})})
 	}
 	all[0].Phase, all[1].Hold = record.Evacuated, record.HeldByName
 	cloud := NewDirectory(services(t, "c1.a.org c1.b.org c2.a.org"), "a.org", history.Clock{})

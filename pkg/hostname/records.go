@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -63,12 +62,12 @@ func Disarmed(windows []record.Disarmed, r record.Record, host string) (record.D
 }
 
 // Recorded returns the records that best match name, without consulting Nova.
-func Recorded(all []cib.Stored, name string) []cib.Stored {
+func Recorded(all []record.Stored, name string) []record.Stored {
 	var names []Names
 	for _, r := range all {
 		names = append(names, Of(r.Record))
 	}
-	var matched []cib.Stored
+	var matched []record.Stored
 	for _, n := range Pick(names, name) {
 		matched = append(matched, all[n])
 	}
@@ -76,7 +75,7 @@ func Recorded(all []cib.Stored, name string) []cib.Stored {
 }
 
 // Hosts returns the host names of the records as a comma-separated list, for messages.
-func Hosts(records []cib.Stored) string {
+func Hosts(records []record.Stored) string {
 	var names []string
 	for _, r := range records {
 		names = append(names, r.Host)
@@ -86,21 +85,21 @@ func Hosts(records []cib.Stored) string {
 
 // ByHost groups records by Nova host name, omitting those without a unique match. A host normally has one record. If
 // it has several, they are in processing order: each waits until the previous one is finished.
-func (c Directory) ByHost(all []cib.Stored) map[string][]cib.Stored {
-	byHost := make(map[string][]cib.Stored, len(all))
+func (c Directory) ByHost(all []record.Stored) map[string][]record.Stored {
+	byHost := make(map[string][]record.Stored, len(all))
 	for _, r := range all {
 		if m := c.Of(r.Record); m.State == Unique {
 			byHost[m.Service.Host] = append(byHost[m.Service.Host], r)
 		}
 	}
 	for _, records := range byHost {
-		slices.SortStableFunc(records, func(a, b cib.Stored) int { return cmp.Compare(rank(a), rank(b)) })
+		slices.SortStableFunc(records, func(a, b record.Stored) int { return cmp.Compare(rank(a), rank(b)) })
 	}
 	return byHost
 }
 
 // HostsWhereAll returns the set of those hosts of ByHost whose records all satisfy a condition.
-func (c Directory) HostsWhereAll(all []cib.Stored, satisfies func(cib.Stored) bool) map[string]bool {
+func (c Directory) HostsWhereAll(all []record.Stored, satisfies func(record.Stored) bool) map[string]bool {
 	hosts := map[string]bool{}
 	var others []int
 	for n, r := range all {
@@ -122,7 +121,7 @@ func (c Directory) HostsWhereAll(all []cib.Stored, satisfies func(cib.Stored) bo
 }
 
 // rank orders the records of one host; the lowest is processed first.
-func rank(r cib.Stored) int {
+func rank(r record.Stored) int {
 	switch {
 	case !r.Unfinished():
 		return 2

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/suggest"
 )
 
@@ -29,7 +29,7 @@ func Hint(name string, known []string) string {
 }
 
 // RecordedHint is Hint for the hosts and nodes that have records.
-func RecordedHint(name string, all []cib.Stored) string {
+func RecordedHint(name string, all []record.Stored) string {
 	var known []string
 	for _, r := range all {
 		known = append(known, r.Host, r.NodeName())

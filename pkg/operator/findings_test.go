@@ -31,7 +31,7 @@ func TestDismiss(t *testing.T) {
 				}
 				return v
 			}
-			f.must(f.records.PutVerifications(f.Context(), []verify.Verification{
+			f.must(verify.Save(f.Context(), f.records, []verify.Verification{
 				verification("plug-1", host, verify.NeedsLook, verify.Starting, verify.NeedsLook),
 				verification(other, other, verify.Starting),
 				verification(twinX, twinX, verify.NeedsLook), verification(twinY, twinY, verify.NeedsLook),
@@ -43,7 +43,7 @@ func TestDismiss(t *testing.T) {
 			if got != tt.want || (err == nil) != (got > 0) {
 				f.Errorf("dismissed %d (%v), want %d", got, err, tt.want)
 			}
-			stored, err := f.records.Verifications(f.Context())
+			stored, err := verify.Load(f.Context(), f.records)
 			f.must(err)
 			var findings, starting int
 			for _, v := range stored {

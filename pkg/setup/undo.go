@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 )
 
 // UndoFileError means that a file cannot be read, or is not one that Apply saved.
@@ -90,7 +91,7 @@ func deleteOrphanedVerifications(ctx context.Context) error {
 		_ = waitUntilIdle(ctx, startTimeout)
 	}
 	store := cib.Pacemaker{}
-	all, err := store.Verifications(ctx)
+	all, err := verify.Load(ctx, store)
 	for _, v := range all {
 		err = errors.Join(err, store.DeleteVerification(ctx, v.Key()))
 	}

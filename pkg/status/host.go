@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -50,7 +49,7 @@ type Host struct {
 	// InstancesError is why they could not be listed.
 	InstancesError string `json:"instances_error,omitempty"`
 	// GuestRemoval says whether the leftover guests among them may be removed now.
-	GuestRemoval evacuate.Removal `json:"guest_removal,omitempty"`
+	GuestRemoval record.Removal `json:"guest_removal,omitempty"`
 	// Arrivals are the instances that have moved to other hosts.
 	Arrivals Arrivals `json:"arrivals,omitzero"`
 }
@@ -143,9 +142,9 @@ type Instance struct {
 	ID   string `json:"id"`
 	Name string `json:"name,omitempty"`
 	// State is the instance's evacuation state. Cause explains it to a script, and Why to an operator.
-	State evacuate.State `json:"state"`
-	Cause evacuate.Cause `json:"cause,omitempty"`
-	Why   string         `json:"why,omitempty"`
+	State record.InstanceState `json:"state"`
+	Cause record.InstanceCause `json:"cause,omitempty"`
+	Why   string               `json:"why,omitempty"`
 	// Dest is the host that is rebuilding the instance, and Began is when that began, on Nova's clock.
 	Dest  string `json:"dest,omitempty"`
 	Began string `json:"began,omitempty"`

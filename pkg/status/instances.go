@@ -6,22 +6,15 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// WithListing returns the host with the instances of a listing.
-func (h Host) WithListing(l evacuate.Listing) Host {
-	h.Instances, h.GuestRemoval = nil, l.Removal
-	for _, i := range l.Instances {
-		one := Instance{ID: i.ID, Name: i.Name, State: i.State, Cause: l.CauseOf(i), Why: l.Why[i.ID].String(),
-			Dest: i.Dest, GuestOn: l.Leftovers[i.ID]}
-		one.Removable = one.GuestOn != "" && l.Removal == evacuate.RemovalSafe
-		if !i.Began.IsZero() {
-			one.Began = i.Began.String()
-		}
-		h.Instances = append(h.Instances, one)
+// WithInstances returns the host with its instances. removal says whether their leftover guests may be removed.
+func (h Host) WithInstances(instances []Instance, removal record.Removal) Host {
+	h.Instances, h.GuestRemoval = slices.Clone(instances), removal
+	for n, i := range h.Instances {
+		h.Instances[n].Removable = i.GuestOn != "" && removal == record.RemovalSafe
 	}
 	return h
 }
@@ -34,27 +27,27 @@ func (h Host) withInstancesOf(other Host) Host {
 		h.Instances[n].Removable = false
 	}
 	if other.GuestRemoval != "" && h.Phase == Held {
-		h.GuestRemoval = evacuate.RemovalWaits
+		h.GuestRemoval = record.RemovalWaits
 	}
 	return h
 }
 
 // states lists the instance states with their labels, the most urgent first. A row with a cause applies only to that.
 var states = []struct {
-	state evacuate.State
-	cause evacuate.Cause
+	state record.InstanceState
+	cause record.InstanceCause
 	label string
 	style screen.Style
 }{
-	{evacuate.Failed, evacuate.CauseLeftoverGuest, "leftover", screen.Red},
-	{evacuate.Failed, "", "failed", screen.Red},
-	{evacuate.Rebuilding, evacuate.CauseOverdue, "overdue", screen.Red},
-	{evacuate.Rebuilding, evacuate.CauseNotBegun, "not begun", screen.Red},
-	{evacuate.Unconfirmed, "", "unconfirmed", screen.Yellow},
-	{evacuate.Skipped, "", "stays", screen.Yellow},
-	{evacuate.Rebuilding, "", "starting", screen.Cyan},
-	{evacuate.Sent, "", "starting", screen.Cyan},
-	{evacuate.Waiting, "", "queued", screen.Plain},
+	{record.InstanceFailed, record.CauseLeftoverGuest, "leftover", screen.Red},
+	{record.InstanceFailed, "", "failed", screen.Red},
+	{record.InstanceRebuilding, record.CauseOverdue, "overdue", screen.Red},
+	{record.InstanceRebuilding, record.CauseNotBegun, "not begun", screen.Red},
+	{record.InstanceUnconfirmed, "", "unconfirmed", screen.Yellow},
+	{record.InstanceSkipped, "", "stays", screen.Yellow},
+	{record.InstanceRebuilding, "", "starting", screen.Cyan},
+	{record.InstanceSent, "", "starting", screen.Cyan},
+	{record.InstanceWaiting, "", "queued", screen.Plain},
 }
 
 // instances renders the instances that remain on a host, if they were requested.
@@ -78,7 +71,7 @@ func instances(h Host, view Viewer) string {
 				break
 			}
 		}
-		if h.mayRun() && i.State == evacuate.Waiting {
+		if h.mayRun() && i.State == record.InstanceWaiting {
 			r.state = screen.Cell{Text: "may run", Style: screen.Red}
 		}
 		rows, width = append(rows, r), max(width, screen.Width(r.state.Text))
@@ -149,15 +142,15 @@ func (h Host) removalAdvice() []string {
 		resume = fmt.Sprintf("see 'DANGER: risk of split brain' in the manual, because %s is on.", h.Host)
 	}
 	switch h.GuestRemoval {
-	case evacuate.RemovalNeedsHold:
+	case record.RemovalNeedsHold:
 		return []string{"Remove no guest yet: a retry may replace it at any moment. " +
 			"To pause the retries: nova-evac hold " + h.Host}
-	case evacuate.RemovalWaits:
+	case record.RemovalWaits:
 		return []string{"Remove no guest yet: the last requests have not ended. Repeat this command."}
-	case evacuate.RemovalUnconfirmed:
+	case record.RemovalUnconfirmed:
 		return []string{"Remove no guest: an unanswered request may still arrive. Begin again when status asks for it. " +
 			"Until then: " + resume}
-	case evacuate.RemovalSafe:
+	case record.RemovalSafe:
 		return []string{"It is safe to remove the leftover guests now: no retry is under way. Afterwards: " + resume}
 	}
 	return nil

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/verify"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -132,14 +133,14 @@ func TestAReplacedDiskIsReportedForADayAndDelaysNoReturn(t *testing.T) {
 				w.killController("ctl1")
 				w.start("ctl2")
 				time.Sleep(10 * time.Minute)
-				stored, _ := w.records.Verifications(w.Context())
+				stored, _ := verify.Load(w.Context(), w.records)
 				hosts := status.WithVerifications(nil, stored)
 				if len(hosts) != 1 || hosts[0].Arrivals.DiskWarnings() != 1 ||
 					hosts[0].Arrivals.ReplacedDisks[0].ID != id || hosts[0].NeedsOperator(time.Now()) {
 					w.Fatalf("status: %+v", hosts)
 				}
 				time.Sleep(24 * time.Hour)
-				if stored, _ := w.records.Verifications(w.Context()); len(stored) > 0 {
+				if stored, _ := verify.Load(w.Context(), w.records); len(stored) > 0 {
 					w.Errorf("after a day: %s", stored[0].Encode())
 				}
 			})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -57,7 +56,7 @@ func (w *world) listedBy(node string) status.Host {
 }
 
 // expectRemoval compares what ctl2 says about the removal of guests, and how many it offers for that.
-func (w *world) expectRemoval(want evacuate.Removal, guests int) (removable []status.Instance) {
+func (w *world) expectRemoval(want record.Removal, guests int) (removable []status.Instance) {
 	w.Helper()
 	h := w.listedBy("ctl2")
 	removable = slices.DeleteFunc(h.Instances, func(i status.Instance) bool { return !i.Removable })
@@ -79,17 +78,17 @@ func TestLeftoverProcedureHealsAWholeHost(t *testing.T) {
 	simulate(t, instances, func(w *world) {
 		w.slots = instances
 		early := w.failWithLeftovers()[0]
-		w.expectRemoval(evacuate.RemovalNeedsHold, 0)
+		w.expectRemoval(record.RemovalNeedsHold, 0)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(true)}))
 		w.cloud.Undefine(early, "compute-2")
 		time.Sleep(90 * time.Second)
 
 		w.holdAndAwaitRelease()
-		w.expectRemoval(evacuate.RemovalWaits, 0)
+		w.expectRemoval(record.RemovalWaits, 0)
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(false)}))
 		time.Sleep(30 * time.Second)
-		for _, i := range w.expectRemoval(evacuate.RemovalSafe, instances-1) {
-			if i.ID == early || i.GuestOn != "compute-2" || i.Cause != evacuate.CauseLeftoverGuest {
+		for _, i := range w.expectRemoval(record.RemovalSafe, instances-1) {
+			if i.ID == early || i.GuestOn != "compute-2" || i.Cause != record.CauseLeftoverGuest {
 				w.Errorf("offered for removal: %+v; want a leftover guest on compute-2, and not %s", i, early)
 			}
 			w.cloud.Undefine(i.ID, i.GuestOn)
@@ -117,7 +116,7 @@ func TestLeftoverProcedureNeedsNoFailedRetry(t *testing.T) {
 		w.awaitRecord("in progress", func(r record.Record) bool { return r.Status.Reason == record.ReasonInProgress })
 		w.holdAndAwaitRelease()
 		cutOff(false)
-		for _, i := range w.expectRemoval(evacuate.RemovalSafe, 3) {
+		for _, i := range w.expectRemoval(record.RemovalSafe, 3) {
 			w.cloud.Undefine(i.ID, i.GuestOn)
 		}
 		w.must(w.operator().Resume(w.Context(), "compute-1"))
@@ -134,7 +133,7 @@ func TestLeftoverGuestsAreRemovableBesideAnOverdueRebuild(t *testing.T) {
 		time.Sleep(90 * time.Second)
 		w.holdAndAwaitRelease()
 		time.Sleep(6 * time.Minute)
-		for _, i := range w.expectRemoval(evacuate.RemovalSafe, 2) {
+		for _, i := range w.expectRemoval(record.RemovalSafe, 2) {
 			if i.ID == early {
 				w.Errorf("offered for removal although it is being rebuilt: %+v", i)
 			}
@@ -169,14 +168,14 @@ func TestLeftoverGuestsAreNotRemovableInDoubt(t *testing.T) {
 	isResumed := func(r *record.Record) { r.Hold = record.Resumed }
 	for name, c := range map[string]struct {
 		before, meanwhile func(*record.Record)
-		want              evacuate.Removal
+		want              record.Removal
 	}{
-		"nothing is in doubt":        {want: evacuate.RemovalSafe},
-		"the owner has yet to stop":  {before: hasOwner, want: evacuate.RemovalWaits},
-		"a request has no answer":    {before: isUnconfirmed, want: evacuate.RemovalUnconfirmed},
-		"the record has lost claims": {before: hasOtherClaim, want: evacuate.RemovalUnconfirmed},
-		"resumed meanwhile":          {meanwhile: isResumed, want: evacuate.RemovalWaits},
-		"resumed, and held again":    {meanwhile: hasOtherClaim, want: evacuate.RemovalWaits},
+		"nothing is in doubt":        {want: record.RemovalSafe},
+		"the owner has yet to stop":  {before: hasOwner, want: record.RemovalWaits},
+		"a request has no answer":    {before: isUnconfirmed, want: record.RemovalUnconfirmed},
+		"the record has lost claims": {before: hasOtherClaim, want: record.RemovalUnconfirmed},
+		"resumed meanwhile":          {meanwhile: isResumed, want: record.RemovalWaits},
+		"resumed, and held again":    {meanwhile: hasOtherClaim, want: record.RemovalWaits},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 2, func(w *world) {
@@ -200,7 +199,7 @@ func TestLeftoverGuestsAreNotRemovableInDoubt(t *testing.T) {
 				}
 				isListing.Store(true)
 				guests := 0
-				if c.want == evacuate.RemovalSafe {
+				if c.want == record.RemovalSafe {
 					guests = 2
 				}
 				w.expectRemoval(c.want, guests)
@@ -227,7 +226,7 @@ func TestLeftoverGuestsAreNotRemovableWithoutTheirEvents(t *testing.T) {
 		w.failWithLeftovers()
 		w.holdAndAwaitRelease()
 		fails.Store(true)
-		w.expectRemoval(evacuate.RemovalWaits, 0)
+		w.expectRemoval(record.RemovalWaits, 0)
 	})
 }
 
@@ -251,7 +250,7 @@ func TestListOfInstancesOutlastsASlowNova(t *testing.T) {
 		w.holdAndAwaitRelease()
 		isSlow.Store(true)
 		began := time.Now()
-		w.expectRemoval(evacuate.RemovalSafe, instances)
+		w.expectRemoval(record.RemovalSafe, instances)
 		if took, serial := time.Since(began), time.Duration(queries.Load())*answer; took > serial/4 {
 			w.Errorf("the list took %v, want at most a quarter of its queries' %v", took, serial)
 		}

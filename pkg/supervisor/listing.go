@@ -44,7 +44,7 @@ func (s *Supervisor) listInstances(
 			s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
 			h.InstancesError = err.Error()
 			if c := s.claims.of(r.Host); c != nil { // the owner's last poll is better than nothing
-				h = h.WithListing(c.listing())
+				h = withListing(h, c.listing())
 			}
 		}
 		hosts[slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })] = h
@@ -62,10 +62,10 @@ func (s *Supervisor) withInstances(
 	}
 	if r.Unfinished() || !m.Service.Up {
 		listing, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
-		if listing.Removal == evacuate.RemovalSafe && !s.hasStayedPaused(ctx, r) {
-			listing.Removal = evacuate.RemovalWaits
+		if listing.Removal == record.RemovalSafe && !s.hasStayedPaused(ctx, r) {
+			listing.Removal = record.RemovalWaits
 		}
-		return h.WithListing(listing), err
+		return withListing(h, listing), err
 	}
 	down, err := s.stillDown(ctx, r, m.Service, map[string]bool{})
 	for _, i := range down {
@@ -85,4 +85,18 @@ func (s *Supervisor) hasStayedPaused(ctx context.Context, before record.Record) 
 	now, found := cib.Find(all, before.Host)
 	return err == nil && found && now.Err == nil &&
 		now.IsPausedByOperator() && now.Claim == before.Claim && !now.Unconfirmed
+}
+
+// withListing returns a host with the instances of a listing.
+func withListing(h status.Host, l evacuate.Listing) status.Host {
+	var instances []status.Instance
+	for _, i := range l.Instances {
+		one := status.Instance{ID: i.ID, Name: i.Name, State: i.State, Cause: l.CauseOf(i), Why: l.Why[i.ID].String(),
+			Dest: i.Dest, GuestOn: l.Leftovers[i.ID]}
+		if !i.Began.IsZero() {
+			one.Began = i.Began.String()
+		}
+		instances = append(instances, one)
+	}
+	return h.WithInstances(instances, l.Removal)
 }

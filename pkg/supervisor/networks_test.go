@@ -97,7 +97,7 @@ func TestAFencedHostWithoutItsNetworkStaysDisabled(t *testing.T) {
 		s.expectReason(40*time.Second, "compute-1", "")
 		time.Sleep(3 * time.Minute)
 		s.expectListed()
-		if stored, _ := s.records.Verifications(s.Context()); len(stored) > 0 {
+		if stored, _ := verify.Load(s.Context(), s.records); len(stored) > 0 {
 			s.Errorf("got the stored verifications %+v, want none", stored)
 		}
 	})

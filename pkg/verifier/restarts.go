@@ -80,7 +80,7 @@ func (v *Verifier) saveRestarts(ctx context.Context) error {
 		return v.Store.DeleteVerification(ctx, empty[0])
 	}
 	v.restartsSavedAt = now
-	if err := v.Store.PutVerifications(ctx, changed); err != nil {
+	if err := verify.Save(ctx, v.Store, changed); err != nil {
 		return err
 	}
 	return v.load(ctx)

@@ -54,7 +54,7 @@ func TestSaveBoundsTheFindingsOfAllHosts(t *testing.T) {
 			t.Fatalf("%d hosts take %d bytes", host+1, size)
 		}
 	}
-	stored, _ := store.Verifications(t.Context())
+	stored, _ := verify.Load(t.Context(), store)
 	for _, one := range stored {
 		if n := one.Count(verify.NeedsLook); n != findings || len(stored) != hosts {
 			t.Fatalf("%s, one of %d hosts, has %d findings", one.Host, len(stored), n)
@@ -62,7 +62,7 @@ func TestSaveBoundsTheFindingsOfAllHosts(t *testing.T) {
 	}
 
 	// A supervisor of an older version restores all details of a host, and would do so after every write.
-	if err := store.PutVerifications(t.Context(), []verify.Verification{v.tracker.Get("compute-0")}); err != nil {
+	if err := verify.Save(t.Context(), store, []verify.Verification{v.tracker.Get("compute-0")}); err != nil {
 		t.Fatal(err)
 	}
 	changes := store.Changes()

@@ -181,7 +181,7 @@ func arriveAfterRetry(fate novasim.Fate) scenario {
 }
 
 func (w *world) logLateHarm(i novasim.InstanceState) {
-	stored, _ := w.records.Verifications(context.Background())
+	stored, _ := verify.Load(context.Background(), w.records)
 	isFinding := func(r verify.Result) bool {
 		isNamed := func(host string) bool { return host == i.Host || strings.Contains(r.Subject, host) }
 		namesEachGuest := !slices.ContainsFunc(i.GuestsOn, func(host string) bool { return !isNamed(host) })

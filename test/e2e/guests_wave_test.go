@@ -30,7 +30,9 @@ func TestGuestsMoveInOneWave(t *testing.T) {
 	c.cutPower(host)
 	api, mostAtOnce := c.nova(), 0
 	c.must(lab.Wait(c.Context(), 10*time.Minute, "all evacuations to end", func(context.Context) error {
-		var records struct{ Migrations []struct{ Status nova.Status } }
+		var records struct {
+			Migrations []struct{ Status nova.Status }
+		}
 		api.get(c, "/os-migrations?migration_type=evacuation", &records)
 		count := map[nova.Status]int{}
 		for _, m := range records.Migrations {
