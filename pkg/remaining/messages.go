@@ -170,8 +170,8 @@ func destroyGuestStep(i nova.Server, host string) string {
 	return fmt.Sprintf("On %s: %s", host, nova.RemoveGuestCommand(i.ID))
 }
 
-// mayHaveMigrated reports an instance whose guest a live migration from host may have left on dest. Nova never learns
-// whether a guest runs there, so an operator has to end this message.
+// mayHaveMigrated reports an instance whose guest a live migration may have left on dest. Nova never learns whether a
+// guest runs there, so an operator has to end this message, which is in the record of host.
 func mayHaveMigrated(i nova.Server, dest, host string) record.Message {
 	m := mayRunOn(i, dest, false)
 	m.Action = record.Steps(nova.FindGuestAdvice(dest, i.ID), "Only if it finds none, "+restoreCommand(i, false),

@@ -198,9 +198,16 @@ func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err e
 	return one, err
 }
 
-// startObstacle returns what an earlier evacuation has left that forbids a start of the instance, or the zero Message.
+// startObstacle returns what an earlier migration has left that forbids a start of the instance, or the zero Message.
 // Its present host may have failed too.
 func (in Inspection) startObstacle(ctx context.Context, i nova.Server, wasStopped bool) (record.Message, error) {
+	moving, err := in.Nova.LiveMigrations(ctx, i.Host, []nova.Server{i}, in.Fencing.LiveMigrationsSince())
+	if err != nil {
+		return record.Message{}, err
+	}
+	if dest := moving[i.ID].Dest; dest != "" {
+		return mayHaveMigrated(i, dest, in.Host), nil
+	}
 	evacuations, err := in.Nova.EvacuateActions(ctx, i.ID, time.Time{})
 	if err != nil {
 		return record.Message{}, err

@@ -237,6 +237,18 @@ func TestSweepNamesWhatItDoesNotRepair(t *testing.T) {
 			w.must(w.cloud.SetService("compute-2", nova.ServiceChange{ForcedDown: new(false)}))
 			return id
 		}, "openstack port set", record.ActionRequired},
+		{"a reboot is lost after a live migration from its new host", func(w *world) string {
+			id := w.failWith("active")
+			w.evacuateUnseen(id)
+			w.must(w.cloud.LiveMigrateAndLose(id, "compute-3", "req-operator", nova.StatusError))
+			time.Sleep(time.Minute)
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "stop"}))
+			w.must(w.cloud.Reboot(id, "req-user"))
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Queue: "purge"}))
+			w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Compute: "start"}))
+			time.Sleep(5 * time.Minute)
+			return id
+		}, "On compute-3: virsh domstate", record.ActionRequired},
 		{"a stopped instance is in error after its user's rebuild", func(w *world) string {
 			id := w.failWith("stopped")
 			w.evacuateUnseen(id)
