@@ -96,8 +96,8 @@ func waitsAfterFailures(problem string, inst history.Instance, host string, fail
 	return m.Unless(alertAfter, fmt.Sprintf("check the console of %s.", host))
 }
 
-// failing returns the number of instances that are being retried, which count as failed until they have arrived. alertAt
-// is as in Progress.
+// failing returns the number of instances that are being retried, which count as failed until they have arrived.
+// alertAt is as in Progress.
 func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 	var longest time.Duration
 	for n, i := range plan.Instances {

@@ -32,7 +32,8 @@ type Obstacle struct {
 // isFound reports whether a check has found a volume or a service that refuses.
 func (o Obstacle) isFound() bool { return o.Volume != "" || o.Service != "" }
 
-// certain reports whether the obstacle is Nova's too. A service that this controller cannot reach may only be firewalled.
+// certain reports whether the obstacle is Nova's too. A service that this controller cannot reach may only be
+// firewalled.
 func (o Obstacle) certain() bool { return o.Volume != "" || nova.IsServerError(o.Err) }
 
 const (
@@ -43,8 +44,9 @@ const (
 	// interval is obstacleBackoffFactor times its duration.
 	obstacleQueryTimeout  = 3 * time.Second
 	obstacleBackoffFactor = 5
-	// maxObstacleWait is how long an obstacle delays an attempt. It may be an illusion, such as a broken endpoint that only
-	// nova-evac uses. It exceeds giveUpAfter, so that an instance that can start on its own host keeps its ports there.
+	// maxObstacleWait is how long an obstacle delays an attempt. It may be an illusion, such as a broken endpoint that
+	// only nova-evac uses. It exceeds giveUpAfter, so that an instance that can start on its own host keeps its ports
+	// there.
 	maxObstacleWait = 15 * time.Minute
 )
 

@@ -2,8 +2,8 @@ package forecast
 
 import "slices"
 
-// This file finds the fits that placement allows, and that may still fail: for a limit that no API shows, or because the
-// memory does not exist.
+// This file finds the fits that placement allows, and that may still fail: for a limit that no API shows, or because
+// the memory does not exist.
 
 // DefaultMaxInstances is the default of Nova's max_instances_per_host. It applies if NumInstancesFilter or
 // AggregateNumInstancesFilter is enabled, as OpenStack-Ansible does.
@@ -21,8 +21,8 @@ type Strain struct {
 // Excess returns by how much the load exceeds the limit.
 func (s Strain) Excess() int64 { return s.Load - s.Limit }
 
-// softLimit returns the load of a host and its limit, with the instances in more besides its present ones. The result is
-// zero if the host has no such limit.
+// softLimit returns the load of a host and its limit, with the instances in more besides its present ones. The result
+// is zero if the host has no such limit.
 type softLimit func(h *hostCapacity, more ...instance) Strain
 
 // physicalMemory is the memory that a host has for guests, in MiB, without the allocation ratio.

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// This file finds what a rebuild has left in Cinder if it has failed between two calls. For each volume, Nova reserves a
-// new attachment, deletes the old one, connects the new one, and completes it (nova/compute/manager.py,
+// This file finds what a rebuild has left in Cinder if it has failed between two calls. For each volume, Nova reserves
+// a new attachment, deletes the old one, connects the new one, and completes it (nova/compute/manager.py,
 // _do_rebuild_instance; nova/virt/block_device.py, _volume_attach). Neither Nova nor Cinder clears up afterwards:
 //
 //   - An attachment that is connected and not completed keeps its volume attaching. Cinder then refuses every new one.

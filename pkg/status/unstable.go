@@ -16,8 +16,8 @@ const unstableAfter = 3
 // Failures holds when each host was evacuated, oldest first, by its name in Nova. The times are on Nova's clock.
 type Failures map[string][]time.Time
 
-// Among returns the failures of a census's hosts, since several clusters may share one Nova. Without a census, it returns
-// all.
+// Among returns the failures of a census's hosts, since several clusters may share one Nova. Without a census, it
+// returns all.
 func (f Failures) Among(census *Census) Failures {
 	own := maps.Clone(f)
 	if census != nil {
@@ -59,7 +59,8 @@ func (h Host) RepeatedFailures() string {
 	return h.Unstable
 }
 
-// withUnstable adds the unstable hosts among known. A host that is already listed keeps its entry, and gets the warning.
+// withUnstable adds the unstable hosts among known. A host that is already listed keeps its entry, and gets the
+// warning.
 func withUnstable(hosts, known []Host) []Host {
 	hosts = slices.Clone(hosts)
 	for _, k := range known {
