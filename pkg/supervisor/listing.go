@@ -61,7 +61,7 @@ func (s *Supervisor) withInstances(
 		return h, nil
 	}
 	if r.Unfinished() || !m.Service.Up {
-		listing, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.policyFor(r), s.Now)
+		listing, err := s.observation(r, m.Service.Host).Run(ctx, s.Nova, s.Policy.For(r), s.Now)
 		if listing.Removal == record.RemovalSafe && !s.hasStayedPaused(ctx, r) {
 			listing.Removal = record.RemovalWaits
 		}

@@ -61,7 +61,7 @@ func (w *watch) stranded(ctx context.Context, h *lifecycle.State) (lifecycle.Res
 	m := w.memoryOf(h.Host)
 	if w.s.Now().Sub(m.strandedCheckedAt) >= strandedRecheckInterval || m.strandedClaim != h.Claim {
 		count, message, err := w.s.observation(h.Record, h.Match.Service.Host).
-			Movable(ctx, w.s.Nova, w.s.policyFor(h.Record), w.s.Now)
+			Movable(ctx, w.s.Nova, w.s.Policy.For(h.Record), w.s.Now)
 		if err != nil {
 			return lifecycle.Result{}, err
 		}

@@ -335,7 +335,7 @@ func (w *world) start(node string) *process {
 	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown, refusedID: w.refusedID}
 	policy := evacuate.DefaultPolicy
 	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.rules, w.leaveError
-	policy.Total = cmp.Or(w.totalSlots, policy.Total)
+	policy.Total, policy.Reserve = cmp.Or(w.totalSlots, policy.Total), w.reserve
 	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manualReturn,
 		Flapping: w.flapping, HealthyDelay: w.healthyDelay, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
 	o := fakes{Options: supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications},

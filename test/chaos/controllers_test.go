@@ -117,6 +117,7 @@ func (w *world) start(n *node) {
 	if p.tiered = policy.Rules.Tiers != nil; w.guards.noTierOrder {
 		policy.Rules.Tiers = nil
 	}
+	policy.Reserve = w.reserve
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
 	logger.AddHook(traceHook{p})
