@@ -133,7 +133,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		// With another guard off, the run does not wait until all is well: some instances never come back.
 		patient := g.areOn() || g.oneClock || g.noMasakari || g.noNeighbourCheck || g.noStopped || g.noSweep ||
 			g.noByID || g.noTaskReset || g.noPowerSyncCheck || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStoredVerifications || g.noARP ||
-			g.noCellFallback || g.noFaultsByID || g.noDrainReason
+			g.noCellFallback || g.noFaultsByID || g.noDrainReason || g.noNetworkAgents
 		calm, missing := time.Now(), ""
 		for missing = w.env.whatIsUnsettled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.env.whatIsUnsettled() {
 			w.env.followAdvice()

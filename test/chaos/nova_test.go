@@ -218,6 +218,7 @@ func (p *process) Enable(ctx context.Context, s nova.Service) error {
 	if s.DisabledReason == nova.ReserveReason {
 		p.w.count("a host that stands by is enabled")
 	}
+	p.w.checkHasNetwork(s)
 	return p.request(ctx, "service", s.Host, func() error { return p.direct().Enable(ctx, s) })
 }
 
