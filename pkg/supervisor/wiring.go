@@ -36,7 +36,6 @@ type Membership interface {
 // Nova is the part of the Nova API that a supervisor uses. *nova.Client implements it.
 type Nova interface {
 	evacuate.Nova
-	evacuate.Cinder
 	remaining.Nova
 	GuestNova
 	// LoginRefused returns an error while Keystone refuses the login.
