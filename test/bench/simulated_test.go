@@ -20,7 +20,9 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// The work of a request on the real Nova, in percent of one instance's evacuation.
+// The work of a request on the real Nova, in percent of one instance's evacuation. `make bench PARTS=large-nova`
+// measures them. listedServerPrice is above its measure, because it also stands for the instance's entries in the lists
+// of migrations and of its hypervisor.
 const (
 	listPrice         = 3.5
 	listedServerPrice = 0.9

@@ -10,6 +10,7 @@
 inside "$0" "$@"
 cmd=${1:-status} name=${2:-}
 [ -d "$RUN" ] || die "the lab $LAB has no real Nova"
+[ ! -e "$RUN/more-computes" ] || COMPUTES+=" $(<"$RUN/more-computes")"     # from grow.sh
 if [ "$cmd" != status ]; then
     [ -n "$name" ] || { sed -n '2,8s/^# //p' "$0"; exit 2; }
     case " $COMPUTES " in *" $name "*) ;; *) die "no such compute host: $name";; esac
