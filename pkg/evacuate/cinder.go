@@ -96,7 +96,7 @@ func downBackendMessage(plan Plan, s Situation) record.Message {
 		Reason: record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("Cinder lists cinder-volume as down (%s), and %s it: %s.",
 			record.Foreign(hostname.Few(slices.Sorted(maps.Keys(backends)))),
-			screen.Plural(len(names), "instance needs", "instances need"), hostname.Few(names)),
+			screen.Plural(len(names), "instance needs", "instances need"), s.few(names)),
 		Next:   "A rebuild waits for it, and nova-evac retries one that fails.",
 		Action: "Start cinder-volume, and check it: openstack volume service list",
 	}.Transient()
