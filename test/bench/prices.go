@@ -20,7 +20,7 @@ func (b novaBench) prices(ctx context.Context, began time.Time, evacuation float
 		return "", err
 	}
 	if len(moved) == 0 {
-		return "", errors.New("Nova lists no evacuated instance")
+		return "", errors.New("no evacuated instance is listed")
 	}
 	var all []string
 	for _, request := range []struct {
