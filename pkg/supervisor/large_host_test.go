@@ -32,13 +32,13 @@ func (o outage) run(t *testing.T, maxInFlight int) (took time.Duration, mostOnOn
 			}
 		}
 		w.cloud, w.slots = novasim.New(cfg), maxInFlight
-		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
-			w.start(node)
-		}
 		began := time.Now()
 		for n := range o.hosts {
 			w.cutPower(fmt.Sprint("failed-", n))
 			w.runHook(fmt.Sprint("failed-", n), "")
+		}
+		for _, node := range []string{"ctl1", "ctl2", "ctl3"} { // only now, or the first host might begin alone
+			w.start(node)
 		}
 		for w.cloud.Report().Evacuated < o.hosts*o.instances && time.Since(began) < time.Hour {
 			time.Sleep(time.Second)
@@ -65,11 +65,12 @@ func TestLargeHostLeavesInAWideWave(t *testing.T) {
 	}
 }
 
+// Three hosts have shares of 6, 5 and 5. Which one has the 6 changes with their counts, so each may have used it.
 func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
-	for hosts, want := range map[int]int{1: 10 + 16, 3: 3*10 + 16} {
-		o := outage{hosts: hosts, instances: 40, destinations: 8, others: 30 * hosts}
-		if _, got := o.run(t, evacuate.DefaultPolicy.MaxInFlight); got != want {
-			t.Errorf("%d hosts gave one destination %d rebuilds at once, want %d", hosts, got, want)
+	for _, c := range []struct{ hosts, least, most int }{{1, 10 + 16, 10 + 16}, {3, 3*10 + 16, 3 * (10 + 6)}} {
+		o := outage{hosts: c.hosts, instances: 40, destinations: 8, others: 30 * c.hosts}
+		if _, got := o.run(t, evacuate.DefaultPolicy.MaxInFlight); got < c.least || got > c.most {
+			t.Errorf("%d hosts gave one destination %d rebuilds at once, want %d to %d", c.hosts, got, c.least, c.most)
 		}
 	}
 }

@@ -1038,7 +1038,8 @@ func TestTheReturnOfAHostThatRanMeanwhileNamesWhatMayRunTwice(t *testing.T) {
 		r := w.awaitText("DANGER: split brain")
 		if r.Phase != record.Returning ||
 			!strings.Contains(r.Status.String(),
-				" and 1 more. nova-compute destroys the stale guests on this host when it starts. Restart nova-compute on the host.") {
+				" and 1 more, which 'openstack server migration list --type evacuation --host compute-1' lists. "+
+					"nova-compute destroys the stale guests on this host when it starts. Restart nova-compute on the host.") {
 			w.Errorf("%s", r.Encode())
 		}
 		named := 0

@@ -386,6 +386,8 @@ func TestClusterWithSimulatedCloud(t *testing.T) {
 		c.requireOneEvacuationEach(instances)
 	})
 
+	c.limitSlots() // so that a new owner has instances left to send
+
 	// Each fault is injected when a quarter of the instances is done. After each of them a
 	// supervisor finishes the evacuation, and nothing is sent twice.
 	for _, trouble := range []struct {
