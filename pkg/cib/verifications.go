@@ -102,9 +102,7 @@ func (f File) DeleteVerification(ctx context.Context, host string) error {
 
 // VerificationValues implements Verifications.
 func (m *Memory) VerificationValues(context.Context) (map[string]string, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return maps.Clone(m.verifications), nil
+	return m.CopyVerifications(), nil
 }
 
 // PutVerificationValues implements Verifications.

@@ -32,7 +32,7 @@ func Summary(host string, down []Instance) record.Message {
 	}
 	m.Next = fmt.Sprintf("%s is in service, but instances %s: %d (%s).",
 		host, state, len(down), hostname.Abridged(names, hostname.MaxNamed))
-	list := fmt.Sprintf("nova-evac status %s --instances", host)
+	list := record.InstancesCommand(host)
 	if len(m.Action) > maxActionLength {
 		return m.Requiring("To see the commands: " + list)
 	}
