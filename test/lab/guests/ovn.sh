@@ -24,7 +24,9 @@ use = egg:Paste#urlmap
 [app:versions]
 paste.app_factory = neutron.pecan_wsgi.app:versions_factory
 [pipeline:api]
-pipeline = token context extensions v2
+pipeline = activations token context extensions v2
+[filter:activations]
+paste.filter_factory = activations:filter_factory
 [filter:token]
 paste.filter_factory = keystonemiddleware.auth_token:filter_factory
 [filter:context]
@@ -70,7 +72,8 @@ C
     sql -e 'create database neutron character set utf8mb3'
     $PY -c "$(main_of neutron.db.migration.cli)" --config-file "$OVN/neutron.conf" upgrade heads >"$RUN/log/neutron-sync.log" 2>&1
     stop neutron KILL
-    start neutron XDG_CACHE_HOME="$RUN/cache" $PY -c "$(main_of neutron.cmd.eventlet.server)" --config-file "$OVN/neutron.conf"
+    start neutron XDG_CACHE_HOME="$RUN/cache" PYTHONPATH="$GUESTS/py" \
+        $PY -c "$(main_of neutron.cmd.eventlet.server)" --config-file "$OVN/neutron.conf"
     wait_http "$P_NEUTRON" / 600 neutron
 }
 
