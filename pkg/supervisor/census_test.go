@@ -463,6 +463,26 @@ func TestAccountCountsNoDisarmedHostAsProtected(t *testing.T) {
 	})
 }
 
+// The probe of a host that is off takes its whole timeout, and so does the poll that follows 'nova-evac arm'.
+func TestStatusWaitsForThePollAfterAWindowHasEnded(t *testing.T) {
+	newSite(t, func(s *site) {
+		window := record.Disarmed{Host: "compute-1"}
+		s.must(s.records.Disarm(s.Context(), window))
+		s.fakePower.set(func() { s.fakePower.probeTimeout = cluster.DialTime })
+		s.supervise()
+		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
+		s.setNode("compute-1", cluster.Node{Remote: true})
+		time.Sleep(5 * time.Minute)
+		s.expectListed()
+
+		s.must(s.records.Arm(s.Context(), window))
+		s.running["ctl1"].OnClusterEvent(true)
+		if headline, hosts := s.headline("ctl1"); len(hosts) != 1 || hosts[0].Phase != status.Unfenced {
+			s.Errorf("status names %q: %s", entries(hosts), headline)
+		}
+	})
+}
+
 func TestAccountIgnoresALostProbe(t *testing.T) {
 	newSite(t, func(s *site) {
 		s.supervise()
