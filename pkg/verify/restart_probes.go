@@ -189,8 +189,8 @@ func (t *Restarts) update(h *restartHost, g *guest, e Evidence) {
 	if e.Guest.Writes > 0 && g.AliveAt.IsZero() {
 		g.AliveAt = novaTime(t.Nova, now).Truncate(time.Second)
 	}
-	if a.Cause.isOfPort() {
-		g.portFaultAt = now
+	if a.Cause == Busy || a.Cause.isOfPort() {
+		g.unreadyAt = now
 	}
 	isSuspicion := a.State == NeedsLook && !a.Cause.Certain()
 	if isSuspicion && g.isFinding() && g.Cause.Certain() && e.Covers(g.Cause) {
@@ -216,8 +216,8 @@ func (t *Restarts) believes(g *guest, a Assessment, e Evidence) bool {
 		return false
 	case a.State == Unverified && a.Incomplete && (g.probes < minProbes || g.isFinding()):
 		return false
-	case a.State == NeedsLook && !a.Cause.Certain(): // a guest's time begins when it has its ports
-		waited = now.Sub(timing.Later(g.seen, g.portFaultAt))
+	case a.State == NeedsLook && !a.Cause.Certain(): // a guest's time begins when it runs, and has its ports
+		waited = now.Sub(timing.Later(g.seen, g.unreadyAt))
 	}
 	return believe(a, g.Result, e.Covers(g.Cause), waited, now.Sub(g.faultSince), t.Timeout)
 }

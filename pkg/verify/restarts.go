@@ -43,8 +43,8 @@ type guest struct {
 	// timers.seen is the time of its start.
 	timers
 	probes int
-	// portFaultAt is when a probe last found a port that was not up.
-	portFaultAt time.Time
+	// unreadyAt is when a probe last found Nova still at work on the instance, or a port that was not up.
+	unreadyAt time.Time
 	// isPending is true from its start until all guests that were started with it have a result.
 	isPending bool
 	// isUnsaved is true if it has a finding that the store has not shown yet.

@@ -152,6 +152,12 @@ func TestRestartsFindings(t *testing.T) {
 			e.Ports[0].Down = s < 290
 			deafen(e, s < 400)
 		}, nil},
+		"Nova is slow to start them": {6, 6, func(e *Evidence, _, s int) {
+			if s < 290 {
+				e.Server.TaskState = "rebooting_hard"
+			}
+			deafen(e, s < 400)
+		}, nil},
 		"one port stays down": {6, 6, func(e *Evidence, n, s int) { e.Ports[0].Down = n == 0 && s < repaired },
 			[]string{"5m0s map[port_down:1]", "15m0s map[]"}},
 		"a repaired port leaves no suspicion of an idle guest": {1, 1, func(e *Evidence, _, s int) {
