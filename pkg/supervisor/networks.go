@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/hostnetwork"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -19,8 +20,10 @@ func (s *Supervisor) newNetworkWatcher() *hostnetwork.Watcher {
 }
 
 // isOurHost reports whether a host, by its name in Nova, is a node of the cluster. Without a cluster, all hosts count.
+// The census may have the node under the short name of a service that a renaming has left.
 func (s *Supervisor) isOurHost(host string) bool {
-	return s.monitor == nil || slices.Contains(s.account().Census.Names, host)
+	isHost := func(name string) bool { return hostname.Matches(name, host) }
+	return s.monitor == nil || slices.ContainsFunc(s.account().Census.Names, isHost)
 }
 
 // enableWithNetwork enables a host that awaits its network.
@@ -46,13 +49,16 @@ func (s *Supervisor) enableWithNetwork(ctx context.Context, host string) error {
 }
 
 // mustAwaitNetwork reports whether the claimed host stays disabled for its network agent. That takes evidence, and a
-// supervisor that will enable the host later.
+// supervisor that will enable the host later, which none does for a host outside of the cluster.
 func (c *claim) mustAwaitNetwork(host string) bool {
 	if c.s.networks == nil || c.stored().Request == record.RequestAdmit {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, hostnetwork.ListTimeout)
 	defer cancel()
+	if c.s.monitor != nil && c.s.monitor.AwaitFirstPoll(ctx) == nil && !c.s.isOurHost(host) {
+		return false
+	}
 	agents, err := c.s.Nova.NetworkAgents(ctx)
 	if err != nil && !nova.IsDenied(err) {
 		c.log.Warnf("%v; the host is enabled without that check", err)

@@ -142,6 +142,18 @@ func TestAHostReturnsToServiceIfNeutronDoesNotAnswer(t *testing.T) {
 	})
 }
 
+// Nobody watches such a host afterwards, so it would stay disabled for good.
+func TestAHostOutsideOfTheClusterDoesNotAwaitItsNetwork(t *testing.T) {
+	newVerifyingSite(t, func(s *verifyingSite) {
+		delete(s.config.Nodes, "compute-1")
+		s.supervise()
+		s.setNetworkAgent(false)
+		time.Sleep(2 * time.Minute)
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.expectReason(15*time.Minute, "compute-1", "")
+	})
+}
+
 func TestAMaintenanceKeepsAHostDisabledWhoseNetworkReturns(t *testing.T) {
 	newVerifyingSite(t, func(s *verifyingSite) {
 		s.supervise()
