@@ -666,6 +666,30 @@ func TestAHostThatIsFencedAgainStartsOver(t *testing.T) {
 	})
 }
 
+// A round passes over a record that has a claim. That claim ends while the round is still at another record.
+func TestARecordWhoseClaimEndsDuringARoundIsClaimedAgain(t *testing.T) {
+	simulate(t, 20, func(w *world) {
+		w.noNotifications = true
+		w.only = func(r record.Record) bool {
+			if r.Host == "compute-2" {
+				time.Sleep(5 * time.Second)
+			}
+			return r.Host == "compute-1"
+		}
+		w.fence()
+		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now()})
+		w.must(err)
+		w.start("ctl1")
+		w.awaitOwner()
+		first, fenced := w.record().Claim, time.Now()
+		w.fence()
+		w.awaitRecord("claimed again", func(r record.Record) bool { return r.Owner != "" && r.Claim != first })
+		if took := time.Since(fenced); took > time.Minute {
+			w.Errorf("it took %v", took)
+		}
+	})
+}
+
 func TestMonitorFailsWhenTheLoopIsStuck(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		p := w.start("ctl1")
