@@ -131,9 +131,9 @@ func (k *Keeper) maxAge() time.Duration {
 // isStale reports whether the cluster has to be read again. Only the controller that runs an action gets an alert of
 // its end, and an alert may come before the CIB shows its cause.
 func (k *Keeper) isStale() bool {
-	inFlux := func(n node) bool { return n.needsProbe() && n.isOpen() }
 	settledAt := time.Unix(0, k.changedAt.Load()).Add(timing.AlertSettling)
-	return k.readAt.Before(settledAt) || k.Now().Sub(k.readAt) >= k.maxAge() || slices.ContainsFunc(k.nodes, inFlux)
+	isOld := k.readAt.Before(settledAt) || k.Now().Sub(k.readAt) >= k.maxAge()
+	return isOld || slices.ContainsFunc(k.nodes, node.isInFlux)
 }
 
 // poll takes the steps that are due. It writes only on what it has just read.
@@ -226,7 +226,7 @@ func (k *Keeper) probe(ctx context.Context) (map[string]cluster.ProbeResult, err
 		probed := map[string]string{}
 		for _, n := range k.nodes {
 			isInDoubt := n.awaitsParking() && results[n.name] == cluster.Unreachable
-			if round == 0 && n.needsProbe() || isInDoubt {
+			if round == 0 && n.isProbed() || isInDoubt {
 				probed[n.name] = ""
 			}
 		}

@@ -163,6 +163,50 @@ func TestHostThatHasAnsweredBehindAStoppedConnectionIsParked(t *testing.T) {
 	}
 }
 
+// The host was spared, and the cluster rests after its failed starts. No alert reports what becomes of the host.
+func TestHostThatShutsDownBeforeTheClusterReconnectsIsParked(t *testing.T) {
+	const open, closed, silent = cluster.Connectable, cluster.Reachable, cluster.Unreachable
+	for name, c := range map[string]struct {
+		probes []cluster.ProbeResult
+		// meanwhile follows the first probe.
+		meanwhile func(*fake)
+		want      []string
+	}{
+		"it shuts down":               {[]cluster.ProbeResult{open, closed, silent}, func(*fake) {}, []string{"park"}},
+		"it crashes, or is cut off":   {[]cluster.ProbeResult{open, silent}, func(*fake) {}, nil},
+		"it crashes, and boots":       {[]cluster.ProbeResult{open, silent, closed}, func(*fake) {}, nil},
+		"a firewall rejects the port": {[]cluster.ProbeResult{closed, closed, silent}, func(*fake) {}, nil},
+		"it is being fenced":          {[]cluster.ProbeResult{open, closed}, func(f *fake) { f.connection.Banned = true }, nil},
+		"it is connected, and its daemon crashes": {[]cluster.ProbeResult{open, closed, closed}, func(f *fake) {
+			f.connection.Fenced = false
+			f.setState(cluster.Connected)
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.packaged = true
+				f.keep()
+				f.set(func() {
+					f.connection.Fenced, f.connection.StartFailed, f.probe = true, true, silent
+					f.setState(cluster.Disconnected)
+				})
+				f.expectWrites(time.Minute)
+				for n, result := range c.probes {
+					f.locked(func() { f.probe = result })
+					time.Sleep(soon)
+					if unparked := f.keeper.Unparked(); len(unparked) > 0 && c.want == nil {
+						t.Errorf("%q count as shut down", unparked)
+					}
+					if n == 0 {
+						f.locked(func() { c.meanwhile(f) })
+					}
+				}
+				f.expectWrites(5*time.Minute, c.want...)
+			})
+		})
+	}
+}
+
 // In maintenance mode, the connections of a lost controller do not move.
 func TestHostThatOutlivesItsControllerInMaintenanceModeIsParked(t *testing.T) {
 	for afterLoss, want := range map[cluster.ProbeResult][]string{cluster.Connectable: {"park"}, cluster.Unreachable: nil} {

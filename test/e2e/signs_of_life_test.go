@@ -52,6 +52,7 @@ func TestHostsThatShowLife(t *testing.T) {
 		c.reconnectAt(time.Since(c.began)+30*time.Second, host)
 		c.requireUnharmed()
 	})
+	c.run("a firmware update before the cluster has reconnected", func(c networkLab) { c.updateFirmwareUnconnected(host) })
 	c.run("the runbook", func(c networkLab) {
 		c.hang(rack[0])
 		c.cutOff(rack[1:]...)
@@ -64,6 +65,30 @@ func TestHostsThatShowLife(t *testing.T) {
 		c.followRunbook("arm HOST…", rack[1:]...)
 		c.requireUnharmed(rack[0])
 	})
+}
+
+// updateFirmwareUnconnected shuts a spared host down just after its network has returned. Each controller has failed to
+// connect to it, so the cluster rests, and the host cannot park itself.
+func (c networkLab) updateFirmwareUnconnected(host string) {
+	c.must(c.CutOff(c.Context(), host))
+	c.must(lab.Wait(c.Context(), 4*time.Minute, "a failed start on each controller", func(ctx context.Context) error {
+		_, err := c.Exec(ctx, "ctl1", "sh", "-ec", "[ $(crm_mon -1 --failcounts | grep -c '"+host+": .*fail-count=1000000') = 3 ]")
+		return err
+	}))
+	c.shell("crm_resource --wait") // for the sparing that follows
+	c.must(c.Reconnect(c.Context(), host))
+	// The sleeps are the time until an operator acts, and that of the package's drop-in, which also ignores depart's result.
+	out, err := c.Exec(c.Context(), host, "sh", "-ec", "sleep 8; nova-evac depart || :; node-svc stop; sleep 6")
+	if c.must(err); strings.Contains(out, host+": parked") {
+		c.Fatalf("the cluster was connected too early: %s", out)
+	}
+	c.began = time.Now()
+	c.cutOff(host)
+	c.poll("cibadmin --query --scope constraints | grep -q nova-evac-parked-" + host)
+	c.reconnectAt(4*time.Minute, host) // an unparked host is fenced within that time
+	_, err = c.Exec(c.Context(), host, "node-svc", "start")
+	c.must(err)
+	c.requireUnharmed()
 }
 
 // TestSlowBMC has a BMC take 22 s for each command. The operator has raised its timeouts, so Pacemaker can fence with it.
