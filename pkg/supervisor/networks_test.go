@@ -34,7 +34,7 @@ func (n failingAgentList) NetworkAgents(ctx context.Context) (nova.NetworkAgents
 	return n.Nova.NetworkAgents(ctx)
 }
 
-func newVerifyingSite(t *testing.T, test func(s *verifyingSite)) {
+func newVerifyingSite(t *testing.T, test func(s *verifyingSite), configure ...func(*novasim.Config)) {
 	t.Helper()
 	newMaintainedSite(t, func(plain *recoveringSite) {
 		s, options := &verifyingSite{recoveringSite: plain}, plain.options
@@ -45,7 +45,7 @@ func newVerifyingSite(t *testing.T, test func(s *verifyingSite)) {
 			o.Policy.Rules.Instances = []rules.Rule{{Action: rules.Leave, What: rules.All}}
 		}
 		test(s)
-	})
+	}, configure...)
 }
 
 func (s *site) setNetworkAgent(runs bool) {
@@ -152,6 +152,21 @@ func TestAHostOutsideOfTheClusterDoesNotAwaitItsNetwork(t *testing.T) {
 		s.must(s.fakePower.fenceHost("compute-1"))
 		s.expectReason(15*time.Minute, "compute-1", "")
 	})
+}
+
+// compute-1 was renamed, and Nova still lists its old service. rack-1 belongs to another cluster.
+func TestAllHostsOfTheClusterAreEnabledWhoseNetworkIsBack(t *testing.T) {
+	reasons := map[string]string{"compute-1.x.org": "", "compute-2": "", "compute-3": "", "rack-1": nova.NoNetworkReason}
+	newVerifyingSite(t, func(s *verifyingSite) {
+		for host := range reasons {
+			s.must(s.cloud.SetService(host, nova.ServiceChange{Status: new("disabled"), DisabledReason: new(nova.NoNetworkReason)}))
+		}
+		s.supervise()
+		time.Sleep(time.Minute)
+		for host, want := range reasons {
+			s.expectReason(0, host, want)
+		}
+	}, func(c *novasim.Config) { c.Hosts = append(c.Hosts, "compute-1.x.org", "rack-1") })
 }
 
 func TestAMaintenanceKeepsAHostDisabledWhoseNetworkReturns(t *testing.T) {
