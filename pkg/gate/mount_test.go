@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,20 +71,28 @@ func TestMountsThatAreMissing(t *testing.T) {
 // mountless is a gate that waits for a mount, on which every access hangs.
 type mountless struct {
 	Gate
-	records           *cib.Memory
+	records  *cib.Memory
+	accesses int
+	done     chan error
+
+	mu                sync.Mutex
 	reported, message string
 	attests           bool
-	accesses          int
-	done              chan error
+}
+
+func (m *mountless) locked(do func()) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	do()
 }
 
 func startMountless(ctx context.Context, t *testing.T, change func(*Gate)) *mountless {
 	m := &mountless{records: &cib.Memory{}, done: make(chan error, 1)}
 	m.Gate = Gate{Host: "compute-1", Records: m.records, Members: joined, PollInterval: 2 * time.Second,
 		Stamp: NewStamp(t.TempDir(), "compute-1"), Mounts: newMountWait(t, "nfs4 "+instances, rootOnly),
-		Notify: func(text string) { m.message = text },
-		Attest: func(_ context.Context, holds bool) error { m.attests = holds; return nil }}
-	m.Mounts.Report = func(_ context.Context, path string) error { m.reported = path; return nil }
+		Notify: func(text string) { m.locked(func() { m.message = text }) },
+		Attest: func(_ context.Context, holds bool) error { m.locked(func() { m.attests = holds }); return nil }}
+	m.Mounts.Report = func(_ context.Context, path string) error { m.locked(func() { m.reported = path }); return nil }
 	m.Mounts.access = func(string) { m.accesses++; <-t.Context().Done() }
 	change(&m.Gate)
 	go func() { m.done <- m.Wait(ctx) }()
@@ -98,6 +107,8 @@ func pass(d time.Duration) {
 
 func (m *mountless) expectWaiting(t *testing.T) {
 	t.Helper()
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if len(m.done) > 0 || m.reported != instances || m.attests || !strings.Contains(m.message, "has no nfs4 mount") {
 		t.Fatalf("has ended: %t; reports %q; attests: %t; says: %s", len(m.done) > 0, m.reported, m.attests, m.message)
 	}

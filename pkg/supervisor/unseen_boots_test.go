@@ -3,6 +3,7 @@ package supervisor_test
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -105,6 +106,7 @@ func TestSecondOutageDoesNotRenewTheGracePeriod(t *testing.T) {
 		s.setNovaDown(true)
 		s.reboot("compute-1", 40*time.Second)
 		time.Sleep(3 * time.Minute)
+		synctest.Wait() // a poll is due now, which could see the host before its shutdown, and Nova after its outage
 		s.shutDown("compute-1")
 		s.setNovaDown(false)
 		time.Sleep(75 * time.Second) // Nova has the host down by now
