@@ -24,6 +24,8 @@ type Findings struct {
 	// Avoided are Nova's names of the hosts that cannot run guests: libvirt does not answer, guests have I/O errors, or
 	// memory is short. The pause or the crashes of a single guest may be its own doing, and show nothing about its host.
 	Avoided []string
+	// Strays has, for each instance that an entry names for a second guest, Nova's name of that guest's host.
+	Strays map[string]string
 	// domains are the reports of this round, by Nova's names of the hosts.
 	domains map[string]map[string]instancemonitor.Domain
 }
@@ -60,8 +62,13 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{domains: map[string]map[string]instancemonitor.Domain{}}
+	f := &Findings{Strays: map[string]string{}, domains: map[string]map[string]instancemonitor.Domain{}}
 	pages := m.secondGuestPages()
+	for h, named := range pages {
+		for _, p := range named {
+			f.Strays[p.guests[0].ID] = h.name
+		}
+	}
 	paused := m.hostsWithIOErrors()
 	f.Avoided = displayNames(paused)
 	if len(paused) == 1 {

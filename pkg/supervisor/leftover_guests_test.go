@@ -280,3 +280,44 @@ func TestListOfInstancesHasOverdueRebuildsOnEachController(t *testing.T) {
 		}
 	})
 }
+
+// withoutAllocations is a cloud whose placement has lost its changes too.
+type withoutAllocations struct{ supervisor.Nova }
+
+func (withoutAllocations) AllocatedHosts(context.Context, string) ([]string, error) { return nil, nil }
+
+// Nova's database is restored, and only the instance monitors know that the guests run on compute-2.
+func TestAnInstanceIsEvacuatedOnlyToTheGuestThatAMonitorReports(t *testing.T) {
+	for name, c := range map[string]struct {
+		then func(*recoveringSite)
+		// endsOn is where the only guest of each instance is afterwards.
+		endsOn string
+	}{
+		"its host is usable": {func(*recoveringSite) {}, "compute-2"},
+		"its host is disabled": {func(s *recoveringSite) {
+			s.must(s.cloud.SetService("compute-2", nova.ServiceChange{Status: new("disabled")}))
+		}, "compute-2"},
+		"its host is fenced": {func(s *recoveringSite) { s.must(s.fakePower.fenceHost("compute-2")) }, "compute-3"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			newRecoveringSite(t, func(s *recoveringSite) {
+				s.withMonitors()
+				options := s.options
+				s.options = func(o *fakes) { options(o); o.Nova = withoutAllocations{o.Nova} }
+				s.keepOff = true
+				ids := s.leaveGuestsOnCompute2()
+				s.changeHost("compute-3", novasim.HostChange{Power: "on"})
+				s.must(s.cloud.SetService("compute-3", nova.ServiceChange{Status: new("enabled"), ForcedDown: new(false)}))
+				s.supervise()
+				c.then(s)
+				s.must(s.fakePower.fenceHost("compute-1"))
+				time.Sleep(10 * time.Minute)
+				for _, id := range ids {
+					if i := s.instance(id); !slices.Equal(i.GuestsOn, []string{c.endsOn}) {
+						s.Errorf("%s has guests on %v, want one on %s: %s", i.Name, i.GuestsOn, c.endsOn, s.record().Status)
+					}
+				}
+			})
+		})
+	}
+}

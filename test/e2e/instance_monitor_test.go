@@ -27,6 +27,7 @@ func TestInstanceMonitor(t *testing.T) {
 	c.scenario("a confirmed resize ends no page", confirmedResizeEndsNoPage)
 	c.scenario("a dead host holds up no restart", deadHostHoldsUpNoRestart)
 	c.scenario("two guests of one instance page", twoGuestsPage)
+	c.scenario("an evacuation follows the second guest", evacuationFollowsSecondGuest)
 	c.scenario("a frozen libvirtd, a full disk and a dead monitor are named", troublesAreNamed)
 }
 
@@ -210,13 +211,33 @@ func deadHostHoldsUpNoRestart(c *cluster) {
 	repair()
 }
 
+// startSecondGuest starts a domain behind Nova's back, and returns the finding. It has no disk: the lab's hosts share a
+// kernel, whose file locks would keep it from opening the instance's.
+func (c *cluster) startSecondGuest(host string, g guest) status.Host {
+	c.Helper()
+	c.hypervisorShell(host, `echo '<domain type="qemu"><name>second</name><uuid>%s</uuid><memory>16384</memory>
+		<os><type>hvm</type></os></domain>' >/run/second.xml; virsh create /run/second.xml`, g.ID)
+	return c.awaitFinding(host, time.Minute, status.SecondGuest, record.ActionRequired)
+}
+
+func evacuationFollowsSecondGuest(c *cluster) {
+	const home, other = "compute-1", "compute-3"
+	c.bootGuests(other, "resident") // so the scheduler would choose compute-2
+	guests := c.bootGuests(home, "followed")
+	c.startSecondGuest(other, guests[0])
+	c.cutPower(home)
+	c.awaitHost(home, 3*time.Minute, "to ask for the guest's removal", func(h status.Host) bool {
+		return strings.Contains(h.WaitingFor, "On "+other+", remove the leftover guest")
+	})
+	c.hypervisorShell(other, "virsh destroy %s", guests[0].ID)
+	c.awaitReturnOnNova(home)
+	c.requireRunningAgain(guests, other)
+}
+
 func twoGuestsPage(c *cluster) {
 	const home, other = "compute-2", "compute-3"
 	g := c.bootGuests(home, "twice")[0]
-	// It has no disk: the lab's hosts share a kernel, whose file locks would keep it from opening the instance's.
-	c.hypervisorShell(other, `echo '<domain type="qemu"><name>second</name><uuid>%s</uuid><memory>16384</memory>
-		<os><type>hvm</type></os></domain>' >/run/second.xml; virsh create /run/second.xml`, g.ID)
-	h := c.awaitFinding(other, time.Minute, status.SecondGuest, record.ActionRequired)
+	h := c.startSecondGuest(other, g)
 	if !strings.Contains(h.WaitingFor, "running on "+home+" and running on "+other) {
 		c.Errorf("the page is %q", h.WaitingFor)
 	}
