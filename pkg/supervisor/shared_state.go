@@ -14,7 +14,7 @@ import (
 )
 
 // sharedState is what the loops in other packages see of a supervisor. It implements losthosts.State, parking.State,
-// verifier.State and guests.State.
+// verifier.State and guests.State. A new loop gets such a package and interface too, and no field in Supervisor.
 type sharedState struct{ s *Supervisor }
 
 func (st sharedState) CachedRecords() []cib.Stored { return st.s.cache.all() }

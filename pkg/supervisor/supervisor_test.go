@@ -147,7 +147,7 @@ func (p *process) kill() {
 }
 
 // mortalNova and mortalRecords are Nova and the records as a process reaches them. When it is dead, its requests fail.
-// An evacuation begins 20 ms after its request.
+// An evacuation begins 20 ms after its request. mortalNova has to override each method that changes something.
 type mortalNova struct {
 	novasim.Direct
 	p *process
