@@ -287,6 +287,37 @@ func TestGateStaysClosedWhenItsRecordVanishes(t *testing.T) {
 	}
 }
 
+// missesRecord is a CIB whose nth query lacks the records. The next one fails with thenFails, unless that is nil.
+type missesRecord struct {
+	*cib.Memory
+	nth       int
+	thenFails error
+}
+
+func (m *missesRecord) Query(ctx context.Context) ([]cib.Stored, error) {
+	switch m.nth--; {
+	case m.nth == 0:
+		return nil, nil
+	case m.nth == -1 && m.thenFails != nil:
+		return nil, m.thenFails
+	}
+	return m.Memory.Query(ctx)
+}
+
+func TestGateStaysClosedWhenOneQueryMissesItsRecord(t *testing.T) {
+	for name, thenFails := range map[string]error{"the record is restored": nil, "the next query fails": cib.ErrUnavailable} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				g := waiting()
+				g.Records = &missesRecord{Memory: g.records, nth: 5, thenFails: thenFails}
+				if err := g.passes(t); !errors.Is(err, ErrHeld) || slices.Contains(g.attested, false) {
+					t.Errorf("%v, attested: %v", err, g.attested)
+				}
+			})
+		})
+	}
+}
+
 func TestAGateThatIsStoppedIsStillHeld(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := waiting()
