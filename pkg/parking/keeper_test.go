@@ -3,6 +3,7 @@ package parking
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
@@ -194,6 +195,7 @@ func TestHostThatShutsDownBeforeTheClusterReconnectsIsParked(t *testing.T) {
 				for n, result := range c.probes {
 					f.locked(func() { f.probe = result })
 					time.Sleep(soon)
+					synctest.Wait() // a poll may be due now
 					if unparked := f.keeper.Unparked(); len(unparked) > 0 && c.want == nil {
 						t.Errorf("%q count as shut down", unparked)
 					}

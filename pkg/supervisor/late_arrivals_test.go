@@ -47,13 +47,13 @@ func TestLateArrivalOnADeadHostThatIsRecordedAsRunning(t *testing.T) {
 	simulateWithPower(t, 0, func(w *world, h *fakePower) {
 		ids, err := w.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
 		w.must(err)
-		w.start("ctl1")
 		w.must(w.cloud.LiveMigrate(ids[0], "compute-1", "req-operator"))
 		time.Sleep(11 * time.Second)
 		w.must(h.fenceHost("compute-1"))
 		older := w.record()
 		older.Power = record.ComputeRunning
 		w.records.Restore(map[string]string{"compute-1": older.Encode()})
+		w.start("ctl1") // an earlier owner would restore the newer record
 		w.awaitRecord("evacuated", func(r record.Record) bool { return !r.Unfinished() && r.Total == 0 })
 		time.Sleep(3 * time.Minute)
 		if r := w.record(); r.Total != 1 || r.Status.Urgency != record.ActionRequired ||
