@@ -61,8 +61,8 @@ pcs -f "$cib" resource create api-address ocf:heartbeat:IPaddr2 ip=192.0.2.200 c
     op monitor interval=10s timeout=20s meta resource-stickiness=1
 
 # The supervisors run on controllers only, and are not probed elsewhere.
-# By default, an evacuation REPLACES A LOCAL DISK WITH A BLANK ONE. To keep such disks, add
-# local_disks=leave: nova-evac.crm explains the choice.
+# By default, an instance whose disk may be local waits for its host. nova-evac.crm explains the
+# choice of local_disks.
 pcs -f "$cib" resource create nova-evacuate ocf:openstack:nova-evacuate auth_url=https://keystone.example.org:5000/v3 \
     username=nova-evac password_file=/etc/nova-evac/password tenant_name=service \
     transport_url_file=/etc/nova/nova.conf \

@@ -63,7 +63,7 @@ func (conn connections) diskStakes(ctx context.Context, records []record.Record,
 	_ = group.Wait() // stakes has the errors
 	return slices.DeleteFunc(stakes, func(s diskStake) bool {
 		policy := conn.cfg.Supervisor.Policy.For(s.record).Rules
-		leavesDisks := policy.LocalDisks == rules.Leave && !policy.GivesUpDisks
+		leavesDisks := policy.LocalDisks != rules.Evacuate && !policy.GivesUpDisks
 		return len(s.instances) == 0 && (s.err == nil || leavesDisks)
 	})
 }

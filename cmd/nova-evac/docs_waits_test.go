@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/parking"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -35,6 +36,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"an API fails", spellWait(record.Patience)},
 		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},
 		{"does not boot", spellWait(timing.MaxBoot)},
+		{"nobody has chosen", spellWait(lifecycle.ChoiceTimeout)},
 		{"announces a reboot", spellWait(timing.NormalBoot)},
 		{"a gate", spellWait(timing.BootRecordWait)},
 		{"guests are off", spellWait(history.RecentBoot)},

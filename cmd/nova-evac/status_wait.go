@@ -43,9 +43,12 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 	defer cancel()
 	obstacle := error(&exitError{exitNotYet, errors.New("the cluster or Nova has not answered")})
 	for range loop.Every(ctx, watchInterval, loop.Immediately) {
-		protected, err := r.requireProtection(ctx, c.Args().Slice(), c.StringSlice(allowFlag))
+		p, err := r.requireProtection(ctx, c.Args().Slice(), c.StringSlice(allowFlag))
 		if err == nil {
-			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(protected, hostname.MaxNamed))
+			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(p.Protected, hostname.MaxNamed))
+			if len(p.WithLocalDisks) > 0 {
+				fmt.Fprintln(c.App.Writer, "WARNING: "+localDisksWarning(p.WithLocalDisks))
+			}
 			return nil
 		}
 		if ctx.Err() == nil { // otherwise the time limit itself has caused the error
@@ -60,34 +63,35 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 
 // requireProtection returns the named hosts, or all, if they are protected now. Otherwise the error says why not.
 // The fence devices of the nodes in unfenceable may fail.
-func (r *statusReader) requireProtection(ctx context.Context, names, unfenceable []string) ([]string, error) {
+func (r *statusReader) requireProtection(ctx context.Context, names, unfenceable []string) (status.Protection, error) {
+	var none status.Protection
 	notYet := func(format string, args ...any) error { return &exitError{exitNotYet, fmt.Errorf(format, args...)} }
 	view, resources, err := cluster.Pacemaker{}.Snapshot(ctx)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	// Without a supervisor, a survey would find the hosts protected all the same.
 	if !slices.ContainsFunc(resources, cluster.Resource.IsWorkingSupervisor) {
-		return nil, notYet("no supervisor runs in the cluster; to see why: crm_mon -1rf")
+		return none, notYet("no supervisor runs in the cluster; to see why: crm_mon -1rf")
 	}
 	hosts, err := r.poll(ctx)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	shown := status.Snapshot{Hosts: hosts, Census: r.supervisor.Census, NoQuorum: !view.Quorum}
 	switch p := shown.AllowingUnfenceable(unfenceable).Protection(names...); {
 	case r.supervisor.Degraded != "":
-		return nil, notYet("the supervisor of %s cannot evacuate: %s", r.supervisor.Node, r.supervisor.Degraded)
+		return none, notYet("the supervisor of %s cannot evacuate: %s", r.supervisor.Node, r.supervisor.Degraded)
 	case p.IsComplete():
-		return p.Protected, nil
+		return p, nil
 	case !r.supervisor.OK && r.accounts.surveyErr != nil:
-		return nil, r.accounts.surveyErr
+		return none, r.accounts.surveyErr
 	case len(p.Unknown) > 0 && shown.Census != nil && !shown.Census.Starting:
-		return nil, refused("the cluster has no compute host %s%s", strings.Join(p.Unknown, ", "),
+		return none, refused("the cluster has no compute host %s%s", strings.Join(p.Unknown, ", "),
 			hostname.Hint(p.Unknown[0], shown.Census.Names))
 	case len(p.Unprotected) > 0:
-		return nil, notYet("not protected: %s; to see why: nova-evac status",
+		return none, notYet("not protected: %s; to see why: nova-evac status",
 			hostname.Abridged(p.Unprotected, hostname.MaxNamed))
 	}
-	return nil, notYet("no host is known to be protected; to see why: nova-evac status")
+	return none, notYet("no host is known to be protected; to see why: nova-evac status")
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/forecast"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
 // cloudOf is a cloud of hosts of 8 CPUs and 4096 MB in one zone.
@@ -17,7 +18,9 @@ func cloudOf(hosts ...string) *Facts {
 			nova.Service{Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})
 		c.addHost(host, map[string]int64{"VCPU": 8, "MEMORY_MB": 4096})
 	}
-	return &Facts{Now: noon, Cloud: c}
+	f := &Facts{Now: noon, Cloud: c}
+	f.Supervisor.Policy.Rules.LocalDisks = rules.Evacuate
+	return f
 }
 
 // inventory changes the inventory of a host in placement.

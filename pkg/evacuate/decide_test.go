@@ -1281,7 +1281,7 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 
 func TestAnInstanceWaitsWhileItsImageIsNotTold(t *testing.T) {
 	p := policy
-	p.Rules.Instances = rules.List{{Action: rules.Leave, What: "image", Name: "gold"}}
+	p.Rules = rules.Set{Instances: rules.List{{Action: rules.Leave, What: "image", Name: "gold"}}, LocalDisks: rules.Evacuate}
 	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.Facts = true, rules.HostFacts{HasAggregates: true, Images: map[string]nova.Image{"silver": {}}}
 		s.QueryErrors = map[string]error{imageKey("gold"): &nova.Error{Message: "no answer within 1m15s"}}

@@ -89,7 +89,7 @@ func TestDiskCheckOutlastsTheOwnerAndTheDeclaration(t *testing.T) {
 		simulateMissingMount(t, disks(3), func(w *world) {
 			ctx, stop := context.WithCancel(w.Context())
 			report := w.engine.OnProgress
-			w.engine.Policy.MaxInFlight = 1
+			w.engine.Policy.MaxInFlight, w.engine.Policy.Rules.LocalDisks = 1, rules.Evacuate
 			w.engine.Policy.RetryMin = time.Nanosecond
 			w.engine.OnProgress = func(p evacuate.Progress) {
 				if report(p); p.Done == 1 {

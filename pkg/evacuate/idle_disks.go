@@ -5,22 +5,28 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/rules"
 )
 
-// This file finds the instances whose guests were off before their host failed. Their evacuation would restore no
-// service, so it must not cost a disk: see rules.Set.KeepsIdleDisk.
+// This file tells, among the instances that wait for their local disks, those whose guests were off before their host
+// failed. No user misses them, so they do not count as down.
+
+// isIdle reports whether Nova has no guest of an instance, and nobody has asked to start it.
+func isIdle(s nova.Server) bool { return s.VMState != "active" && !s.HasGuest() && !s.Starting() }
 
 // mayHaveBeenOff reports whether nothing but its actions could show that an instance is off because of the failure. After
 // an evacuation has begun, its power state is that of the destination, and a live migration may have left its guest there.
 func mayHaveBeenOff(inst history.Instance) bool {
-	return inst.Last == nil && !inst.FailedBefore && inst.MigratedTo == "" && !inst.MayBeInErrorByCrash()
+	isUntouched := inst.Last == nil && !inst.FailedBefore && inst.MigratedTo == ""
+	return isIdle(inst.Server) && isUntouched && !inst.MayBeInErrorByCrash()
 }
 
-// judgeIdleDisk returns OffWithDisk for an instance that waits for its host because it was off, QueryFailed until its
-// actions are known, and otherwise NoReason. keepsIdleDisk is the result of rules.Set.KeepsIdleDisk.
-func judgeIdleDisk(inst history.Instance, keepsIdleDisk bool, s Situation) Reason {
-	if !keepsIdleDisk || !mayHaveBeenOff(inst) {
-		return NoReason
+// judgeKeptDisk returns the reason of an instance that waits for its local disk: OffWithDisk if it was off, QueryFailed
+// until its actions are known, and otherwise LocalDisk.
+func judgeKeptDisk(inst history.Instance, s Situation) Reason {
+	if !mayHaveBeenOff(inst) {
+		return LocalDisk
 	}
 	power, isKnown := s.Powers[inst.Server.ID]
 	switch {
@@ -28,7 +34,7 @@ func judgeIdleDisk(inst history.Instance, keepsIdleDisk bool, s Situation) Reaso
 	case !isKnown:
 		return QueryFailed
 	case power.StoppedByCrash && power.Wanted != history.Paused: // see Send.withPower
-		return NoReason
+		return LocalDisk
 	}
 	return OffWithDisk
 }
@@ -45,7 +51,7 @@ func (e *Engine) addPowers(ctx context.Context, s *Situation) {
 	e.powers, s.Powers = map[string]fetchedPower{}, map[string]history.Power{}
 	var unreachable error
 	for _, inst := range s.History.Instances {
-		keeps, _ := e.Policy.Rules.KeepsIdleDisk(inst.Server, s.Facts)
+		keeps := e.Policy.Rules.Of(inst.Server, s.Facts).Skip == rules.LocalDisk
 		if !keeps || !mayHaveBeenOff(inst) || !inst.MayBeStoppedByCrash() {
 			continue
 		}

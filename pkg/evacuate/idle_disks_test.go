@@ -9,25 +9,27 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-func TestIdleDiskWaitsForItsHost(t *testing.T) {
+func TestALocalDiskWaitsForItsHostByDefault(t *testing.T) {
+	type outcome struct{ waits, wasOff bool }
+	moves, isDown, isOff := outcome{}, outcome{waits: true}, outcome{true, true}
 	stopped := novasim.Batch{VMState: "stopped", FromImage: true}
 	onFlavor := stopped
 	onFlavor.ExtraSpecs = map[string]string{rules.LocalDisks: rules.Evacuate}
 	for name, c := range map[string]struct {
 		batch   novasim.Batch
 		prepare func(w *world, id string)
-		waits   bool
+		want    outcome
 	}{
-		"it is stopped":             {stopped, nil, true},
-		"with an ephemeral disk":    {novasim.Batch{VMState: "stopped", Ephemeral: true}, nil, true},
-		"with a volume too":         {novasim.Batch{VMState: "stopped", FromImage: true, DataVolume: true}, nil, true},
-		"the site says leave":       {stopped, func(w *world, _ string) { w.engine.Policy.Rules.LocalDisks = rules.Leave }, true},
-		"it runs":                   {novasim.Batch{FromImage: true}, nil, false},
-		"its root is a volume":      {novasim.Batch{VMState: "stopped", BootVolume: true}, nil, false},
-		"the site says evacuate":    {stopped, func(w *world, _ string) { w.engine.Policy.Rules.LocalDisks = rules.Evacuate }, false},
-		"its flavor does":           {onFlavor, nil, false},
-		"its disk is given up":      {stopped, func(w *world, _ string) { w.engine.Policy.Rules.GivesUpDisks = true }, false},
-		"its user asks for a start": {stopped, func(w *world, id string) { w.must(w.cloud.Start(id, "req-user")) }, false},
+		"it is stopped":             {stopped, nil, isOff},
+		"with an ephemeral disk":    {novasim.Batch{VMState: "stopped", Ephemeral: true}, nil, isOff},
+		"with a volume too":         {novasim.Batch{VMState: "stopped", FromImage: true, DataVolume: true}, nil, isOff},
+		"the site says leave":       {stopped, func(w *world, _ string) { w.engine.Policy.Rules.LocalDisks = rules.Leave }, isOff},
+		"it runs":                   {novasim.Batch{FromImage: true}, nil, isDown},
+		"its root is a volume":      {novasim.Batch{VMState: "stopped", BootVolume: true}, nil, moves},
+		"the site says evacuate":    {stopped, func(w *world, _ string) { w.engine.Policy.Rules.LocalDisks = rules.Evacuate }, moves},
+		"its flavor does":           {onFlavor, nil, moves},
+		"its disk is given up":      {stopped, func(w *world, _ string) { w.engine.Policy.Rules.GivesUpDisks = true }, moves},
+		"its user asks for a start": {stopped, func(w *world, id string) { w.must(w.cloud.Start(id, "req-user")) }, isDown},
 		"Nova has stopped it after the crash": {novasim.Batch{FromImage: true}, func(w *world, id string) {
 			w.changeHost(dead, novasim.HostChange{Power: "on", ResumeGuests: new(false)})
 			for w.cloud.Instance(id).VMState != "stopped" {
@@ -35,7 +37,7 @@ func TestIdleDiskWaitsForItsHost(t *testing.T) {
 			}
 			w.changeHost(dead, novasim.HostChange{Power: "off"})
 			w.engine.Marker.Since = time.Now()
-		}, false},
+		}, isDown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.batch.Host = dead
@@ -47,10 +49,10 @@ func TestIdleDiskWaitsForItsHost(t *testing.T) {
 				}
 				w.run(nil)
 				last := w.latestReport()
-				if waits := w.cloud.Instance(id).Host == dead; waits != c.waits || (last.Off == 1) != c.waits {
-					w.Errorf("it waits: got %t, want %t; %+v", waits, c.waits, last)
+				if got := (outcome{w.cloud.Instance(id).Host == dead, last.Off == 1}); got != c.want {
+					w.Errorf("got %+v, want %+v; %+v", got, c.want, last)
 				}
-				if says := record.Join(last.Messages...); c.waits && says.Urgency != record.NoAction {
+				if says := record.Join(last.Messages...); c.want == isOff && says.Urgency != record.NoAction {
 					w.Errorf("it asks for an operator: %s", says)
 				}
 			})

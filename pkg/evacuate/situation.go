@@ -74,7 +74,7 @@ type Situation struct {
 	AwaitsForecast bool
 	// Alike holds the hosts that are in the same aggregates as this one, that of the reserved hosts aside.
 	Alike map[string]bool
-	// Powers holds the power states by their actions of the instances for which judgeIdleDisk needs that.
+	// Powers holds the power states by their actions of the instances for which judgeKeptDisk needs that.
 	Powers map[string]history.Power
 	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History

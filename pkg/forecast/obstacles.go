@@ -118,7 +118,7 @@ var obstacles = []obstacleKind{
 	// A destination needs the image to create a disk that it does not find (nova/virt/libvirt/imagebackend.py, cache).
 	{"image-deleted", Fails, "the image was deleted from Glance. " +
 		"The rebuild fails unless the disk is on shared storage (Ceph, NFS) or the destination has cached the image",
-		"if the hosts share their disks: " + DeclareShared +
+		"if the hosts share their disks: " + rules.DeclareShared +
 			". Otherwise stop the instance, snapshot it, and rebuild it from the snapshot, " +
 			"which erases its ephemeral disks",
 		func(d Demand) bool { return d.imageMissing }},
@@ -230,9 +230,6 @@ func ObstacleIDs() (ids []string) {
 	}
 	return ids
 }
-
-// DeclareShared is the command with which an operator declares that hosts share their disks.
-const DeclareShared = "openstack aggregate set --property " + rules.SharedDisks + "=true AGGREGATE"
 
 // FailedToEvacuate reports whether an instance is in error, with a fault, on a host that is being evacuated.
 func FailedToEvacuate(i nova.Server, host nova.Service) bool {

@@ -55,6 +55,7 @@ func TestMessages(t *testing.T) {
 	c.Add("awaitsCompute", awaitsCompute(record.Record{}, "compute-1"))
 	c.Add("awaitsCompute, at a cold start", awaitsCompute(late, "compute-1"))
 	c.Add("wasShutDown, at a cold start", wasShutDown(late))
+	c.Add("waitForDisks", waitForDisks(burnt.Returned("", t0), 2))
 	c.Add("InstancesWait", InstancesWait(burnt))
 	c.Add("awaitsBoot", awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute))
 	c.Add("awaitsBoot, at a cold start", awaitsBoot(late, time.Hour))

@@ -35,7 +35,7 @@ func (h *State) IsSilentAfterPowerOn() bool {
 func (h *State) mayFenceForNoBoot() bool {
 	hasTimeout := !h.IsColdStart() || h.Settings.AbsenceTimeout > 0
 	return h.showsNoLife() && hasTimeout && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
-		h.vetoes().Allow(h.fencingAction()) && h.strandedCount() > 0
+		h.vetoes().Allow(h.fencingAction()) && h.stranded().Movable > 0
 }
 
 // BootTimeout returns how long the host may show no sign of life before it is fenced again, if it is.
@@ -61,7 +61,7 @@ func (h *State) planNoBoot() Step {
 		return s
 	}
 	next := h.WithOwner(h.Self, h.Now)
-	next.NoBoot, next.Status = h.Gen, record.Join(fencingForNoBoot(h.NodeName()), h.strandedMessage())
+	next.NoBoot, next.Status = h.Gen, record.Join(fencingForNoBoot(h.NodeName()), h.stranded().Message)
 	return Step{Next: next, Action: FenceAgain, Warn: true,
 		Log: "the host has not booted, and instances wait for it: it is fenced again, so that they can be evacuated"}
 }

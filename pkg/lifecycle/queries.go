@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -32,7 +33,7 @@ const (
 	QueryDownInstances       Query = "down instances"       // the instances that do not run although the host is in service
 	QueryComputeSilent       Query = "compute silent"       // whether nova-compute has no heartbeats long after admit
 	QueryComputeOverdue      Query = "compute overdue"      // the same, long after the host has joined the cluster
-	QueryStranded            Query = "stranded"             // the instances that wait for the host although they could move
+	QueryStranded            Query = "stranded"             // the instances that wait for the host, and whether they could move
 	QueryBootOverdue         Query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
 	QueryColdStart           Query = "cold start"           // whether a held host can be powered on with all its instances
 	QueryGatedMember         Query = "gated member"         // whether the host, a full member, had a gate when it last ran
@@ -54,6 +55,7 @@ type Result struct {
 	Evacuations     []nova.Migration
 	Purge           Purge
 	Vetoes          permit.Vetoes
+	Stranded        evacuate.Stranded
 }
 
 // resultOf returns the result of q. If q has not run yet, it returns the zero result and marks q as pending, so that
@@ -92,10 +94,9 @@ func (h *State) inboundEvacuation() blocker  { return h.resultOf(QueryInboundEva
 func (h *State) outboundEvacuation() blocker { return h.resultOf(QueryOutboundEvacuations).Blocker }
 func (h *State) noBootBlocker() blocker      { return h.resultOf(QueryNoBootBlocker).Blocker }
 func (h *State) missingMount() blocker       { return h.resultOf(QueryMissingMount).Blocker }
-func (h *State) strandedMessage() blocker    { return h.resultOf(QueryStranded).Blocker }
 
 func (h *State) purge() Purge                  { return h.resultOf(QueryPurge).Purge }
-func (h *State) strandedCount() int            { return h.resultOf(QueryStranded).Count }
+func (h *State) stranded() evacuate.Stranded   { return h.resultOf(QueryStranded).Stranded }
 func (h *State) keptCount() int                { return h.resultOf(QueryColdStart).Count }
 func (h *State) newestForeignID() int          { return h.resultOf(QueryForeignEvacuations).NewestID }
 func (h *State) evacuations() []nova.Migration { return h.resultOf(QueryEvacuations).Evacuations }

@@ -42,7 +42,7 @@ func (h *State) planPowerOn() Step {
 	if h.InstancesWait() { // they now wait for the boot, even if they could move sooner
 		next.PoweredOnIn = h.Gen
 	}
-	return Step{Next: next, Action: PowerOn}
+	return Step{Next: next, Action: PowerOn, IfOff: h.instancesOfHostThatStaysOff()}
 }
 
 // awaitsRelease reports whether the host's gate may be waiting for a supervisor. The conditions of a start are checked

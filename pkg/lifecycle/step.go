@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"cmp"
 
+	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -21,6 +22,8 @@ type Step struct {
 	Turn any
 	// Follows is the ID of the newest third-party evacuation for which Next reopens the record, or zero.
 	Follows int
+	// IfOff is what a PowerOn that fails says about the instances that wait for the host.
+	IfOff record.Message
 	// Log is the message to log, as a warning if Warn is true.
 	Log  string
 	Warn bool
@@ -54,7 +57,7 @@ func (h *State) waitQuietly(cause blocker) Step {
 	if !explainsSkipped || h.ComputeAlive || h.Request != "" {
 		return h.wait(cause)
 	}
-	if !h.longUnreachable() {
+	if !h.longUnreachable() && !h.isChoiceOverdue() {
 		return Step{}
 	}
 	s := h.wait(cause)
@@ -101,15 +104,26 @@ func (h *State) instancesDown() blocker {
 	if h.vetoes().Has(permit.ChosenWait) { // nothing about them may page
 		return down
 	}
-	if h.Request == "" && h.Match.State == hostname.Unique && h.DuplicateOf == "" {
-		down = cmp.Or(h.strandedMessage(), down)
-	}
+	down = cmp.Or(h.judgedInstances().Message, down)
 	// Each attempt to power the host on updates the record, and so restarts the timeout of its status.
 	stalled := h.Now.Sub(h.Updated) >= powerOnTimeout || h.Status.Urgency == record.ActionRequired && !h.Status.IsZero()
-	if stalled && h.longUnreachable() && h.Now.Sub(h.FencedAt) >= timing.MaxBoot && !down.NeedsOperator() {
+	isBootOverdue := stalled && h.longUnreachable() && h.Now.Sub(h.FencedAt) >= timing.MaxBoot
+	switch {
+	case down.NeedsOperator():
+	case h.isChoiceOverdue(), isBootOverdue && h.judgedInstances().KeepDisks > 0:
+		return waitForDisks(h.Record, h.judgedInstances().KeepDisks)
+	case isBootOverdue:
 		return down.Requiring("Check the console of " + h.Host + ", which does not respond.")
 	}
 	return down
+}
+
+// judgedInstances returns the result of QueryStranded, or nothing if another step or record decides about the instances.
+func (h *State) judgedInstances() evacuate.Stranded {
+	if h.Request != "" || h.Match.State != hostname.Unique || h.DuplicateOf != "" {
+		return evacuate.Stranded{}
+	}
+	return h.stranded()
 }
 
 // withoutRequest removes the operator request from a step's record, for a blocker that only the operator can remove.

@@ -50,6 +50,7 @@ var conditionNames = [conditionCount]string{
 	unhealthyAndIdle:         "unhealthy_and_idle",
 	noLibvirt:                "no_libvirt",
 	unfenceable:              "unfenceable",
+	disksNotChosen:           "local_disks_not_chosen",
 }
 
 func (c condition) String() string { return conditionNames[c] }

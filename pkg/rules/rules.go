@@ -9,8 +9,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// List is an ordered list of instance rules. The first matching rule applies; an instance that matches no rule is
-// evacuated.
+// List is an ordered list of instance rules. The first matching rule applies. An instance that matches no rule is
+// evacuated, unless it is an amphora.
 type List []Rule
 
 // Rule assigns an action to the instances that match a selector, written "ACTION WHAT:NAME=VALUE".

@@ -17,6 +17,8 @@ type Census struct {
 	ProtectedNames []string `json:"protected_names,omitempty"`
 	// Draining are the protected hosts that have nova.DrainReason.
 	Draining []string `json:"draining,omitempty"`
+	// LocalDisks are the hosts with the cause LocalDisksNotChosen. Any other entry of such a host replaces that one.
+	LocalDisks []string `json:"local_disks_not_chosen,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
 	// after it has announced a reboot.
 	Pending []string `json:"pending,omitempty"`

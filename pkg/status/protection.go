@@ -11,6 +11,8 @@ import (
 type Protection struct {
 	// Protected and Unprotected have Nova's names. Unknown are the operator's names that match no compute host.
 	Protected, Unprotected, Unknown []string
+	// WithLocalDisks are those of Protected that have the cause LocalDisksNotChosen. No wait would end that.
+	WithLocalDisks []string
 }
 
 // IsComplete reports whether there are hosts, and all of them are protected.
@@ -43,7 +45,11 @@ func (s Snapshot) Protection(names ...string) (p Protection) {
 	for _, host := range census.Names {
 		switch {
 		case !wanted[host]:
-		case slices.Contains(census.ProtectedNames, host) && !s.NoQuorum && !s.contradictsProtection(host):
+		case s.NoQuorum, s.contradictsProtection(host):
+			p.Unprotected = append(p.Unprotected, host)
+		case slices.Contains(census.LocalDisks, host):
+			p.Protected, p.WithLocalDisks = append(p.Protected, host), append(p.WithLocalDisks, host)
+		case slices.Contains(census.ProtectedNames, host):
 			p.Protected = append(p.Protected, host)
 		default:
 			p.Unprotected = append(p.Unprotected, host)
@@ -80,7 +86,7 @@ func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
 func (s Snapshot) contradictsProtection(host string) bool {
 	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining ||
-			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork
+			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork || h.Cause == LocalDisksNotChosen
 		return !wouldBeEvacuated && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
 	})
 }

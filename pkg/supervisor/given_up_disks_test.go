@@ -124,8 +124,9 @@ func TestAReplacedDiskIsReportedForADayAndDelaysNoReturn(t *testing.T) {
 			simulateWithPower(t, 1, func(w *world, h *fakePower) {
 				w.options = func(o *fakes) { o.VerifyTimeout, o.judgesDisks = timeout, true }
 				id := w.addInstance(novasim.Batch{FromImage: true})
-				w.start("ctl1")
 				w.must(h.fenceHost("compute-1"))
+				w.giveUpDisks()
+				w.start("ctl1")
 				time.Sleep(10 * time.Minute)
 				if records, _ := w.records.Query(w.Context()); len(records) > 0 {
 					w.Fatalf("the host is not back: %s", records[0].Encode())

@@ -32,9 +32,9 @@ func (s *Supervisor) gateWaits(ctx context.Context, r record.Record) (bool, erro
 	return gateKeeps(r, gate), err
 }
 
-// powerOn powers the claimed host on and releases the claim. host is its name in Nova. It is idempotent: if this
-// supervisor dies, another one repeats it.
-func (c *claim) powerOn(host string) {
+// powerOn powers the claimed host on and releases the claim. host is its name in Nova, and ifOff is as in
+// lifecycle.Step. It is idempotent: if this supervisor dies, another one repeats it.
+func (c *claim) powerOn(host string, ifOff record.Message) {
 	node, again := c.node(), c.stored().Power != record.PowerOff
 	purged := false
 	if !again {
@@ -70,7 +70,7 @@ func (c *claim) powerOn(host string) {
 		}
 		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
 		if !again && !interrupted && !r.OnHold() && (r.Skipped == 0 || err != nil) {
-			r.Status = record.Join(message, lifecycle.InstancesWait(*r))
+			r.Status = record.Join(message, ifOff)
 		}
 	})
 }

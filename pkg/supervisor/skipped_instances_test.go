@@ -58,7 +58,7 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 		"aggregate":  {rule: "leave aggregate:pets", why: "leave aggregate:pets"},
 		"image":      {rule: "leave image:pet", why: "leave image:pet"},
 		"root disk":  {localDisks: rules.Leave, why: "disk"},
-		"hypervisor": {hypervisor: "zvm", why: "type zvm"},
+		"hypervisor": {hypervisor: "zvm", localDisks: rules.Evacuate, why: "type zvm"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateWithPower(t, 0, func(w *world, h *fakePower) {

@@ -24,7 +24,8 @@ const (
 	DiskUnjudged Disk = ""
 	// DiskKept: the instance has only volumes, or its disks are declared as shared, or it is gone.
 	DiskKept Disk = "kept"
-	// DiskAtRisk: the disk may have been replaced, and operators are warned.
+	// DiskAtRisk: the disk may have been replaced, and operators are warned. No setting had accepted that: an operator has
+	// given the disk up, or another client or a supervisor of 0.8.0 has evacuated the instance.
 	DiskAtRisk Disk = "at_risk"
 	// DiskAccepted: the same without a warning. The site or the flavor has set evacuate, an operator has dismissed the
 	// warning, or it has expired.
@@ -147,7 +148,7 @@ func (j *DiskJudge) Of(ctx context.Context, from Source, s nova.Server) (Disk, e
 			return DiskUnjudged, err
 		}
 	}
-	if j.Rules.LocalDisksOf(s) == rules.Evacuate {
+	if j.Rules.GivesUpDiskOf(s) {
 		return DiskAccepted, nil
 	}
 	return DiskAtRisk, nil

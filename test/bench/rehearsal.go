@@ -19,11 +19,6 @@ func rehearsal(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = l.Down() }()
-	// Otherwise each host stays listed, with a warning about its servers' disks.
-	if _, err := l.Exec(ctx, "ctl1", "sh", "-c", "crm_resource --resource nova-evacuate --set-parameter local_disks "+
-		"--parameter-value evacuate && crm_resource --wait"); err != nil {
-		return err
-	}
 	hosts := []string{"compute-1", "compute-2", "compute-3"}
 	for _, host := range append(hosts, "compute-4") {
 		if err := l.SetKnob(host, "spawn_delay", "15"); err != nil {

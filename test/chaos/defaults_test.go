@@ -24,7 +24,7 @@ var defaultSettings = sync.OnceValue(func() settings.Settings {
 
 // defaultDraws fix the draws by which a world would set a parameter, so that the checks expect the defaults, too.
 var defaultDraws = map[string]float64{
-	"flapping": 1, "healthy": 1, "tiers": 1, "tags": 1, "disks": 1, "stops": 1, "reserve": 1, "commands": 1,
+	"flapping": 1, "healthy": 1, "tiers": 1, "tags": 1, "stops": 1, "reserve": 1, "commands": 1,
 	"evacuate_delay": 0, "verifies": 0,
 }
 

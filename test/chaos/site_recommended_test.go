@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
@@ -36,6 +35,7 @@ func (s *site) note(what string) { s.locked(func() { s.faults[what]++ }) }
 // recommend gives a supervisor the default settings, the broker, the forecast and the monitors.
 func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Settings = defaultSettings()
+	o.Policy.Rules.LocalDisks = rules.Leave
 	o.InstanceMonitor, o.Policy.Rules.Restarts = true, rules.Restarts{{Action: rules.Restart, What: rules.All}}
 	o.Broker, o.Forecast, o.AskMonitor = p, p.forecast, p.askMonitor
 	o.Probe = func(context.Context, string) cluster.ProbeResult { return cluster.NotProbed } // Nova has no addresses
@@ -58,16 +58,6 @@ func (s *site) shareStorage() {
 		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Storage: ceph.Name})
 	}
 	s.cloud.SetAggregate(ceph)
-}
-
-// dismissDiskWarnings has an operator end the warnings about a host's local disks, which would last a day. checkDisks
-// judges whether those disks could be lost.
-func (s *site) dismissDiskWarnings(host string) {
-	if slices.Contains(s.sharingHosts(), s.compute(host)) {
-		s.violate("status warns of the disks of %s, which are shared", host)
-	}
-	_, err := operator.Commands{}.Dismiss(context.Background(), s.records, host)
-	s.log("an operator dismisses the warnings about the disks of %s: %v", host, err)
 }
 
 // restartOnRequest is the host's restart watch. runCluster starts nova-compute again. The caller has locked the site.

@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/conformance"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -564,7 +563,6 @@ func mixedStates(c *cluster) {
 	for _, host := range computes {
 		c.awaitReturnOnNova(host)
 	}
-	c.setParameter("local_disks", rules.Evacuate) // otherwise the stopped instances wait for their host
 	api := c.nova()
 	ids, err := c.Boot(c.Context(), 30, source)
 	c.must(err)

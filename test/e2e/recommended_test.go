@@ -39,6 +39,7 @@ func TestGuestsOnARecommendedSite(t *testing.T) {
 		c.startInstanceMonitor(host)
 	}
 	c.setParameter("instance_monitor", "yes")
+	c.setParameter("local_disks", rules.Leave)
 	timed := []string{"image-a", "image-b", "volume-a", "volume-b"} // the README compares the next two times
 	c.scenario("a host loses its power", powerCut(timed...))
 	c.scenario("a host loses its network", func(c *cluster) { hostLosesNetwork(c, timed) })

@@ -26,6 +26,12 @@ func ExampleWithIPMI(text, cloud string, remotes int) string {
 	})
 }
 
+// MovesLocalDisks is the parameter that a lab with the real Nova adds to the example. Its instances boot from images,
+// and would otherwise wait for their hosts.
+const MovesLocalDisks = "local_disks=evacuate"
+
+var supervisorParameters = regexp.MustCompile(`primitive nova-evacuate .*\n +params `)
+
 // example does the work of [Example]. power has the patterns and replacements for the power devices.
 func example(text, cloud string, remotes int, power [][2]string) string {
 	// A lab's controllers have no nova.conf. Older examples lack this line.
@@ -35,6 +41,7 @@ func example(text, cloud string, remotes int, power [][2]string) string {
 		// On a busy machine a request lives for close to a minute in Nova's API, for which eventlet has no limit.
 		// An instance that is sent again before that is evacuated twice.
 		apiTimeout = "30"
+		text = supervisorParameters.ReplaceAllString(text, "${0}"+MovesLocalDisks+" ")
 	}
 	for _, r := range append(power, [][2]string{
 		{`192\.0\.2\.`, `@NET@.`},
