@@ -32,7 +32,8 @@ func maintenanceCommand() *cli.Command {
 			"Shut a full member\nof the cluster down cleanly.\n\n" +
 			"With --migrate, it says what will move, disables the hosts, and live-migrates their running instances. " +
 			"The\nhosts stay protected until all are empty. If a guest remains, it names the cause, and no maintenance " +
-			"begins.\nIt stops when its migrations do harm. Remove the cause, and repeat the command.\n\n" +
+			"begins.\nIt stops when its migrations do harm. Remove the cause, and repeat the command. An instance with a " +
+			"local disk\nmoves only with --copy-local-disks.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
 			"connected to each host whose pacemaker_remote runs.",
 		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records", "state_dir"), []cli.Flag{

@@ -28,6 +28,8 @@ func drainFlags() []cli.Flag {
 		&cli.BoolFlag{Name: "dry-run", Usage: "only say what would move", DisableDefaultText: true},
 		&cli.StringSliceFlag{Name: "allow-down", Usage: "instances that may go down with the host if they cannot move: " +
 			"IDs, or `SELECTORS` as in instance_rules, such as name:test-*,tag:gpu"},
+		&cli.BoolFlag{Name: "copy-local-disks", DisableDefaultText: true,
+			Usage: "let Nova copy local disks; it can lose the disk of a guest that powers off during the copy"},
 		&cli.BoolFlag{Name: "drain-only", Usage: "empty the hosts, and begin no maintenance", DisableDefaultText: true},
 		&cli.IntFlag{Name: "parallel", Value: 1,
 			Usage: "`NUMBER` of migrations at a time from each host, as Nova's max_concurrent_live_migrations"},
@@ -147,6 +149,7 @@ func (conn connections) drainOptions(c *cli.Context, m parking.Maintenance, name
 		}
 		o.MayGoDown = append(o.MayGoDown, selectors...)
 	}
+	o.CopiesLocalDisks = c.Bool("copy-local-disks")
 	o.Nova, o.Records, o.Settings = conn.nova, conn.records.All, conn.cfg.Supervisor
 	services, err := m.ServicesOf(c.Context, names)
 	if err != nil {

@@ -75,6 +75,10 @@ func (v verdict) explain() (why, choices string) {
 		return v.explainFailure(byState)
 	case NoSharedHost:
 		return "its disk is declared as shared, and no usable host shares it", "Enable another host of its aggregate."
+	case LocalDisk:
+		return "Nova has found no host that can take it without a copy of its disk",
+			"To copy the disk, back it up and add --copy-local-disks: " + copyHazard + ". If other hosts share the " +
+				"disk, check their mounts, and declare them: see 'Local disks' in the manual."
 	case Aborted:
 		if v.aborts == 0 {
 			return "Nova or an operator has aborted its migration", "Check Nova's live_migration_completion_timeout."
@@ -92,8 +96,7 @@ func (v verdict) explain() (why, choices string) {
 	return v.explainHarm(byState)
 }
 
-const diskWarning = "ITS DISK MAY BE INCOMPLETE: " +
-	"if a guest powers off during the copy, Nova can delete the only whole disk"
+const diskWarning = "ITS DISK MAY BE INCOMPLETE: " + copyHazard
 
 // explainHarm explains GuestDown and ArrivedInError.
 func (v verdict) explainHarm(byState string) (why, choices string) {
@@ -240,8 +243,9 @@ func keepsAllGuests(source string, verdicts []verdict) bool {
 // mountWarnings names the hosts that are declared to share the instance's disk, and have failed the source's test of
 // that. An evacuation has no such test.
 func (v verdict) mountWarnings() (warnings []string) {
+	isDeclared := v.choice.keepsDisks && !v.hasLocalDisk
 	for _, s := range v.setbacks {
-		if v.choice.keepsDisks && s.IsInSourceCheck && !v.wasPutInError {
+		if isDeclared && s.IsInSourceCheck && !v.wasPutInError {
 			warnings = append(warnings, fmt.Sprintf("%s is declared to share the disks of %s, and Nova has refused it (%s). "+
 				"Check the mounts of both: an evacuation between them could lose disks",
 				s.Host, v.source, record.Foreign(s.Reason)))

@@ -52,6 +52,7 @@ const (
 	ArrivedInError Cause = "arrived_in_error" // the migration has left it in error on its destination
 	GuestDown      Cause = "guest_down"       // its guest is off or paused after the migration
 	NoSharedHost   Cause = "no_shared_host"   // no usable host shares its disk
+	LocalDisk      Cause = "local_disk"       // its disk would have to be copied, which the operator has not allowed
 	VolumeOnHost   Cause = "volume_on_host"   // a source stores one of its volumes
 )
 
@@ -121,6 +122,8 @@ type instance struct {
 	requests   int
 	requestErr error
 	named      string
+	// hasForbiddenCopy is true if Nova has accepted the last request, and that was for a nova.Route with KeepsDisks.
+	hasForbiddenCopy bool
 	// setbacks are this run's requests that have failed, oldest first.
 	setbacks []setback
 	// mayBeOff is true if the source has not confirmed that its guest has survived a failed copy.
@@ -159,6 +162,7 @@ var table = []row{
 	{Blocks, Paused, when(instance.isPaused)},
 	{Blocks, WrongState, when(instance.isNotActive)},
 	{Blocks, Aborted, when(instance.wasAborted)},
+	{Blocks, LocalDisk, when(instance.hasNoChoice, instance.needsCopy)},
 	{Blocks, Failed, when(instance.hasFailedForGood)},
 	{Blocks, NoSharedHost, when(instance.hasNoChoice)},
 	{Blocks, Refused, when(instance.wasRefused)},

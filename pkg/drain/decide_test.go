@@ -51,6 +51,7 @@ func TestTheTable(t *testing.T) {
 		running(func(i *instance) { i.PowerState = nova.PowerPaused }),
 		running(inError),
 		running(withRecord(nova.StatusCancelled)),
+		running(withRecord(nova.StatusError), func(i *instance) { i.choice = choice{mustName: true, seemsLocal: true} }),
 		running(withRecord(nova.StatusFailed)),
 		running(func(i *instance) { i.choice.mustName = true }),
 		running(func(i *instance) { i.requests = maxRequests }),

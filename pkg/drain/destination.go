@@ -99,6 +99,8 @@ type choice struct {
 	hosts    []string
 	// keepsDisks is as in nova.Route. A declaration may be wrong, as when a host has booted without its mount.
 	keepsDisks bool
+	// seemsLocal is true if Nova has found a host to lack its undeclared disk, and no usable host to share it.
+	seemsLocal bool
 }
 
 // destinations is what a drain knows of the other hosts.
@@ -107,12 +109,17 @@ type destinations struct {
 	usable   []string
 	// avoided get an instance only if no other host takes it: they are unhealthy, or a migration has failed there.
 	avoided []string
+	// copiesLocalDisks is as in Options.
+	copiesLocalDisks bool
+	// sharing is what Nova's checks have shown of the disks of each source.
+	sharing map[string]sharing
 }
 
 func (d *Drain) destinations() destinations {
 	all := destinations{services: d.services, usable: without(history.Destinations(d.services, ""), d.Hosts),
-		avoided: slices.Clone(d.Unhealthy)}
+		avoided: slices.Clone(d.Unhealthy), copiesLocalDisks: d.CopiesLocalDisks, sharing: map[string]sharing{}}
 	for _, i := range d.known {
+		all.sharing[i.source] = all.sharing[i.source].with(*i)
 		all.avoided = append(all.avoided, i.failingHosts()...)
 	}
 	return all
@@ -142,16 +149,24 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 		peers := facts.Peers()
 		hosts = slices.DeleteFunc(hosts, func(host string) bool { return !peers[host] })
 	}
+	keepsLocalDisk := i.hasLocalDisk && !all.copiesLocalDisks
+	var found sharing
+	if keepsLocalDisk {
+		found = all.sharing[i.source]
+		hosts = found.candidatesFor(i, hosts)
+	}
 	preferred := without(hosts, all.avoided)
 	if len(preferred) == 0 {
 		preferred = without(hosts, i.failedCopies())
 	}
 	mayAskMore := len(refusers) < evacuate.MaxRejections
-	c := choice{mustName: true, keepsDisks: isShared}
+	c := choice{mustName: true, keepsDisks: isShared || keepsLocalDisk, seemsLocal: found.seemsLocal(all.usable)}
 	switch {
 	case mayAskMore && len(preferred) > 0 && len(preferred) < len(hosts): // the host that fails stays the emptiest
 		c.hosts = preferred
 	case isShared && !evacuate.AllShareDisks(facts, all.services): // the scheduler does not know who has the disk
+		c.hosts = hosts
+	case mayAskMore && len(found.lacking) > 0: // the scheduler would choose such a host again
 		c.hosts = hosts
 	case !hasAskedScheduler:
 		c.mustName = false

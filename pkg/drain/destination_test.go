@@ -23,7 +23,7 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 		"the scheduler chooses b": {"a b c d", "a c", nil, "moved", "[:error c:completed]"},
 		"all refuse":              {"a b c", "a", ErrNotEmpty, "blocks:failed", "[:error :error]"},
 		"its peer is disabled":    {"a d", "a d", ErrNotEmpty, "blocks:no_shared_host", "[]"},
-		"nothing is declared":     {"", "a c", nil, "moved", "[b:completed]"},
+		"nothing is declared":     {"", "a c", nil, "moved", "[:error c:completed]"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(s *site) {
@@ -36,7 +36,11 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 				s.add(batch{Host: "c", Count: 2})
 				s.drain(c.err, c.want)
 				s.is("migrations", s.routes(), c.routes)
-				s.is("warnings of mounts", len(s.last.Report().Notes), strings.Count(c.routes, "error"))
+				wrongDeclarations := strings.Count(c.routes, "error")
+				if c.declared == "" {
+					wrongDeclarations = 0
+				}
+				s.is("warnings of mounts", len(s.last.Report().Notes), wrongDeclarations)
 			})
 		})
 	}
@@ -44,6 +48,7 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 
 func TestNoMigrationBeginsWithoutTheDeclarations(t *testing.T) {
 	simulate(t, func(s *site) {
+		s.options.CopiesLocalDisks = true
 		s.add(batch{Count: 2, FromImage: true})
 		s.after(3*time.Second, func() error {
 			return s.addFault(api.Fault{Match: api.Match{Kind: "aggregates"}, Status: http.StatusInternalServerError})
@@ -104,6 +109,7 @@ func TestACopyIsRepeatedOnce(t *testing.T) {
 
 func TestTheCopyOfAGuestThatHasEndedIsNotRepeated(t *testing.T) {
 	simulate(t, func(s *site) {
+		s.options.CopiesLocalDisks = true
 		id := s.add(batch{FromImage: true, MigrationFault: novasim.MigrationFails})
 		s.after(moveTime, func() error { return s.Crash(id) })
 		s.drain(ErrHarm, "blocks:guest_down")

@@ -50,6 +50,9 @@ type Options struct {
 	Hosts []string
 	// MayGoDown selects the instances that may go down with their host. They migrate last, if they can.
 	MayGoDown rules.Selectors
+	// CopiesLocalDisks lets Nova copy the disks that are not declared as shared. Otherwise such an instance moves only
+	// to a host that turns out to share its disk.
+	CopiesLocalDisks bool
 	// Monitors has, by Nova's name, the means to ask each host that has an instance monitor.
 	Monitors map[string]Monitor
 	// Records reads the records of the fenced hosts, and the maintenance windows.

@@ -74,7 +74,8 @@ func (i instance) mayRunElsewhere() bool {
 // only whole disk (nova/virt/libvirt/migration.py, find_job_type).
 func (i instance) mayHaveLostDisk() bool {
 	countsAsMoved := i.isElsewhere() || i.wasLostInMigration()
-	return i.hasLocalDisk && i.latest.ID != 0 && countsAsMoved && !i.ranElsewhere
+	mayBeCopied := i.hasLocalDisk && !i.hasForbiddenCopy
+	return mayBeCopied && i.latest.ID != 0 && countsAsMoved && !i.ranElsewhere
 }
 
 // watchedUntil returns until when the drain has to last for this instance. That is long past if no copy has ended.

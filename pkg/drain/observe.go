@@ -31,9 +31,8 @@ func (d *Drain) instances() []instance {
 		i.mayGoDown, i.group = d.MayGoDown.Select(i.Server, factsOf(i.source)), groups[i.ID]
 		i.unchanged, i.limits = d.Now().Sub(i.changedAt), d.Limits
 		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
+		i.hasLocalDisk = hasUndeclaredDisk(i.Server, factsOf(i.source))
 		i.choice = hosts.choiceFor(i, factsOf(i.source))
-		hasDisk, _ := factsOf(i.source).HasDiskOf(i.Server)
-		i.hasLocalDisk = hasDisk && !i.choice.keepsDisks
 		all = append(all, i)
 	}
 	slices.SortFunc(all, func(a, b instance) int {

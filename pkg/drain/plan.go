@@ -97,7 +97,8 @@ func (d *Drain) unlistedHosts() []string {
 }
 
 func (v verdict) needsHost() bool {
-	return !v.isElsewhere() && (v.state == Waiting || v.state == Busy || v.cause == Failed || v.cause == Refused)
+	wasRejected := slices.Contains([]Cause{Failed, Refused, LocalDisk}, v.cause)
+	return !v.isElsewhere() && (v.state == Waiting || v.state == Busy || wasRejected)
 }
 
 // findEvacuations notes the evacuations whose room the drain would take. Their instances are down, so they come first.

@@ -65,6 +65,8 @@ type Entry struct {
 	Host      string `json:"host"`
 	State     State  `json:"state"`
 	MayGoDown bool   `json:"may_go_down"`
+	// HasLocalDisk is true if it has a disk on the host that is not declared as shared.
+	HasLocalDisk bool `json:"local_disk"`
 	// To is its destination, once Nova has one.
 	To    string `json:"to,omitempty"`
 	Cause Cause  `json:"cause,omitempty"`
@@ -73,6 +75,7 @@ type Entry struct {
 	Choices string `json:"choices,omitempty"`
 
 	progress      string // changes at each poll
+	needsSharing  bool   // it waits, and moves only if its undeclared disk turns out to be shared
 	mayBeAccepted bool   // a permission to go down would end its blocking
 }
 
@@ -83,10 +86,14 @@ func (d *Drain) Report() Report {
 		Instances: []Entry{}, VolumeUsers: []Entry{}, FailingHosts: blamedHosts(next.verdicts),
 		Spare: d.spare(), Notes: append([]string{}, d.notes...)}
 	var withDisks []string
+	waitingWithDisks := 0
 	for _, v := range next.verdicts {
 		r.Notes = append(r.Notes, without(v.mountWarnings(), r.Notes)...)
 		if v.state == Stays && v.hasLocalDisk {
 			withDisks = append(withDisks, v.QuotedName())
+		}
+		if v.hasLocalDisk && (v.state == Waiting || v.state == Busy) {
+			waitingWithDisks++
 		}
 		if v.wasOnSource || v.state != Moved && v.state != Deleted { // not a stale allocation, nor a migration's
 			r.Instances = append(r.Instances, v.entry(d.Now()))
@@ -98,6 +105,9 @@ func (d *Drain) Report() Report {
 	for _, u := range d.volumeUsers {
 		mayGoDown := d.MayGoDown.Select(u.Server, factsOf(u.Host))
 		r.VolumeUsers, r.IsEmpty = append(r.VolumeUsers, u.entry(mayGoDown)), r.IsEmpty && mayGoDown
+	}
+	if waitingWithDisks > 0 {
+		r.Notes = append(r.Notes, localDisksWarning(waitingWithDisks, d.CopiesLocalDisks))
 	}
 	if len(withDisks) > 0 {
 		r.Notes = append(r.Notes, "the local disks of these stopped instances stay behind, and a reinstallation would "+
@@ -117,11 +127,14 @@ func (d *Drain) Report() Report {
 }
 
 func (v verdict) entry(now time.Time) Entry {
-	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause}
+	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause,
+		HasLocalDisk: v.hasLocalDisk}
 	switch v.state {
 	case Waiting:
 		if v.obstacle != nil {
 			e.Cause, e.Why = Cause(v.obstacle.ID), "probably cannot move: "+v.obstacle.Explanation()
+		} else if v.hasLocalDisk {
+			e.Why, e.needsSharing = v.outlookOfDisk(), v.choice.keepsDisks
 		}
 	case Migrating:
 		e.To, e.Why = v.migration.Dest, v.describeMigration()
@@ -175,7 +188,7 @@ func (e Entry) String() string {
 func (r Report) PlanText(t screen.Terminal) string {
 	rows := [][]string{{"INSTANCE", "HOST", "EXPECTED"}}
 	var styles []screen.Style
-	moving, staying := 0, 0
+	moving, staying, undeclared := 0, 0, 0
 	for _, e := range r.Instances {
 		prefix := map[State]string{Blocks: "cannot move: ", GoesDown: "cannot move: ", Stays: "stays: ",
 			Busy: "waits: ", Migrating: "is migrating: "}[e.State]
@@ -185,13 +198,19 @@ func (r Report) PlanText(t screen.Terminal) string {
 			text, style, staying = text+". It may go down", screen.Yellow, staying+1
 		case e.Cause != "":
 			style, staying = screen.Red, staying+1
+		case e.needsSharing:
+			style, undeclared = screen.Yellow, undeclared+1
 		case !e.State.isFinal():
 			moving++
 		}
 		rows, styles = append(rows, []string{e.Name, e.Host, text}), append(styles, style)
 	}
-	text := screen.Heading(fmt.Sprintf("Guests on %s: %d will move, and %d probably cannot.",
-		strings.Join(r.Hosts, ", "), moving, staying), t)
+	counts := fmt.Sprintf("%d will move", moving)
+	if undeclared > 0 {
+		counts += fmt.Sprintf(", %d only with a shared disk", undeclared)
+	}
+	text := screen.Heading(fmt.Sprintf("Guests on %s: %s, and %d probably cannot.",
+		strings.Join(r.Hosts, ", "), counts, staying), t)
 	if len(r.Instances) > 0 {
 		text += "\n" + screen.Grid(rows, t, styles...) + "\n"
 	}

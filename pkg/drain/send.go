@@ -55,7 +55,7 @@ func (d *Drain) migrate(ctx context.Context, i *instance, route nova.Route) {
 		return
 	}
 	i.requests++
-	i.requestErr = err
+	i.requestErr, i.hasForbiddenCopy = err, route.KeepsDisks && err == nil
 	if err == nil {
 		i.TaskState, i.changedAt, i.wasAsked = "migrating", d.Now(), false
 	}

@@ -13,7 +13,8 @@ type Route struct {
 	// Host is the destination. The scheduler still validates it (since 2.30; nova/compute/api.py, live_migrate).
 	Host string
 	// KeepsDisks makes Nova refuse a destination that does not share the disks. It then tries no other host
-	// (nova/virt/libvirt/driver.py, check_can_live_migrate_source).
+	// (nova/virt/libvirt/driver.py, check_can_live_migrate_source). A swap disk and a config drive count as disks, also
+	// beside a boot volume (_is_shared_block_storage).
 	KeepsDisks bool
 }
 

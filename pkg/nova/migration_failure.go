@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -25,6 +26,8 @@ type MigrationFailure struct {
 	Host, Reason string
 	// IsInSourceCheck is true if Host has only passed on that the source's check has failed, or was not answered.
 	IsInSourceCheck bool
+	// IsDiskUnshared is true if that check has found that Host lacks the disks, which Route.KeepsDisks forbids to copy.
+	IsDiskUnshared bool
 	// WasCancelled is true if somebody has asked Nova to abort the migration.
 	WasCancelled bool
 }
@@ -58,7 +61,7 @@ func (a ActionLog) migrationFailure(m Migration) (f MigrationFailure, err error)
 		case !e.byCompute():
 			f.Message = message
 		case e.Name == sourceCheck:
-			f.IsInSourceCheck = true
+			f.IsInSourceCheck, f.IsDiskUnshared = true, e.findsDiskUnshared()
 		case e.Name == destinationCheck && len(f.Checked) > 0:
 			// Nova writes each host's result into the first event of that name (nova/db/main/api.py,
 			// action_event_finish). An exception that is not Nova's own has only its class as its message.
@@ -69,6 +72,11 @@ func (a ActionLog) migrationFailure(m Migration) (f MigrationFailure, err error)
 		}
 	}
 	return f, err
+}
+
+// findsDiskUnshared reports whether the source's check has raised InvalidSharedStorage.
+func (e ActionEvent) findsDiskUnshared() bool {
+	return strings.Contains(e.Details, "is not on shared storage") || e.Details == DiskRefusal
 }
 
 // WasAskedSince reports whether a user has asked anything of an instance since a live migration, before Nova itself has

@@ -7,6 +7,7 @@ import (
 )
 
 func TestTheEventsNameTheHostThatHasFailed(t *testing.T) {
+	const unshared = "a is not on shared storage: and so on"
 	failed := func(name, host, details string) ActionEvent {
 		return ActionEvent{Name: name, Host: host, Result: "Error", Details: details}
 	}
@@ -21,6 +22,9 @@ func TestTheEventsNameTheHostThatHasFailed(t *testing.T) {
 			MigrationFailure{Checked: []string{"b", "c"}, Host: "c", Reason: "OSError"}},
 		"the source fails": {[]ActionEvent{failed(sourceCheck, "a", "OSError"), failed(destinationCheck, "b", "OSError")},
 			MigrationFailure{Checked: []string{"b"}, Host: "b", Reason: "OSError", IsInSourceCheck: true}},
+		"the destination lacks the disk": {
+			[]ActionEvent{failed(sourceCheck, "a", unshared), failed(destinationCheck, "b", unshared)},
+			MigrationFailure{Checked: []string{"b"}, Host: "b", Reason: unshared, IsInSourceCheck: true, IsDiskUnshared: true}},
 		"the source does not answer": {[]ActionEvent{failed(destinationCheck, "b", "MessagingTimeout")},
 			MigrationFailure{Checked: []string{"b"}, Host: "b", Reason: "MessagingTimeout", IsInSourceCheck: true}},
 		"the rollback fails too": {[]ActionEvent{failed("compute_rollback_live_migration_at_destination", "b", "later"),

@@ -75,6 +75,34 @@ func guestsStayOnCeph(c *cluster) {
 	}
 }
 
+func noDiskIsCopiedUnasked(c *cluster) {
+	guests := c.bootGuests(drainedHost, "a", "b")
+	c.endDrainAfterwards()
+	o := c.startDrain()()
+	c.requireDrain(o, false, "blocks:local_disk blocks:local_disk")
+	c.requireFailingHosts(o)
+	c.expectEqual("requests", len(c.startsOf("live-migration", guests...)), len(lab.Hypervisors)-1)
+	c.requireRunningOn(drainedHost, guests...)
+	c.requireUndisturbed(guests...)
+}
+
+// undeclaredSharedDisksMove: the scheduler prefers badHost, which lacks the mount.
+func undeclaredSharedDisksMove(c *cluster) {
+	shared := c.TempDir()
+	defer c.mountInstances(drainedHost, shared, "rw")()
+	defer c.mountInstances(soundHost, shared, "rw")()
+	defer c.deleteAllServers()
+	defer c.favour(badHost)()
+	c.awaitReturnOnNova(drainedHost)
+	booted, err := c.BootGuests(c.Context(), drainedHost, "a", "b")
+	c.must(err)
+	guests := []guest{{Guest: booted[0]}, {Guest: booted[1]}}
+	c.endDrainAfterwards()
+	c.requireDrain(c.startDrain("--drain-only")(), true, "moved moved")
+	c.requireRunningOn(soundHost, guests...)
+	c.expectEqual("requests", len(c.startsOf("live-migration", guests...)), len(guests)+1)
+}
+
 // disksStayShared: badHost lacks the mount. At first the aggregate says so.
 func disksStayShared(c *cluster) {
 	shared := c.TempDir()
@@ -107,18 +135,18 @@ func destinationsAreReadOnly(c *cluster) {
 	c.endDrainAfterwards()
 	defer c.mountInstances(badHost, instancesPath, "ro")()
 	repair := c.mountInstances(soundHost, instancesPath, "ro")
-	o := c.startDrain("--allow-down", "all")()
+	o := c.startDrain(copyLocalDisks, "--allow-down", "all")()
 	repair()
 	c.requireDrain(o, false, "blocks:failed blocks:failed blocks:not_tried blocks:not_tried blocks:not_tried")
 	c.requireFailingHosts(o, badHost, soundHost)
 
-	o = c.startDrain()() // one bad host costs one instance
+	o = c.startDrain(copyLocalDisks)() // one bad host costs one instance
 	c.requireDrain(o, false, "blocks:state blocks:state blocks:failed moved moved")
 	c.requireFailingHosts(o, badHost)
 	c.requireUndisturbed(guests...)
 }
 
-func guestsDieOnArrival(c *cluster, hasMonitors bool) {
+func guestsDieOnArrival(c *cluster, hasMonitors bool, options ...string) {
 	guests := c.bootGuests(drainedHost, "a", "b", "c", "d", "e")
 	for _, g := range guests {
 		c.slowDown(g, 10)
@@ -129,7 +157,7 @@ func guestsDieOnArrival(c *cluster, hasMonitors bool) {
 		return c.killArrivals(ctx, client), nil
 	})
 	defer stop()
-	o := c.startDrain("--allow-down", "all")()
+	o := c.startDrain(append(options, "--allow-down", "all")...)()
 	stop()
 	killed, _ := kills()
 	if o.exit == nil || !o.HasDoneHarm || o.InMaintenance || len(killed) == 0 || len(killed) > 3 {

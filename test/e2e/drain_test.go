@@ -16,14 +16,14 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-const drainedHost = "compute-1"
+const drainedHost, copyLocalDisks = "compute-1", "--copy-local-disks"
 
 // 'maintenance --migrate' with real guests on Ceph. It judges by Nova's power states.
 func TestDrainOnCeph(t *testing.T) {
 	c := startLabWithGuests(t, lab.Ceph, false)
 	c.scenario("guests stay in the aggregate of their pool", guestsStayOnCeph)
 	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, false) })
-	c.drainScenarios("image", "volume")
+	c.drainScenarios([]string{"image", "volume"})
 }
 
 // The same with disks that each migration copies, and with instance monitors.
@@ -33,16 +33,19 @@ func TestDrainOnLocalDisks(t *testing.T) {
 		c.startInstanceMonitor(host)
 	}
 	c.setParameter("instance_monitor", "yes")
+	c.scenario("no disk is copied unasked", noDiskIsCopiedUnasked)
+	c.scenario("undeclared shared disks move", undeclaredSharedDisksMove)
 	c.scenario("no disk leaves its shared storage", disksStayShared)
 	c.scenario("destinations are read-only", destinationsAreReadOnly)
-	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, true) })
-	c.drainScenarios("a", "b")
+	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, true, copyLocalDisks) })
+	c.drainScenarios([]string{"a", "b"}, copyLocalDisks)
 }
 
-func (c *cluster) drainScenarios(names ...string) {
-	c.scenario("a host is emptied", func(c *cluster) { hostIsEmptied(c, names) })
-	c.scenario("guests that cannot move are named", guestsCannotMove)
-	c.scenario("the source loses its power", sourceDiesInDrain) // last: the host stays disabled
+func (c *cluster) drainScenarios(names []string, options ...string) {
+	c.scenario("a host is emptied", func(c *cluster) { hostIsEmptied(c, names, options...) })
+	c.scenario("guests that cannot move are named", func(c *cluster) { guestsCannotMove(c, options) })
+	// This is last, because the host stays disabled.
+	c.scenario("the source loses its power", func(c *cluster) { sourceDiesInDrain(c, options) })
 }
 
 // drainOutcome is what the command has printed, and how it has exited.
@@ -130,10 +133,10 @@ func (c *cluster) awaitIncoming(g guest, except string) (dest string) {
 	return dest
 }
 
-func hostIsEmptied(c *cluster, names []string) {
+func hostIsEmptied(c *cluster, names []string, options ...string) {
 	guests := c.bootGuests(drainedHost, names...)
 	c.endDrainAfterwards()
-	c.requireDrain(c.startDrain()(), true, "moved moved")
+	c.requireDrain(c.startDrain(options...)(), true, "moved moved")
 	if domains := c.hypervisorShell(drainedHost, "virsh list --uuid"); domains != "" {
 		c.Errorf("the host still runs %s", domains)
 	}
@@ -141,7 +144,7 @@ func hostIsEmptied(c *cluster, names []string) {
 	c.requireUndisturbed(guests...)
 }
 
-func guestsCannotMove(c *cluster) {
+func guestsCannotMove(c *cluster, options []string) {
 	api, guests := c.nova(), c.bootGuests(drainedHost, "apart", "paused", "slow", "web")
 	paused, slow := guests[1], guests[2]
 	for _, host := range lab.Hypervisors[1:] {
@@ -154,7 +157,7 @@ func guestsCannotMove(c *cluster) {
 	c.requireDrain(c.startDrain("--dry-run")(), true, "waiting:no-host blocks:paused waiting waiting")
 
 	c.endDrainAfterwards()
-	outcome := c.startDrain()
+	outcome := c.startDrain(options...)
 	first := c.awaitIncoming(slow, "")
 	c.killGuest(first, slow)
 	c.killGuest(c.awaitIncoming(slow, first), slow) // the copy is repeated once, on the other host
@@ -163,16 +166,16 @@ func guestsCannotMove(c *cluster) {
 	_, err := c.Exec(c.Context(), "ctl1", "nova-evac", "status", "--wait-protected", "2m", drainedHost)
 	c.must(err)
 
-	c.requireDrain(c.startDrain("--migration-timeout", "1s", "--allow-down", "all")(), true,
+	c.requireDrain(c.startDrain(append(options, "--migration-timeout", "1s", "--allow-down", "all")...)(), true,
 		"goes_down:failed goes_down:paused goes_down:aborted")
 	c.awaitGuestStatus(api, paused, "PAUSED", drainedHost)
 	c.requireUndisturbed(guests[0], slow, guests[3])
 }
 
-func sourceDiesInDrain(c *cluster) {
+func sourceDiesInDrain(c *cluster, options []string) {
 	api, guests := c.nova(), c.bootGuests(drainedHost, "moved", "slow", "waiting")
 	c.slowDown(guests[1], 24)
-	outcome := c.startDrain()
+	outcome := c.startDrain(options...)
 	c.awaitIncoming(guests[1], "")
 	c.must(c.Kill(c.Context(), drainedHost, "power"))
 	if o := outcome(); o.exit == nil || o.InMaintenance || !strings.Contains(o.Error, drain.ErrHostDown.Error()) {
