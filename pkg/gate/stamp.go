@@ -30,6 +30,10 @@ func NewStamp(stateDir, host string) *Stamp {
 // history returns the stamp that records any opening of the gate in this boot. Unlike s, it is never removed.
 func (s *Stamp) history() *Stamp { return &Stamp{path: s.path + ".ever", proc: s.proc} }
 
+// held returns the stamp that records that the last record read in this boot holds the gate. A gate that is restarted,
+// as after its timeout, finds it there.
+func (s *Stamp) held() *Stamp { return &Stamp{path: s.path + ".held", proc: s.proc} }
+
 // guestsMayRun reports whether the gate has let nova-compute start in this boot. Guests outlive their nova-compute, so
 // a closed gate then proves nothing. s may be nil.
 func (s *Stamp) guestsMayRun() bool { return s != nil && (s.isCurrent() || s.history().isCurrent()) }

@@ -139,7 +139,8 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 			return ""
 		}}
 	if w.config.novaGate {
-		late := lateCluster{w, time.Now().Add(lateClusterTime)}
+		late := lateCluster{g.Records, w, time.Now().Add(lateClusterTime)}
+		g.Records = late
 		attest := g.Attest
 		g.Host, g.Members, g.Nova = host, late, gateNova{novasim.Direct{Cloud: w.cloud}, w, endWithBoot}
 		g.Attest = func(ctx context.Context, holds bool) error { return attest(ctx, holds && late.responds()) }
@@ -155,6 +156,7 @@ const lateClusterTime = 3 * time.Minute
 
 // lateCluster is a cluster that a gate reaches only from some time on.
 type lateCluster struct {
+	cib.Records
 	w    *world
 	from time.Time
 }
@@ -166,6 +168,13 @@ func (c lateCluster) View(ctx context.Context) (cluster.View, error) {
 		return cluster.View{}, cluster.ErrUnavailable
 	}
 	return c.w.View(ctx)
+}
+
+func (c lateCluster) Query(ctx context.Context) ([]cib.Stored, error) {
+	if !c.responds() {
+		return nil, cib.ErrUnavailable
+	}
+	return c.Records.Query(ctx)
 }
 
 // gateNova is Nova as a gate reads it. onPoll is called for each list of services.
