@@ -16,7 +16,8 @@ func (ck *checker) checkMounts(c Cluster) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(byPath)) {
 		ck.add(Warning, Gate, soleName(byPath[path]),
-			"The gate holds nova-compute on "+abridged(byPath[path])+", because "+path+" is not mounted",
-			"mount it. If the storage has changed for good, delete "+cluster.MountsFile+" there")
+			"The gate holds nova-compute on "+abridged(byPath[path])+", because "+path+" is not mounted, "+
+				"or is read-only or hidden",
+			"mount it for writing. If the storage has changed for good, delete "+cluster.MountsFile+" there")
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 )
@@ -17,15 +18,23 @@ import (
 // ErrNotMounted is what Wait returns if its context ends while only a mount is missing.
 var ErrNotMounted = errors.New("the instances' storage is not mounted")
 
+// linkTimeout is how long a poll waits for the symbolic links in a path.
+const linkTimeout = time.Second
+
 // MountWait keeps nova-compute from starting without the shared directory of its instances. Nova would use the empty
 // directory beneath it, where a new instance's disk is local, and an evacuated instance gets a blank one.
 //
-// It reads only the kernel's table of mounts, which answers even while an NFS server hangs.
+// A mount counts if it is writable, and no later one hides it. The kernel's table of mounts tells that even while an NFS
+// server hangs. Only a path that is no mount point is looked up, for symbolic links, and in the background.
 type MountWait struct {
 	// Report is cluster.ReportMount, or nil if there is no cluster.
 	Report func(ctx context.Context, path string) error
 
-	file, table string
+	// hostTable is the table of process 1, which no unit's sandbox changes.
+	file, table, hostTable string
+	// readLink is os.Readlink, and may never return. lookups are those in progress, by their path.
+	readLink func(path string) (string, error)
+	lookups  map[string]chan string
 	// access makes an automounter mount a path. It may never return.
 	access      func(path string)
 	isAccessing atomic.Bool
@@ -35,18 +44,20 @@ type MountWait struct {
 // NewMountWait returns a wait for the mounts in cluster.MountsFile. It reads that file at each poll, so deleting the
 // file releases a gate that waits.
 func NewMountWait() *MountWait {
-	return &MountWait{file: cluster.MountsFile, table: "/proc/self/mounts", access: func(path string) {
-		_, _ = os.Stat(path + "/.") // autofs ignores a look at the mount point itself
-	}}
+	return &MountWait{file: cluster.MountsFile, table: "/proc/self/mountinfo", hostTable: "/proc/1/mountinfo",
+		readLink: os.Readlink, lookups: map[string]chan string{},
+		access: func(path string) {
+			_, _ = os.Stat(path + "/.") // autofs ignores a look at the mount point itself
+		}}
 }
 
 // mount is a file system at a path. An empty kind stands for any.
 type mount struct{ kind, path string }
 
-// isSatisfiedBy compares the kinds too, because a bind mount succeeds even if its source is not mounted.
-func (m mount) isSatisfiedBy(present mount) bool {
+// hasKindOf tells the storage from a bind mount of it, which succeeds even if its source is not mounted.
+func (m mount) hasKindOf(present tableEntry) bool {
 	isSameKind := m.kind == "" || strings.Replace(m.kind, "nfs4", "nfs", 1) == strings.Replace(present.kind, "nfs4", "nfs", 1)
-	return m.path == present.path && isSameKind && present.kind != "autofs"
+	return isSameKind && present.kind != "autofs"
 }
 
 // parseWanted parses lines of the form "[KIND] PATH". A malformed line names a mount that never exists.
@@ -64,18 +75,6 @@ func parseWanted(text string) (wanted []mount) {
 		wanted = append(wanted, m)
 	}
 	return wanted
-}
-
-// tableEscapes undoes those of getmntent(3).
-var tableEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
-
-func parseTable(text string) (present []mount) {
-	for line := range strings.Lines(text) {
-		if fields := strings.Split(line, " "); len(fields) > 2 {
-			present = append(present, mount{kind: fields[2], path: tableEscapes.Replace(fields[1])})
-		}
-	}
-	return present
 }
 
 // missingMount is why a MountWait lasts. The zero value means that nothing is missing.
@@ -96,11 +95,64 @@ func (w *MountWait) findMissing() missingMount {
 	}
 	present := parseTable(string(table))
 	for _, m := range parseWanted(string(wanted)) {
-		if !slices.ContainsFunc(present, m.isSatisfiedBy) {
-			return missingMount{m.path, fmt.Sprintf("%s has no %s", m.path, strings.TrimSpace(m.kind+" mount"))}
+		if reason := w.whyUnusable(m, present); reason != "" {
+			return missingMount{m.path, reason}
 		}
 	}
 	return missingMount{}
+}
+
+// whyUnusable returns why nova-compute could not keep disks on a mount, or "" if it could.
+func (w *MountWait) whyUnusable(m mount, table mountTable) string {
+	path, hasAnswer := w.resolve(m.path, table)
+	if !hasAnswer {
+		return fmt.Sprintf("a file system on the way to %s does not answer", m.path)
+	}
+	name := m.path
+	if path != m.path {
+		name += ", which leads to " + path + ","
+	}
+	visible, isMounted := table.at(path)
+	isWanted := isMounted && m.hasKindOf(visible)
+	isListed := slices.ContainsFunc(table, func(e tableEntry) bool { return e.path == path && m.hasKindOf(e) })
+	switch {
+	case isWanted && visible.isReadOnly && !w.isWritableOnHost(visible):
+		return name + " is read-only"
+	case isWanted:
+		return ""
+	case isListed:
+		return name + " is hidden by a later mount"
+	}
+	return fmt.Sprintf("%s has no %s", name, strings.TrimSpace(m.kind+" mount"))
+}
+
+// isWritableOnHost reports whether only the gate's own sandbox makes a mount read-only, as ProtectSystem=strict does.
+// That says nothing of nova-compute.
+func (w *MountWait) isWritableOnHost(own tableEntry) bool {
+	table, _ := os.ReadFile(w.hostTable) // without it, the gate's own view stands
+	onHost, isMounted := parseTable(string(table)).at(own.path)
+	return isMounted && onHost.device == own.device && !onHost.isReadOnly
+}
+
+// resolve is mountTable.followLinks, which it awaits for at most linkTimeout. A lookup that hangs goes on, and the next
+// call awaits the same one.
+func (w *MountWait) resolve(path string, table mountTable) (resolved string, hasAnswer bool) {
+	if _, isMounted := table.at(path); isMounted || !filepath.IsAbs(path) {
+		return path, true
+	}
+	lookup := w.lookups[path]
+	if lookup == nil {
+		lookup = make(chan string, 1)
+		w.lookups[path] = lookup
+		go func() { lookup <- table.followLinks(path, w.readLink) }()
+	}
+	select {
+	case resolved = <-lookup:
+		delete(w.lookups, path)
+		return resolved, true
+	case <-time.After(linkTimeout):
+		return "", false
+	}
 }
 
 // await tells the cluster which mount is missing, and prompts an automounter. The report is repeated at each poll,

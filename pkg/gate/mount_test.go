@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -18,9 +17,9 @@ import (
 
 const (
 	instances = "/var/lib/nova/instances"
-	rootOnly  = "/dev/sda1 / ext4 rw,relatime 0 0\n"
-	withNFS   = rootOnly + "nas:/nova " + instances + " nfs4 rw,vers=4.2,hard 0 0\n"
-	automount = "systemd-1 " + instances + " autofs rw,fd=52,direct 0 0\n"
+	rootOnly  = "20 1 8:1 / / rw,relatime shared:1 - ext4 /dev/sda1 rw,errors=remount-ro\n"
+	withNFS   = rootOnly + "30 20 0:50 / " + instances + " rw,relatime shared:7 - nfs4 nas:/nova rw,vers=4.2,hard\n"
+	automount = rootOnly + "25 20 0:40 / " + instances + " rw - autofs systemd-1 rw,fd=52,direct\n"
 )
 
 func writeFile(t *testing.T, path, text string) {
@@ -32,7 +31,9 @@ func writeFile(t *testing.T, path, text string) {
 
 func newMountWait(t *testing.T, wanted, table string) *MountWait {
 	dir := t.TempDir()
-	w := &MountWait{file: filepath.Join(dir, "gate-mounts"), table: filepath.Join(dir, "mounts"), access: func(string) {}}
+	w := NewMountWait()
+	w.file, w.table, w.hostTable = dir+"/gate-mounts", dir+"/mountinfo", dir+"/mountinfo-of-1"
+	w.access, w.readLink = func(string) {}, func(string) (string, error) { return "", os.ErrInvalid }
 	writeFile(t, w.file, wanted)
 	writeFile(t, w.table, table)
 	return w
@@ -44,10 +45,10 @@ func TestMountsThatAreMissing(t *testing.T) {
 		"not mounted":              {"nfs4 " + instances, rootOnly, instances},
 		"any kind":                 {" " + instances + "/\r\n", withNFS, ""},
 		"another version of NFS":   {"nfs\t" + instances, withNFS, ""},
-		"bound to a local one":     {"nfs4 " + instances, "/dev/sda1 " + instances + " ext4 rw 0 0\n", instances},
+		"bound to a local one":     {"nfs4 " + instances, rootOnly + line(30, 20, "ext4", instances), instances},
 		"only an automounter":      {instances, automount, instances},
-		"an automounter has acted": {instances, automount + withNFS, ""},
-		"a space":                  {"ceph /srv/nova disks", `:/ /srv/nova\040disks ceph rw 0 0`, ""},
+		"an automounter has acted": {instances, automount + line(30, 25, "nfs4", instances), ""},
+		"a space":                  {"ceph /srv/nova disks", line(30, 20, "ceph", `/srv/nova\040disks`), ""},
 		"the second is missing":    {instances + "\n/srv", withNFS, "/srv"},
 		"a malformed line":         {"instances", withNFS, "instances"},
 		"an empty file":            {"", rootOnly, ""},
