@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"github.com/nova-evac/nova-evac/pkg/systemca"
 )
 
 // The kinds of error. That of an unusable file is a safefile.Error.
@@ -27,6 +29,9 @@ var (
 	ErrNoQueue = errors.New("no such queue")
 	// ErrRefused means that the login or a permission was refused.
 	ErrRefused = errors.New("RabbitMQ refuses access")
+	// ErrUnverified means that a node's certificate has an unknown CA or another name, or has expired. The node has got
+	// no password. It answers, so it does not count as down.
+	ErrUnverified = errors.New("RabbitMQ's certificate is not trusted")
 	// ErrUnavailable means that too few nodes have answered, or could carry out the request.
 	ErrUnavailable = errors.New("RabbitMQ is unavailable")
 )
@@ -47,6 +52,7 @@ type Client struct {
 	turns sync.Map
 	// withoutAlt has an altLookup for each node that has a host's main queue, and not the other.
 	withoutAlt sync.Map
+	systemCAs  systemca.Cache
 }
 
 // Scope says which of a host's queues a purge looks for.
@@ -73,7 +79,7 @@ func New(files []string) *Client { return &Client{files: files} }
 // Nothing is sent after ctx has ended. The answers that have arrived by then count.
 func (c *Client) PurgeQueues(ctx context.Context, host string, scope Scope) (Confirmation, error) {
 	return judgeCells(inParallel(c.files, func(file string) verdict {
-		t, err := readTransport(file)
+		t, err := c.transportOf(file)
 		if err != nil {
 			return verdict{err: err}
 		}

@@ -27,8 +27,6 @@ type Report struct {
 	NodeErr error
 	// SingleAddress is true if the URL has one address, so that no purge is confirmed ByAllNodes.
 	SingleAddress bool
-	// NameUnverified is true if the file has a CA, but does not say whether to verify the broker's name.
-	NameUnverified bool
 	// Consumers has the number of consumers of each host whose queue exists there: the highest that a node reports.
 	Consumers map[string]int
 	// Unseen has, by a node's address, the hosts whose queue or consumer another node sees, and this one does not. The
@@ -59,12 +57,12 @@ func (c *Client) Inspect(ctx context.Context, hosts []string) []Report {
 }
 
 func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
-	t, err := readTransport(r.File)
+	t, err := c.transportOf(r.File)
 	if err != nil {
 		return err
 	}
 	nodes := t.distinctNodes()
-	r.ID, r.SingleAddress, r.NameUnverified = t.id(), len(nodes) == 1, t.nameUnverified
+	r.ID, r.SingleAddress = t.id(), len(nodes) == 1
 	var usable []nodeView
 	var failures errorList
 	for _, view := range inParallel(nodes, func(n node) nodeView { return c.viewThrough(ctx, t, n, hosts) }) {

@@ -367,19 +367,19 @@ func TestTLS(t *testing.T) {
 	r.nova(t, 0).declare(classic, Queue("tls"))
 	byAddress := "least:s3cret@" + r.tlsAddress
 	byName := strings.Replace(byAddress, "127.0.0.1", "localhost", 1)
-	ca, enforce := "ssl_ca_file = "+r.dir+"/ca.pem", "ssl_enforce_hostname_verification = true"
+	ca, anyName := "ssl_ca_file = "+r.dir+"/ca.pem", "ssl_enforce_hostname_verification = false"
 	for _, c := range []struct {
 		name, url string
 		options   []string
 		want      error
 	}{
-		{"no CA", byAddress, nil, nil},
-		{"another name", byAddress, []string{ca}, nil},
-		{"another CA", byName, []string{"ssl_ca_file = " + r.dir + "/stranger.pem"}, ErrUnavailable},
-		{"the name is enforced", byName, []string{ca, enforce}, nil},
-		{"another name is enforced", byAddress, []string{ca, enforce}, ErrUnavailable},
+		{"no CA", byName, nil, ErrUnverified},
+		{"another name", byAddress, []string{ca}, ErrUnverified},
+		{"another CA", byName, []string{"ssl_ca_file = " + r.dir + "/stranger.pem"}, ErrUnverified},
+		{"its CA and its name", byName, []string{ca}, nil},
+		{"another name is allowed", byAddress, []string{ca, anyName}, nil},
 		{"login by certificate", r.tlsAddress,
-			[]string{ca, "ssl_cert_file = " + r.dir + "/least.pem", "rabbit_login_method = EXTERNAL"}, nil},
+			[]string{ca, anyName, "ssl_cert_file = " + r.dir + "/least.pem", "rabbit_login_method = EXTERNAL"}, nil},
 		{"a plain port", "least:s3cret@" + r.addresses[0], nil, ErrUnavailable},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -194,6 +194,8 @@ func (s *session) failure(action string, err error) error {
 		err = context.Cause(s.ctx)
 	} else if code == amqp.AccessRefused || code == amqp.NotAllowed {
 		kind = ErrRefused
+	} else if unverified, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		kind, err = ErrUnverified, unverified.Err
 	}
 	if reply, ok := errors.AsType[*amqp.Error](err); ok {
 		err = errors.New(socketAddresses.ReplaceAllString(reply.Reason, ""))

@@ -11,11 +11,11 @@ import (
 
 const enforceName = "ssl_enforce_hostname_verification"
 
-// tls verifies no more than any oslo.messaging does, so that a file that works for Nova works here. That is nothing
-// without ssl_ca_file, and the broker's name only if the file asks for it. oslo.messaging verifies the name by default
-// after 2026.1, but the file does not tell its version.
+// tls verifies the broker's chain and name, even where oslo.messaging does not: the login has Nova's password. Without
+// ssl_ca_file, RootCAs is nil. Only a file with its own CA can turn the name's check off, because anybody can get a
+// certificate from a public one.
 func (d *driverOptions) tls() (*tls.Config, error) {
-	config := &tls.Config{InsecureSkipVerify: true}
+	config := &tls.Config{}
 	if file := d.text("ssl_cert_file", "kombu_ssl_certfile"); file != "" {
 		pair, err := readKeyPair(file, cmp.Or(d.text("ssl_key_file", "kombu_ssl_keyfile"), file))
 		if err != nil {
@@ -34,12 +34,20 @@ func (d *driverOptions) tls() (*tls.Config, error) {
 	if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("ssl_ca_file %s has no PEM certificate", file)
 	}
-	if d.boolean(enforceName) {
-		config.InsecureSkipVerify = false
-	} else {
+	if _, isSet := d.lookup(enforceName); isSet && !d.boolean(enforceName) {
+		config.InsecureSkipVerify = true
 		config.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s, config.RootCAs) }
 	}
 	return config, nil
+}
+
+// transportOf is readTransport for a connection. If the file names no CA, that trusts those that the system has now.
+func (c *Client) transportOf(file string) (transport, error) {
+	t, err := readTransport(file)
+	if t.tls != nil && t.tls.RootCAs == nil {
+		t.tls.RootCAs = c.systemCAs.Pool()
+	}
+	return t, err
 }
 
 func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
@@ -57,5 +65,8 @@ func verifyChain(s tls.ConnectionState, roots *x509.CertPool) error {
 		intermediates.AddCert(cert)
 	}
 	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
-	return err
+	if err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+	}
+	return nil
 }

@@ -28,8 +28,6 @@ type transport struct {
 	vhost string
 	// tls is nil for plain connections.
 	tls *tls.Config
-	// nameUnverified is as in Report.
-	nameUnverified bool
 	// external selects the login by the client's certificate.
 	external bool
 }
@@ -93,8 +91,6 @@ func (o options) transport() (transport, error) {
 	t.external = d.text("rabbit_login_method") == "EXTERNAL"
 	if d.boolean("ssl", "rabbit_use_ssl") {
 		t.tls, err = d.tls()
-		_, decided := d.lookup(enforceName)
-		t.nameUnverified = err == nil && t.tls.RootCAs != nil && !decided
 	}
 	return t, cmp.Or(d.err, err)
 }

@@ -129,22 +129,6 @@ func TestBadFileIsExplainedWithoutItsPassword(t *testing.T) {
 	}
 }
 
-func TestUnverifiedNameIsReportedUnlessTheFileDecides(t *testing.T) {
-	ca := "&ssl_ca_file=" + writeFile(t, certificates()["ca.pem"])
-	for query, want := range map[string]bool{
-		"ssl=1" + ca: true,
-		"ssl=1" + ca + "&" + enforceName + "=true":  false,
-		"ssl=1" + ca + "&" + enforceName + "=false": false,
-		"ssl=0" + ca: false,
-		"ssl=1":      false,
-	} {
-		file := writeFile(t, conf("rabbit://"+hangsUp(t)+"?"+query))
-		if got := newClient(file).Inspect(t.Context(), nil)[0]; got.NameUnverified != want {
-			t.Errorf("%s: got %+v", query, got)
-		}
-	}
-}
-
 func TestIDDependsOnlyOnAddressesAndVhost(t *testing.T) {
 	id := func(url string) string {
 		parsed, _, err := parseURL(url)

@@ -10,6 +10,7 @@ import (
 	"crypto/x509"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/safefile"
 )
@@ -70,6 +71,24 @@ func (s Store) Digest() Digest {
 		hash.Write(content)
 	}
 	return Digest(hash.Sum(nil))
+}
+
+// Cache spares a frequent caller the parsing of a store that has not changed. The zero value is ready for concurrent use.
+type Cache struct {
+	mu     sync.Mutex
+	digest Digest
+	pool   *x509.CertPool
+}
+
+// Pool returns the certificates that the store has now. The caller must not change the result.
+func (c *Cache) Pool() *x509.CertPool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	store := Read()
+	if digest := store.Digest(); digest != c.digest {
+		c.digest, c.pool = digest, store.Pool()
+	}
+	return c.pool
 }
 
 // Pool parses the certificates. The result is never nil.
