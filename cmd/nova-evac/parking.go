@@ -30,6 +30,7 @@ func departCommand() *cli.Command {
 			"If the connection is open but its controller does not answer, depart first waits for a controller. " +
 			"That can hold a\nshutdown up for 25 minutes. To shorten the wait, as on batteries, set TimeoutStopSec " +
 			"in a drop-in for\npacemaker_remote.service, or under Kolla for nova-evac-depart.service. " +
+			"The wait ends when the\nconnection has been closed for five minutes. " +
 			"A host without a connection does not wait.",
 		Action: func(c *cli.Context) error {
 			if c.Args().Present() {
