@@ -28,7 +28,7 @@ func TestGuestsOnTheDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := (&cluster{T: t}).writeConfig(strings.Replace(string(example), lab.MovesLocalDisks, "", 1))
+	config := (&cluster{T: t}).writeConfig(strings.ReplaceAll(string(example), lab.MovesLocalDisks, ""))
 	c := startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: lab.LocalDisks, Config: config,
 		Report: 10 * time.Second, DefaultToken: true})
 	for _, node := range lab.Controllers {
