@@ -25,8 +25,7 @@ func (c *Cloud) awaitThread(a *attempt) {
 	c.later(a, timing.VIFPluggingTimeout, func() {
 		if n := slices.Index(h.unplugged, a); n >= 0 {
 			h.unplugged = slices.Delete(h.unplugged, n, n+1)
-			c.fail(a, vifTimeout)
-			a.instance.err(c, "", vifTimeout)
+			c.timeOut(a, vifTimeout)
 		}
 	})
 }
