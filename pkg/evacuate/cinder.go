@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/screen"
 )
 
-// This file asks Cinder why a rebuild is slow or has failed. The answers only choose the messages. Nothing is asked
-// before an instance's first request, and nothing is written to Cinder.
+// This file asks Cinder why a rebuild is slow or has failed. The answers choose the messages, and tell an outage
+// from an overload. Nothing is asked before an instance's first request, and nothing is written to Cinder.
 
 // Cinder is the part of its API that explains a rebuild. *nova.Client implements it.
 type Cinder interface {

@@ -65,7 +65,7 @@ func Predict(
 	p.MaxInFlight = math.MaxInt32
 	plan := Decide(s, p)
 	plan.Tier, plan.TierBegins, plan.Send = math.MaxInt, time.Time{}, nil
-	send(&plan, s, p.MaxInFlight)
+	send(&plan, s, p, p.MaxInFlight)
 	return predictions(plan, s), nil
 }
 

@@ -38,6 +38,9 @@ type Situation struct {
 	// SlotsLent is how many of the host's slots are currently assigned to other hosts, and BurstLent how much of Burst
 	// (see Engine.Share).
 	SlotsLent, BurstLent int
+	// Width is how many of the host's evacuations may be under way because rebuilds have failed, or 0 for no such limit
+	// (see Throttle).
+	Width int
 	// QueryErrors holds, by instance, the error of a failed query. The instance waits without blocking the rest of its
 	// tier. Queries for aggregates and images have keys of their own.
 	QueryErrors map[string]error
