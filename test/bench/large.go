@@ -15,9 +15,9 @@ const largeRebuild = time.Minute
 const rowPrefix = "row\t"
 
 // largeHostOnNovasim compares the evacuation of a large host with a plain loop, on a simulated clock. Only a test can have
-// such a clock, so this part runs one, and reads its output.
+// such a clock, so this part runs the tests of large_test.go, and reads their output.
 func largeHostOnNovasim(ctx context.Context) error {
-	const test = "TestALargeHostIsBackAboutAsFastAsWithAPlainLoop"
+	const test = "^TestALargeHost"
 	out, err := exec.CommandContext(ctx, "go", "test", "-count=1", "-v", "-run", test, "./test/bench").CombinedOutput()
 	if err != nil {
 		return fmt.Errorf("%s: %w: %s", test, err, out)

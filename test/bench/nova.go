@@ -223,7 +223,7 @@ func (s senders) novaEvac(ctx context.Context, claim record.NovaMarker) error {
 
 // engineAlone evacuates the host, and verifies nothing.
 func (s senders) engineAlone(ctx context.Context, claim record.NovaMarker) error {
-	ctx, cancel := context.WithTimeout(ctx, novaWait)
+	ctx, cancel := context.WithTimeout(ctx, 2*novaWait) // a slow Neutron needs more than one
 	defer cancel()
 	log := logrus.New()
 	log.SetOutput(io.Discard)

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/http/httptest"
@@ -16,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -35,12 +35,17 @@ type failedHost struct {
 	instances, destinations int
 	rebuild, boot           time.Duration
 	policy                  evacuate.Policy
+	// fromImage is true if the instances have no volumes.
+	fromImage bool
+	slow      novasim.SlowServices
 }
 
 // outcome is the result of its evacuation.
 type outcome struct {
 	// took is the time until the last guest has started.
 	took time.Duration
+	// down counts the instances that do not run in the end, and failed the rebuilds that have failed.
+	down, failed int
 	// requests are those to Nova, except the evacuations themselves, and work is the sum of their prices.
 	requests []string
 	work     float64
@@ -100,7 +105,8 @@ func (h failedHost) empty(t *testing.T, send func(senders, context.Context, reco
 			}
 		}
 		cloud := novasim.New(novasim.Config{Hosts: destinationNames(h.destinations), RebuildTime: h.rebuild,
-			GuestBootTime: h.boot, Instances: []novasim.Batch{{Host: novaHost, Count: h.instances}}})
+			GuestBootTime: h.boot, Slow: h.slow,
+			Instances: []novasim.Batch{{Host: novaHost, Count: h.instances, FromImage: h.fromImage}}})
 		meter, network := &meteredAPI{Handler: api.New(cloud, api.Config{Latency: 100 * time.Millisecond})}, api.NewPipe()
 		server := &http.Server{Handler: meter}
 		go func() { _ = server.Serve(network) }()
@@ -116,13 +122,17 @@ func (h failedHost) empty(t *testing.T, send func(senders, context.Context, reco
 		meter.take()
 		began := time.Now()
 		must(send(s, t.Context(), claim))
-		time.Sleep(2 * h.rebuild) // the plain loop waits for nothing
+		time.Sleep(timing.VIFPluggingTimeout + 2*h.rebuild) // the plain loop waits for nothing
 		o = meter.take()
-		if r := cloud.Report(); r.Evacuated != h.instances || r.MostAccepted != 1 || len(r.Breaches) > 0 {
-			t.Fatalf("got %+v, want %d instances evacuated once", r, h.instances)
-		}
+		r := cloud.Report()
+		o.down = h.instances - r.Evacuated
 		for _, instance := range cloud.State().Instances {
-			o.took = max(o.took, instance.Up.Sub(began))
+			o.took, o.failed = max(o.took, instance.Up.Sub(began)), o.failed+instance.Accepted
+		}
+		o.failed -= r.Evacuated
+		canTimeOut := h.slow.VolumeLock+h.slow.Wiring > 0
+		if len(r.Breaches) > 0 || o.down+o.failed > 0 && !canTimeOut {
+			t.Fatalf("got %+v, want %d instances evacuated once", r, h.instances)
 		}
 	})
 	return o
@@ -144,35 +154,6 @@ func TestNovasAddedWorkStaysWithinItsGoals(t *testing.T) {
 		if added > c.percent || len(ours.requests) > c.requests {
 			t.Errorf("%s: got %.1f%% and %d requests, want at most %.0f%% and %d", name, added, len(ours.requests),
 				c.percent, c.requests)
-		}
-	}
-}
-
-// largeHostOnNovasim reads this test's log.
-func TestALargeHostIsBackAboutAsFastAsWithAPlainLoop(t *testing.T) {
-	narrow := evacuate.DefaultPolicy
-	narrow.MaxInFlight = 16
-	for _, c := range []struct {
-		destinations int
-		// With few destinations, max_per_destination keeps the wave narrower than the loop's. 0 is no goal.
-		ofLoop, ofNarrow float64
-	}{{2, 0, 0.8}, {5, 0, 0.35}, {10, 1.2, 0.2}} {
-		host := failedHost{instances: 100, destinations: c.destinations, rebuild: largeRebuild, policy: narrow}
-		loop, sixteen := host.empty(t, senders.plainLoop).took, host.empty(t, senders.engineAlone).took
-		host.policy = evacuate.DefaultPolicy
-		ours := host.empty(t, senders.engineAlone).took
-
-		goal := fmt.Sprintf("%g × 16 at a time", c.ofNarrow)
-		if c.ofLoop > 0 {
-			goal = fmt.Sprintf("%g × the loop; %s", c.ofLoop, goal)
-		}
-		what := fmt.Sprintf("%d instances, %d destinations: until the last guest starts", host.instances, c.destinations)
-		measured := fmt.Sprintf("%s; %.2f × the %.0f s of 16 at a time", compareTimes(ours, loop),
-			ours.Seconds()/sixteen.Seconds(), sixteen.Seconds())
-		t.Log(rowPrefix + what + "\t" + measured + "\t" + goal)
-		lagsLoop := c.ofLoop > 0 && ours.Seconds() > c.ofLoop*loop.Seconds()
-		if lagsLoop || ours.Seconds() > c.ofNarrow*sixteen.Seconds() {
-			t.Errorf("%s: got %s, want at most %s", what, measured, goal)
 		}
 	}
 }
