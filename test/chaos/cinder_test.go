@@ -6,7 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
-// ---- the queries to Cinder that only choose a message. No fault strikes them, since no decision depends on them.
+// ---- the queries to Cinder that explain a slow or failed rebuild. No fault strikes them, since safety depends on none.
 
 func (p *process) HalfAttached(ctx context.Context, servers []nova.Server) (map[string]string, error) {
 	return p.direct().HalfAttached(ctx, servers)

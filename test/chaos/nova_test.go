@@ -245,6 +245,7 @@ func (p *process) Servers(ctx context.Context, host string) (servers []nova.Serv
 	for n := range servers {
 		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
 		servers[n].Ephemeral = servers[n].Ephemeral && !p.w.guards.noEphemeral
+		p.w.guards.hideOverload(&servers[n])
 	}
 	if r, found := p.w.recordOf(host); p.w.guards.noNeighbourCheck && found && !r.Unfinished() {
 		for n := range servers {
