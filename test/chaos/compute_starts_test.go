@@ -145,6 +145,9 @@ func (w *world) passGate(host string, boot int, openedBefore bool) bool {
 		g.Host, g.Members, g.Nova = host, late, gateNova{novasim.Direct{Cloud: w.cloud}, w, endWithBoot}
 		g.Attest = func(ctx context.Context, holds bool) error { return attest(ctx, holds && late.responds()) }
 	}
+	if w.guards.requiredFaults() == gateLosesCluster {
+		g = w.withClusterLoss(ctx, g, host, endWithBoot)
+	}
 	if w.waitsForBootRecords() && !openedBefore {
 		return w.waitAtGate(ctx, g, host, boot) == nil
 	}
