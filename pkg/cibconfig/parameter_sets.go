@@ -1,6 +1,7 @@
 package cibconfig
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,8 @@ import (
 type ParameterSets struct {
 	// Each of these elements may have instance_attributes, or be nil.
 	template, device, group, clone *Element
+	// unsure are the names of the parameters to which that applies.
+	unsure []string
 
 	cib  *Element
 	byID map[string]*Element
@@ -21,24 +24,27 @@ const unsetValue = "#default"
 
 // parameterSets returns the value of Primitive.ParameterSets.
 func (r *parser) parameterSets(device *Element, clone, group string) *ParameterSets {
-	s := &ParameterSets{r.byID[device.Attr("template")], device, r.byID[group], r.byID[clone], r.root, r.byID}
-	if s.group.Child("instance_attributes") != nil || s.clone.Child("instance_attributes") != nil {
-		return s
-	}
+	s := &ParameterSets{template: r.byID[device.Attr("template")], device: device, group: r.byID[group],
+		clone: r.byID[clone], cib: r.root, byID: r.byID}
 	seen := map[string]bool{}
-	for _, set := range slices.Concat(device.Find("instance_attributes"), s.template.Find("instance_attributes")) {
-		set = r.resolveRef(set)
-		if set.Child("rule") != nil {
-			return s
-		}
-		for _, pair := range set.Find("nvpair") {
-			if seen[pair.Attr("name")] || pair.Attr("id-ref") != "" || isUnset(pair.Attr("value")) {
-				return s
+	for _, owner := range []*Element{device, s.template, s.group, s.clone} {
+		isInherited := owner == s.group || owner == s.clone
+		for _, set := range owner.Find("instance_attributes") {
+			set = r.resolveRef(set)
+			for _, pair := range set.Find("nvpair") {
+				name := cmp.Or(pair.Attr("name"), r.resolveRef(pair).Attr("name"))
+				isIndirect := pair.Attr("id-ref") != "" || isUnset(pair.Attr("value"))
+				if isInherited || isIndirect || seen[name] || set.Child("rule") != nil {
+					s.unsure = append(s.unsure, name)
+				}
+				seen[name] = true
 			}
-			seen[pair.Attr("name")] = true
 		}
 	}
-	return nil
+	if len(s.unsure) == 0 {
+		return nil
+	}
+	return s
 }
 
 func isUnset(value string) bool { return strings.EqualFold(value, unsetValue) }

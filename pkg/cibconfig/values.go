@@ -2,6 +2,7 @@ package cibconfig
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -196,4 +197,31 @@ func (p Primitive) HasTarget(node string) bool { return p.targets().named[string
 func (p Primitive) Plug(node string) string {
 	t := p.targets()
 	return cmp.Or(t.plugs[node], t.foldedPlugs[strings.ToLower(node)], node)
+}
+
+// ParametersFor returns the parameters with which Pacemaker has a fence device act on a node (make_args), except for
+// nodename and action. defaultHostArgument is the agent's parameter for the Plug, or "" if it has none.
+func (p Primitive) ParametersFor(node, defaultHostArgument string) map[string]string {
+	parameters := map[string]string{}
+	maps.Copy(parameters, p.Parameters)
+	argument := cmp.Or(p.Parameters["pcmk_host_argument"], defaultHostArgument)
+	if argument == "" || p.passesNoHost() {
+		return parameters
+	}
+	configured := parameters[argument]
+	if argument == "port" { // the agents take plug for the same option
+		configured = cmp.Or(configured, parameters["plug"])
+	}
+	if configured != "" && !strings.EqualFold(configured, "dynamic") {
+		return parameters
+	}
+	if argument == "port" {
+		delete(parameters, "plug")
+	}
+	parameters[argument] = p.Plug(node)
+	return parameters
+}
+
+func (p Primitive) passesNoHost() bool {
+	return strings.EqualFold(p.Parameters["pcmk_host_argument"], "none")
 }

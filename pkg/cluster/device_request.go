@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -45,18 +44,12 @@ func hostArgument(metadata []byte) string {
 // statusRequest returns an agent's standard input, with the parameters that Pacemaker would pass (make_args). usable is
 // false if a value cannot be passed, because it has several lines.
 func statusRequest(device cibconfig.Primitive, node, defaultHostArgument string) (input string, usable bool) {
-	parameters := maps.Clone(device.Parameters)
+	parameters := device.ParametersFor(node, defaultHostArgument)
 	// An old configuration may set action=reboot, or option, its former name.
 	maps.DeleteFunc(parameters, func(name, _ string) bool {
 		name = strings.ToLower(strings.TrimSpace(name))
 		return strings.HasPrefix(name, "pcmk_") || name == "action" || name == "option"
 	})
-	argument := cmp.Or(device.Parameters["pcmk_host_argument"], defaultHostArgument, "none")
-	configured := cmp.Or(parameters[argument], parameters["plug"])
-	if argument != "none" && (configured == "" || configured == "dynamic") {
-		delete(parameters, "plug")
-		parameters[argument] = device.Plug(node)
-	}
 	input = "nodename=" + node + "\n"
 	for _, name := range slices.Sorted(maps.Keys(parameters)) {
 		line := name + "=" + parameters[name]
