@@ -183,6 +183,9 @@ func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host strin
 			"stonith_admin --fence NODE\nFor a spared host, that command and 'crm node fence' can succeed without "+
 			"cutting the power. Verify that 'nova-evac status' shows the host as off", host)
 	}
+	if err := conn.power.CheckUnshared(c.Context, node); err != nil { // before its connection is banned
+		return fmt.Errorf("host: %w", err)
+	}
 	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
 	if !supervised(view) { // a supervisor would do this when the node returns
 		defer func() { _ = conn.power.UnbanRemote(context.WithoutCancel(c.Context), node) }()

@@ -25,7 +25,7 @@ type Fencing struct {
 	// MayRun is true if the node may still be powered on after a success, because its devices include
 	// fence_nova_patience, which succeeds when the host is reachable. Pacemaker's history, its alerts and
 	// node_fenced do not distinguish that success from a power-off. Only the hook does: Pacemaker calls it only once
-	// the power is off.
+	// the power is off. MayRun is also true while the node has a cibconfig.SharedPower.
 	MayRun bool
 	// NeedsRecord is true for a remote node whose success proves nothing without the hook's record. Either its watchdog
 	// may have been trusted, or the hook follows each of its power devices. The second rule also covers a success by a
@@ -67,10 +67,10 @@ func (Pacemaker) Fencings(ctx context.Context) ([]Fencing, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	hooks := c.OfType(cibconfig.Hook)
+	hooks, shared := c.OfType(cibconfig.Hook), c.SharedPower()
 	for n, f := range fencings {
 		cover := coverOf(c, hooks, f.Target)
-		fencings[n].MayRun = c.MaySpare(f.Target)
+		fencings[n].MayRun = c.MaySpare(f.Target) || !shared[f.Target].IsZero()
 		fencings[n].NeedsRecord = cover.RemoteWatchdog || !cover.Member && !cover.Gap
 	}
 	return fencings, nil

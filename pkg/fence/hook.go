@@ -14,6 +14,7 @@ import (
 
 	agents "github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -51,6 +52,8 @@ type Hook struct {
 	Connection Connection
 	// Supervised reports whether a supervisor is running that would later lift a node's ban. It may be nil.
 	Supervised func(context.Context) bool
+	// Coverage reads the cluster's configuration. It is nil only if there is no cluster.
+	Coverage func(context.Context) (cluster.Coverage, error)
 	// WhyFenced is as in cluster.Witness. It may be nil.
 	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
 	// Recorded is called after a record was written. It may be nil.
@@ -66,6 +69,8 @@ type Hook struct {
 const (
 	// recordTimeout bounds all work on the record. By default, Pacemaker allows a fence agent 60 seconds.
 	recordTimeout = 20 * time.Second
+	// CoverageTimeout bounds Hook.Coverage, and leaves the rest of recordTimeout to the record.
+	CoverageTimeout = recordTimeout * 3 / 4
 	// supervisedTimeout bounds Hook.Supervised, which delays the record. The call normally takes 10 ms.
 	supervisedTimeout = time.Second
 	// causeTimeout bounds Hook.WhyFenced, which delays the record too. It takes 0.2 s, and up to 2 s under load.
@@ -79,6 +84,7 @@ type call struct {
 	*Hook
 	request
 	manual      bool   // an operator ran the hook, so nothing proves that the host is off
+	byPacemaker bool   // the parameters came on standard input, so a power device has just succeeded
 	host        string // the host's name in Nova
 	node        string // the host's name in the cluster; empty if it equals host
 	records     cib.Records
@@ -102,7 +108,7 @@ func (h *Hook) Run(ctx context.Context, args []string, stdin io.Reader) int {
 			h.warn("%s", unknown)
 		}
 	}
-	c := &call{Hook: h, request: r, node: r.raw["nodename"]}
+	c := &call{Hook: h, request: r, node: r.raw["nodename"], byPacemaker: len(args) == 0}
 	c.manual = (len(args) > 0 || h.As.RequiresDown) && r.raw[forceOption] == ""
 	if err := c.parseParameters(); err != nil {
 		return h.fail(err)
@@ -181,7 +187,7 @@ func (c *call) parseParameters() (err error) {
 }
 
 // off records the fencing, bans the node, and forces the host down in Nova, in that order. Only the record has to
-// succeed: a supervisor retries the other two steps.
+// succeed: a supervisor retries the other two steps. It records no fencing that may have hit another machine.
 func (c *call) off(ctx context.Context) int {
 	if c.manual {
 		if err := c.withNovaTimeout(ctx, c.requireDown); err != nil {
@@ -199,6 +205,13 @@ func (c *call) off(ctx context.Context) int {
 	cause := make(chan record.Cause, 1)
 	go func() { cause <- c.cause(recordCtx, store.node) }()
 	_, _ = store.Query(recordCtx) // it is cached, and repeated if it fails
+	cover, err := c.cover(recordCtx, store.node)
+	if err != nil {
+		return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w", c.host, err))
+	}
+	if !cover.SharedPower.IsZero() {
+		return c.offWithoutProof(recordCtx, store, cover)
+	}
 	stored, written, err := cib.NoteFencedFor(recordCtx, store, c.host, c.node, stamp, <-cause)
 	if err != nil {
 		return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w", c.host, err))

@@ -110,6 +110,8 @@ func (h host) healthVeto(c *healthCheck) veto {
 		return vetoNotMonitored
 	case h.cover.Gap, h.fencingOff:
 		return vetoNoRecord
+	case h.sharesPower():
+		return vetoSharedPower
 	case h.controllerLost:
 		return vetoController
 	case !h.novaKnows(), h.nova.Service.ForcedDown:

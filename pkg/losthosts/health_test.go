@@ -135,6 +135,8 @@ func TestAnUnhealthyHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 		"its level lacks the hook": {func(r *rack) { r.configure(func(c *cluster.Cover) { c.Gap = true }) }, string(vetoNoRecord)},
 		"fencing is disabled":      {func(r *rack) { r.Coverage.FencingOff = true }, string(vetoNoRecord)},
 		"a controller is lost":     {func(r *rack) { r.setNode("ctl1", cluster.Node{Unclean: true}) }, string(vetoController)},
+		"it shares its BMC": {func(r *rack) { r.configure(func(c *cluster.Cover) { c.SharedPower.OtherNode = "c2" }) },
+			string(vetoSharedPower)},
 		"it is a member, and another is off": {func(r *rack) {
 			r.configure(func(c *cluster.Cover) { c.Member = true })
 			r.setNode("ctl1", cluster.Node{})

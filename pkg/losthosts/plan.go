@@ -125,6 +125,8 @@ func (h host) fencingVeto() veto {
 		return vetoBeingFenced
 	case h.cover.Gap, h.fencingOff:
 		return vetoNoRecord
+	case h.sharesPower():
+		return vetoSharedPower
 	case !h.novaKnows(), h.nova.Service.ForcedDown, h.isOverdue() && !h.othersAlive:
 		return vetoNova
 	case h.count.running == 0:

@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// This file names the nodes that Pacemaker could not fence, because their power devices fail.
+// This file names the nodes that Pacemaker could not fence, because their power devices fail or are shared.
 
 // deviceGrace is how long the devices fail before their node is named. That is several of their monitors, and longer than
 // a BMC takes to restart.
@@ -50,13 +50,14 @@ func (h host) noteDevices(readAt time.Time) {
 
 // isUnfenceable reports whether the node is to be named for its devices. An operator who disarms it may be at work on them.
 func (h host) isUnfenceable() bool {
-	return h.devicesFail && h.now.Sub(h.devicesFailSince) >= deviceGrace && !h.disarmed && !h.fencingOff
+	hasFailedForLong := h.devicesFail && h.now.Sub(h.devicesFailSince) >= deviceGrace
+	return (hasFailedForLong || h.sharesPower()) && !h.disarmed && !h.fencingOff
 }
 
 // unfenceableControllers returns those that are online, and no compute hosts. If one failed, every recovery would wait for
 // its fencing.
 func (f Facts) unfenceableControllers() []host {
-	if !f.hasFailingDevices() {
+	if !f.hasFailingDevices() && !f.hasSharedPower() {
 		return nil
 	}
 	return slices.DeleteFunc(f.nodes(), func(h host) bool {
@@ -68,7 +69,7 @@ func (f Facts) unfenceableControllers() []host {
 // moments, so the grace period of the first one counts for all.
 func allUnfenceable(hosts []host) []host {
 	inUse := slices.DeleteFunc(slices.Clone(hosts), func(h host) bool { return h.disarmed || h.isUnused() })
-	canBeFenced := func(h host) bool { return !h.devicesFail }
+	canBeFenced := func(h host) bool { return !h.devicesFail && !h.sharesPower() }
 	if slices.ContainsFunc(inUse, canBeFenced) || !slices.ContainsFunc(inUse, host.isUnfenceable) {
 		return nil
 	}
@@ -96,7 +97,7 @@ func (m *Monitor) explainDevices(ctx context.Context) {
 		quoted = slices.Concat(quotedOf(named), quotedOf(m.facts.unfenceableControllers()))
 	}
 	for _, h := range quoted {
-		if f := h.cover.Unfenceable; f.Device != h.explainedDevice && f.Reason == "" && !f.Stopped {
+		if f := h.cover.Unfenceable; f.Device != h.explainedDevice && f.Reason == "" && !f.Stopped && !h.sharesPower() {
 			h.explainedDevice, h.agentError = f.Device, m.Recovery.AgentError(ctx, f.Device, h.name)
 		}
 	}
@@ -112,6 +113,9 @@ func quotedOf(hosts []host) []host {
 
 // deviceProblem describes the failure of the node's last way to cut its power, and its remedy.
 func (h host) deviceProblem() (problem, action string) {
+	if h.sharesPower() {
+		return h.cover.SharedPower.String() + ".", correctSharedPower + "."
+	}
 	f := h.cover.Unfenceable
 	if f.Stopped {
 		return "The fence device " + f.Device + " is stopped.",
