@@ -9,6 +9,15 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 )
 
+// checkSharedPower reports nodes whose fencing would switch the same machine.
+func (ck *checker) checkSharedPower(c cibconfig.Config) {
+	for _, shared := range c.SharedPowerPairs() {
+		ck.add(Broken, Power, shared.Node+", "+shared.OtherNode,
+			shared.String()+": fencing one node may power off the other, and neither is evacuated",
+			"correct the address or plug that is wrong")
+	}
+}
+
 // checkReliability reports power devices that fence too little, or too much.
 func (ck *checker) checkReliability(c cibconfig.Config, h computeHosts) {
 	for _, p := range c.Primitives {

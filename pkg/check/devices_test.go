@@ -73,3 +73,17 @@ func TestAnOfflineMemberHasUsedUpAVote(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoHostsWithOneBMCAreBroken(t *testing.T) {
+	for agent, want := range map[string]bool{"fence_ipmilan": true, "fence_bladecenter": false} {
+		f := hyperconverged(t, agent, "a", "b")
+		f.Cluster.Config.Primitives[0].Parameters["ip"] = "192.0.2.1"
+		found := slices.ContainsFunc(Findings(f), func(finding Finding) bool {
+			readable(t, finding)
+			return brief(finding) == "broken power a, b"
+		})
+		if found != want {
+			t.Errorf("%s: has the finding: got %v, want %v", agent, found, want)
+		}
+	}
+}

@@ -64,6 +64,14 @@ func (b *builder) checkSeveralDevices(node string, devices []cibconfig.Primitive
 	b.note("%s has several fence devices. Once fenced, it stays off (stonith-action=off) until you power it on", node)
 }
 
+// rejectSharedPower blocks the proposal if the fencing of two nodes would switch the same machine.
+func (b *builder) rejectSharedPower() {
+	for _, shared := range b.cfg.SharedPowerPairs() {
+		b.block("%s, so fencing one node may power off the other. Correct the address or plug that is wrong, "+
+			"then run setup again", shared)
+	}
+}
+
 // checkControllerFencing checks that every controller can be fenced. If one that cannot be fenced fails, Pacemaker
 // waits for its fencing, and meanwhile recovers none of its resources.
 func (b *builder) checkControllerFencing() {

@@ -110,6 +110,7 @@ func New(in Input) Proposal {
 	}
 	b.checkPacemakerVersion()
 	b.rejectConflictingAgents()
+	b.rejectSharedPower()
 	b.findComputes()
 	b.findRemoved()
 	b.checkSchema()

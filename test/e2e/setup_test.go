@@ -189,7 +189,7 @@ func readFile(c *cluster, file string) string {
 	text, err := os.ReadFile("../../pkg/setup/testdata/" + file)
 	c.must(err)
 	// pcs needs the metadata of each agent, and on Debian 13 the lab does not install fence_apc.
-	return strings.ReplaceAll(string(text), `"fence_apc"`, `"fence_ipmilan"`)
+	return strings.ReplaceAll(string(text), `"fence_apc"`, `"fence_lab"`)
 }
 
 // TestSetup configures a real cluster that has never heard of nova-evac, in batches, and takes it all back. The

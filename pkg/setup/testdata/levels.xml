@@ -45,7 +45,7 @@
       </primitive>
       <primitive id="ipmi-compute-3" class="stonith" type="fence_ipmilan">
         <instance_attributes id="ipmi-compute-3-instance_attributes">
-          <nvpair name="ip" value="c" id="ipmi-compute-3-instance_attributes-ip"/>
+          <nvpair name="ip" value="d" id="ipmi-compute-3-instance_attributes-ip"/>
           <nvpair name="pcmk_host_list" value="compute-3" id="ipmi-compute-3-instance_attributes-pcmk_host_list"/>
         </instance_attributes>
         <operations>
@@ -54,7 +54,7 @@
       </primitive>
       <primitive id="ipmi-rack" class="stonith" type="fence_ipmilan">
         <instance_attributes id="ipmi-rack-instance_attributes">
-          <nvpair name="ip" value="c" id="ipmi-rack-instance_attributes-ip"/>
+          <nvpair name="port_as_ip" value="1" id="ipmi-rack-instance_attributes-port_as_ip"/>
         </instance_attributes>
         <operations>
           <op name="monitor" interval="60s" timeout="20s" id="ipmi-rack-monitor-60s"/>

@@ -9,7 +9,7 @@
     <resources>
       <primitive id="bmc" class="stonith" type="fence_ipmilan">
         <instance_attributes id="bmc-instance_attributes">
-          <nvpair name="ip" value="a" id="bmc-instance_attributes-ip"/>
+          <nvpair name="port_as_ip" value="1" id="bmc-instance_attributes-port_as_ip"/>
           <nvpair name="pcmk_host_list" value="ctl1 ctl2 ctl3 compute-1 compute-2" id="bmc-instance_attributes-pcmk_host_list"/>
         </instance_attributes>
         <operations>
