@@ -17,20 +17,11 @@ func (ck *checker) checkMasakari(f Facts, h computeHosts) {
 	if c == nil || !c.Reached {
 		return
 	}
-	var active, maybeActive []string
-	for _, s := range c.Services.Value {
-		if f.Cluster != nil && !slices.ContainsFunc(h.nodes,
-			func(n node) bool { return n.match.Service.Host == s.Host }) {
-			continue
-		}
-		i := slices.IndexFunc(c.Masakari.Value, func(m nova.MasakariHost) bool { return m.Name == s.Host })
-		switch {
-		case s.DisabledReason == nova.MasakariReason, i >= 0 && c.Masakari.Value[i].Reported:
-			active = append(active, s.Host)
-		case i >= 0 && !c.Masakari.Value[i].Maintenance:
-			maybeActive = append(maybeActive, s.Host)
-		}
+	isOutside := func(s nova.Service) bool {
+		return f.Cluster != nil && !slices.ContainsFunc(h.nodes, func(n node) bool { return n.match.Service.Host == s.Host })
 	}
+	ours := slices.DeleteFunc(slices.Clone(c.Services.Value), isOutside)
+	active, maybeActive := nova.MasakariOverlap(ours, c.Masakari.Value)
 	const remedy = "stop masakari-hostmonitor on every machine, or remove the hosts from their segments"
 	switch {
 	case len(active) > 0:

@@ -89,3 +89,18 @@ func (c *Client) MasakariHosts(ctx context.Context, since time.Time) ([]Masakari
 	}
 	return all, nil
 }
+
+// MasakariOverlap returns the hosts among services that Masakari may evacuate too. It has recently reported or disabled
+// the active ones. The others are in a segment, and not on maintenance.
+func MasakariOverlap(services []Service, hosts []MasakariHost) (active, maybeActive []string) {
+	for _, s := range services {
+		i := slices.IndexFunc(hosts, func(m MasakariHost) bool { return m.Name == s.Host })
+		switch {
+		case s.DisabledReason == MasakariReason, i >= 0 && hosts[i].Reported:
+			active = append(active, s.Host)
+		case i >= 0 && !hosts[i].Maintenance:
+			maybeActive = append(maybeActive, s.Host)
+		}
+	}
+	return active, maybeActive
+}

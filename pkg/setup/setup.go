@@ -39,6 +39,11 @@ type Input struct {
 	// the files.
 	Brokers      []broker.Report
 	BrokersNamed bool
+	// Masakari has the hosts in Masakari's segments, or MasakariErr why they are unknown; see NeedsMasakari.
+	Masakari    []nova.MasakariHost
+	MasakariErr error
+	// MasakariMonitorStopped is the operator's statement with MasakariFlag.
+	MasakariMonitorStopped bool
 
 	singletons []string // the splitBrainRisks of an earlier proposal
 }
@@ -112,6 +117,7 @@ func New(in Input) Proposal {
 	b.rejectConflictingAgents()
 	b.rejectSharedPower()
 	b.findComputes()
+	b.rejectMasakari()
 	b.findRemoved()
 	b.checkSchema()
 	b.checkControllerFencing()

@@ -171,7 +171,7 @@ func TestHostsThatCannotBeSparedAreNamed(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := newSite(t, c.resources, c.levels)
 			excluded := ""
-			for _, note := range s.setup(Input{singletons: c.singletons}).Notes {
+			for _, note := range s.setup(Input{singletons: c.singletons, MasakariMonitorStopped: true}).Notes {
 				if nodes, _, found := strings.Cut(note, ": not spared"); found {
 					excluded += nodes
 				}
