@@ -52,6 +52,9 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 		if status := map[Reason]nova.VolumeStatus{Obstructed: "backing-up", VolumeInError: "error"}[reason]; status != "" {
 			s.Obstacles = map[string]Obstacle{i.ID: {Volume: "3d1e", Status: status, Since: t0}}
 		}
+		if reason == SecondGuest {
+			s.History.GuestReports = guestsOn(i.ID, "compute-3")
+		}
 		says(string(reason), instanceMessage(i, of, s))
 		again := s
 		again.Attempts = map[string]Attempt{"6f0c8a52": {Err: refused.Message, Failures: maxAttempts, FirstSent: t0}}

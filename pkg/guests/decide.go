@@ -38,6 +38,7 @@ const (
 	notNoticed
 	startFailed
 	moved
+	guestElsewhere
 	domainElsewhere
 	hostSilent
 	notReportedAsCrashed
@@ -162,8 +163,10 @@ func (m *memory) checkInstance(h *host, c *crash) verdict {
 func (m *memory) checkOtherGuests(h *host, c *crash) verdict {
 	withDomain := m.hostsWhere(func(other *host) bool { return other != h && other.domains[c.id].ID != "" })
 	silent := m.hostsWhere(func(other *host) bool { return other != h && m.mayHideDomain(other, c.facts.actions) })
-	switch {
-	case len(withDomain) > 0:
+	switch others := m.guestReports().OtherGuests(c.id, h.name); {
+	case others.Exist():
+		return because(guestElsewhere, others.Hosts...)
+	case len(withDomain) > 0: // one that is off may have the newer disk
 		return because(domainElsewhere, displayNames(withDomain)...)
 	case !m.secondGuestAt[c.id].IsZero():
 		return because(hadSecondGuest)

@@ -90,6 +90,9 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.must(s.ShutDown(id))
 			s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.ShutOff, Reason: instancemonitor.ShutOffByCrash})
 		}},
+		"another host has a guest": {want: "has another guest on b", happen: after(func(s *site, id string) {
+			s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.Running})
+		})},
 		"another host has a domain that is off": {want: "also has a domain on b", happen: after(func(s *site, id string) {
 			s.claim("b", instancemonitor.Domain{ID: id, State: instancemonitor.ShutOff})
 		})},

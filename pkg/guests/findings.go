@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -24,20 +24,18 @@ type Findings struct {
 	// Avoided are Nova's names of the hosts that cannot run guests: libvirt does not answer, guests have I/O errors, or
 	// memory is short. The pause or the crashes of a single guest may be its own doing, and show nothing about its host.
 	Avoided []string
-	// Strays has, for each instance that an entry names for a second guest, Nova's name of that guest's host.
-	Strays map[string]string
-	// domains are the reports of this round, by Nova's names of the hosts.
-	domains map[string]map[string]instancemonitor.Domain
+	// GuestReports tell whatever starts a guest whether that would be a second one.
+	GuestReports history.GuestReports
 }
 
 // Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
 // host's monitor, if it has answered.
 func (f *Findings) Answer(text string) string {
 	return nova.AnswerFindGuestAdvice(text, func(host, id string) string {
-		domains, answered := f.domains[host]
-		d, defined := domains[id]
+		report := f.GuestReports.Of(host)
+		d, defined := report.Domains[id]
 		switch {
-		case !answered:
+		case !report.IsCurrent:
 			return ""
 		case !defined:
 			return fmt.Sprintf("The instance monitor of %s reports no guest of it.", host)
@@ -62,13 +60,8 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{Strays: map[string]string{}, domains: map[string]map[string]instancemonitor.Domain{}}
+	f := &Findings{GuestReports: m.guestReports()}
 	pages := m.secondGuestPages()
-	for h, named := range pages {
-		for _, p := range named {
-			f.Strays[p.guests[0].ID] = h.name
-		}
-	}
 	paused := m.hostsWithIOErrors()
 	f.Avoided = displayNames(paused)
 	if len(paused) == 1 {
@@ -92,9 +85,6 @@ func (m *memory) findings(restarts bool) *Findings {
 		}
 		if len(pages[h]) > 0 {
 			f.Entries = append(f.Entries, entryOf(h, pages[h]))
-		}
-		if h.answers {
-			f.domains[h.name] = h.domains
 		}
 	}
 	m.addWarnings(f)

@@ -142,6 +142,8 @@ func crashMessage(h *host, c *crash, v verdict) record.Message {
 		}
 	case moved:
 		why = "it has since been moved to " + subjects
+	case guestElsewhere:
+		why, action = "it has another guest on "+subjects, ifNoOther
 	case domainElsewhere:
 		why, action = "it also has a domain on "+subjects, ifNoOther
 	case hadSecondGuest:

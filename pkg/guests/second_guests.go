@@ -126,6 +126,19 @@ func (m *memory) judgeSuspects() {
 	}
 }
 
+// guestReports returns the reports of this round.
+func (m *memory) guestReports() history.GuestReports {
+	reports := history.GuestReports{Confirmed: map[string]bool{}}
+	for _, h := range m.hosts {
+		reports.Hosts = append(reports.Hosts,
+			history.HostReport{Host: h.displayName(), Domains: h.domains, IsCurrent: h.answers})
+	}
+	for id, s := range m.suspects {
+		reports.Confirmed[id] = s.isNamed()
+	}
+	return reports
+}
+
 // roundsNeeded returns in how many rounds an instance must look wrong before it is named.
 func (m *memory) roundsNeeded(id string) int {
 	if len(m.hostsWhere(func(h *host) bool { return h.isActive(id) })) == 1 {

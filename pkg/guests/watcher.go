@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +25,8 @@ const (
 	roundInterval = 10 * time.Second
 	// maxReportAge is how long after the reports have arrived a round may still query Nova, and start a guest.
 	maxReportAge = 2 * roundInterval
+	// maxWaitForFirstRound is how long after the Watcher's creation a start waits for it. There may be no host to ask.
+	maxWaitForFirstRound = 3 * maxReportAge
 	// askConcurrency is how many monitors are asked at once. One that is off takes two seconds.
 	askConcurrency = 64
 )
@@ -78,17 +81,34 @@ type Watcher struct {
 	memory   memory
 	findings atomic.Pointer[Findings]
 	failures loop.FailureLog
+	// awaitedUntil is when AwaitFirstRound gives up. firstRound is closed once a round has published its findings.
+	awaitedUntil  time.Time
+	firstRound    chan struct{}
+	endFirstRound func()
 }
 
 // New returns a Watcher that is ready to Run.
 func New(o Options) *Watcher {
-	w := &Watcher{Options: o, memory: newMemory()}
+	w := &Watcher{Options: o, memory: newMemory(), awaitedUntil: o.Now().Add(maxWaitForFirstRound),
+		firstRound: make(chan struct{})}
+	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
 	w.findings.Store(&Findings{})
 	return w
 }
 
 // Findings returns the result of the last round. The caller must not modify it.
 func (w *Watcher) Findings() *Findings { return w.findings.Load() }
+
+// AwaitFirstRound returns when Findings has the monitors' reports, when ctx ends, or a minute after New at the latest.
+// Call it before you start a guest: a supervisor that has just started knows nothing of the second guests.
+func (w *Watcher) AwaitFirstRound(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.awaitedUntil.Sub(w.Now()))
+	defer cancel()
+	select {
+	case <-w.firstRound:
+	case <-ctx.Done():
+	}
+}
 
 // Run runs a round every ten seconds until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
@@ -136,6 +156,7 @@ func (w *Watcher) Round(ctx context.Context) {
 	if ctx.Err() == nil {
 		w.failures.Observe(err, w.Log, "compare the hosts' guests with Nova")
 		w.publish(m.findings(w.Rules.SelectsAny()))
+		w.endFirstRound()
 	}
 }
 

@@ -58,6 +58,8 @@ type Inspection struct {
 	AllGuests bool
 	// RetryNow is true if that need not wait, because the cause may be gone.
 	RetryNow bool
+	// GuestReports returns what the instance monitors show now.
+	GuestReports func() history.GuestReports
 	// Now returns the time by Nova's clock.
 	Now func() history.Time
 
@@ -101,6 +103,7 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 		}
 		delete(moved, i.ID)
 	}
+	in.heedMonitors(down)
 	if in.StartsFirst && slices.ContainsFunc(down, func(i Instance) bool { return i.Remedy.Automatic() }) {
 		return ByUrgency(down), nil
 	}
@@ -108,7 +111,9 @@ func (in Inspection) Down(ctx context.Context, healthy map[string]bool) ([]Insta
 	if err != nil {
 		return nil, err
 	}
-	return ByUrgency(append(down, elsewhere...)), nil
+	down = append(down, elsewhere...)
+	in.heedMonitors(down) // the sweep may have taken minutes
+	return ByUrgency(down), nil
 }
 
 // onHost appends to down those of the host's instances that do not run. healthy is as in Down.

@@ -56,7 +56,7 @@ func Summary(host string, down []Instance) record.Message {
 
 // mayRun reports whether the instance is reported for another cause than a guest that is off on the host.
 func (i Instance) mayRun() bool {
-	return i.Swept || i.Remedy == ByDismissal || i.TaskState != "" || i.VMState == "resized"
+	return i.Swept || i.IsHeldByMonitors || i.Remedy == ByDismissal || i.TaskState != "" || i.VMState == "resized"
 }
 
 // notStartedByUs is the Next of an instance that needs an operator.

@@ -19,6 +19,8 @@ type Instance struct {
 	FailedStarts int
 	// Swept is true if the sweep has found it.
 	Swept bool
+	// IsHeldByMonitors is true if it would be started, were it not for the instance monitors' reports.
+	IsHeldByMonitors bool
 
 	runs bool // the hypervisor has shown its guest, so it needs no remedy
 }

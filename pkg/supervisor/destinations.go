@@ -108,7 +108,7 @@ func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts 
 	return evacuate.FencedHosts{
 		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.backend.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
 		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.controllers.fencings(),
-		StrayGuests: s.guestFindings().Strays,
+		GuestReports: s.guestReports(),
 	}
 }
 

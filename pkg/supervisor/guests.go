@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/guests"
+	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/losthosts"
 	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -46,6 +47,16 @@ func (s *Supervisor) guestFindings() *guests.Findings {
 		return &guests.Findings{}
 	}
 	return s.guests.Findings()
+}
+
+// guestReports returns what the instance monitors show now.
+func (s *Supervisor) guestReports() history.GuestReports { return s.guestFindings().GuestReports }
+
+// awaitMonitors waits until guestReports has the first reports, if there are instance monitors.
+func (s *Supervisor) awaitMonitors(ctx context.Context) {
+	if s.guests != nil {
+		s.guests.AwaitFirstRound(ctx)
+	}
 }
 
 // avoidedHosts returns Nova's names of the hosts that get an instance only if no other host takes it.

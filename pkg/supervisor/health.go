@@ -20,8 +20,10 @@ func (s *Supervisor) awaitedAttribute(node string) string {
 // firstPollTime limits how long after a supervisor's start its evacuations wait for the monitor.
 const firstPollTime = 15 * time.Second
 
-// awaitHealth waits for the monitor's first poll if health_attributes is set. Until then no host is avoided.
+// awaitHealth waits for the instance monitors' first reports, and for the monitor's first poll if health_attributes is
+// set. Until then no host is avoided, and no second guest is known.
 func (s *Supervisor) awaitHealth(ctx context.Context) {
+	s.awaitMonitors(ctx)
 	if s.monitor == nil || len(s.Health.Attributes) == 0 {
 		return
 	}

@@ -25,7 +25,8 @@ const (
 // inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
 func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
 	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
-		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{}}
+		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{},
+		GuestReports: s.guestReports}
 }
 
 // novaNow returns the time by Nova's clock.
@@ -35,6 +36,7 @@ func (s *Supervisor) novaNow() history.Time { return history.ClockOf(s.Nova.Skew
 // still down then. An instance gets another request only after Nova has put it in error: a second reboot could hit a
 // guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []remaining.Instance, err error) {
+	c.s.awaitMonitors(c.ctx)
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	in.StartsFirst = true // the sweep takes two requests for each instance that has left
@@ -96,6 +98,8 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 }
 
 func hasFailed(i remaining.Instance) bool { return i.FailedStarts > 0 }
+
+func isHeldByMonitors(i remaining.Instance) bool { return i.IsHeldByMonitors }
 
 // errGuestRuns means that an instance in error needs no start.
 var errGuestRuns = errors.New("its guest runs")
@@ -193,6 +197,9 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 		if i.Remedy.Automatic() && !pauses {
 			startable += i.ID + i.Updated.String()
 		}
+	}
+	if startable != m.triedKey && slices.ContainsFunc(down, isHeldByMonitors) {
+		m.triedKey = "" // the last claim may have found that guest, and Nova does not change when it ends
 	}
 	m.down = lifecycle.Result{
 		Blocker: remaining.Summary(h.Host, down),

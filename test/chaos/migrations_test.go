@@ -107,7 +107,8 @@ func (w *world) loseMigrations() {
 }
 
 // adoptMigratedGuests has an operator follow "Live migrations" in docs/reference/instances.md, for each instance that the
-// monitors report, and whose guest is only on the destination of its last migration.
+// monitors report, and whose guest is only on the destination of its last migration. The operator ends any other guest
+// for which an evacuation waits.
 func (w *world) adoptMigratedGuests() {
 	for _, i := range w.cloud.State().Instances {
 		if i.Condition != "astray" || len(i.GuestsOn) != 1 || w.machines[i.Host] == nil || !w.hasMonitors() {
@@ -119,6 +120,9 @@ func (w *world) adoptMigratedGuests() {
 			w.needsOperator("repair a live migration in Nova's database")
 			err := errors.Join(w.cloud.SetInstanceHost(i.ID, last.Dest), w.cloud.ResetState(i.ID, "active", "req-operator-"+i.ID))
 			w.log("an operator makes %s the host of %s: %v", last.Dest, i.ID[:8], err)
+		}
+		if !hasLeftItsGuest {
+			w.endAwaitedGuest(i)
 		}
 	}
 }
