@@ -314,6 +314,7 @@ func TestFailedEvacuationsAreExplained(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			f, _ := planOf(test.quirk, func(c *Cloud, vm *nova.Server) {
 				vm.VMState, vm.Fault, c.service("a").ForcedDown = "error", test.fault, true
+				vm.Exception = nova.ReadException(test.fault, "")
 			})
 			f.Supervisor.Policy.LeaveError = test.leaveError
 			about := slices.DeleteFunc(Findings(f), func(f Finding) bool {

@@ -55,10 +55,7 @@ func (s scene) withoutTexts() scene {
 	s.Snapshot.Events = maps.Clone(s.Snapshot.Events)
 	for n := range s.Snapshot.Servers {
 		one := &s.Snapshot.Servers[n]
-		one.Name = ""
-		if !strings.HasSuffix(one.Fault, "already exists.") { // Nova says that only in the fault
-			one.Fault = ""
-		}
+		one.Name, one.Fault = "", ""
 	}
 	for id, a := range s.Attempts {
 		a.Err = ""
@@ -389,7 +386,7 @@ func TestDecide(t *testing.T) {
 			name: "a failed instance waits for its pause to end, and says why it failed",
 			s: newScene(func(s *scene) {
 				a := server("a")
-				a.VMState, a.Fault = "error", "No valid host was found."
+				a.VMState, a.Fault, a.Exception.Kind = "error", "No valid host was found.", nova.NoValidHost
 				s.Snapshot.Servers = []nova.Server{a}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "error", "")}
 				s.Attempts["a"] = Attempt{Answered: answered, LastRecord: 0, Finished: true, Failures: 1, NotBefore: s.Now.Add(time.Second)}
@@ -532,7 +529,7 @@ func TestDecide(t *testing.T) {
 				s.Now = t0.Add(2 * time.Minute)
 				stuck, exists, dead := server("a"), server("b"), server("c")
 				stuck.VMState, exists.VMState, dead.VMState = "error", "error", "error"
-				exists.Fault = "Instance vm-b already exists."
+				exists.Exception.Guest = nova.FoundGuest
 				markDead(s, "d2")
 				s.Snapshot.Servers = []nova.Server{stuck, exists, dead}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "b", "failed", "d1"), evacuation(3, "c", "pre-migrating", "d2")}
@@ -1101,7 +1098,7 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed = true
 				one := server("a")
-				one.VMState, one.Fault = "error", "Instance a already exists."
+				one.VMState, one.Exception.Guest = "error", nova.FoundGuest
 				s.Snapshot.Servers = []nova.Server{one}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1")}
 				s.Attempts["a"] = Attempt{Answered: t0.Add(15 * time.Second)}
@@ -1111,7 +1108,7 @@ func TestAGuestThatAHypervisorHasFoundIsNotForgotten(t *testing.T) {
 				t.Fatalf("its guest is on %q", on)
 			}
 			s.Now = s.Attempts["a"].NotBefore
-			s.Snapshot.Servers[0].Fault = "another one's"
+			s.Snapshot.Servers[0].Exception.Guest = nova.FoundNoGuest
 			s.Snapshot.Evacuations[0].Dest = "d2"
 			s.Snapshot.Services[1] = c.d1
 			plan := s.decide(policy)
@@ -1128,7 +1125,7 @@ func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.Now, s.Snapshot.LiveMigrations = true, t0.Add(5*time.Minute), map[string]string{"a": "d1"}
 		s.Snapshot.Servers = []nova.Server{inError("a")}
-		s.Snapshot.Servers[0].Fault, s.Snapshot.Servers[0].Updated = "No space left on device", t0.Add(70*time.Second)
+		s.Snapshot.Servers[0].Exception.Guest, s.Snapshot.Servers[0].Updated = nova.FoundNoGuest, t0.Add(70*time.Second)
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "failed", "d1"), evacuation(2, "a", "accepted", "d1")}
 		s.Snapshot.Evacuations[0].Updated, s.Snapshot.Evacuations[1].Created = t0.Add(70*time.Second), t0.Add(60*time.Second)
 		s.Snapshot.Events = map[int]nova.RebuildEvents{2: {Sent: t0.Add(61 * time.Second), Started: t0.Add(62 * time.Second), Failed: true}}
@@ -1145,17 +1142,22 @@ func TestTheEndThatStandsInTheRecordBeforeTellsThatNoGuestIsLeft(t *testing.T) {
 // A rebuild on the guest's host that fails for want of space
 // shows that the guest is gone. Then that host may be full.
 func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
-	for name, c := range map[string]struct{ fault, dest string }{
-		"its hypervisor has looked":      {"No space left on device", "d2"},
-		"it had no room, and none did":   {"Build of instance a aborted: Insufficient compute resources.", "d1"},
-		"its hypervisor has found one":   {"Instance a already exists.", "d1"},
-		"nobody knows why it has failed": {"", "d1"},
+	for name, c := range map[string]struct {
+		fault, event nova.GuestEvidence
+		dest         string
+	}{
+		"its hypervisor has looked":      {nova.FoundNoGuest, nova.NoEvidence, "d2"},
+		"only the event has a traceback": {nova.NoEvidence, nova.FoundNoGuest, "d2"},
+		"its hypervisor has found one":   {nova.FoundGuest, nova.FoundGuest, "d1"},
+		"the cleanup has failed":         {nova.MayHaveStartedGuest, nova.MayHaveStartedGuest, "d1"},
+		"nobody knows why it has failed": {nova.NoEvidence, nova.NoEvidence, "d1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(func(s *scene) {
 				s.ForcedDownConfirmed = true
 				s.Snapshot.Servers = []nova.Server{inError("a")}
-				s.Snapshot.Servers[0].Fault = c.fault
+				s.Snapshot.Servers[0].Exception.Guest = c.fault
+				s.Snapshot.Events = map[int]nova.RebuildEvents{2: {Failed: true, Exception: nova.Exception{Guest: c.event}}}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1"), evacuation(2, "a", "failed", "d1")}
 				s.Snapshot.Evacuations[0].Created, s.Snapshot.Evacuations[0].Updated = t0.Add(-5*time.Minute), t0.Add(-4*time.Minute)
 				s.Snapshot.Evacuations[1].Updated = t0.Add(12 * time.Second)
@@ -1164,7 +1166,7 @@ func TestAHostThatHasNoGuestAnyMoreIsNotTheOnlyDestination(t *testing.T) {
 			s.Attempts = UpdateAttempts(s.situation(), policy)
 			// The instance is sent to d1 once more, and there is no room.
 			s.Now = s.Attempts["a"].NotBefore
-			s.Snapshot.Servers[0].Fault = "No valid host was found."
+			s.Snapshot.Servers[0].Exception = nova.Exception{Kind: nova.NoValidHost}
 			s.Snapshot.Evacuations = append(s.Snapshot.Evacuations, evacuation(3, "a", "error", "d1"))
 			plan := s.decide(policy)
 			if len(plan.Send) != 1 || plan.Send[0].Dest != c.dest {

@@ -61,6 +61,7 @@ func retries(
 			m.Status, failed.Fault = nova.StatusError, "No valid host was found."
 		}
 		if response.err == nil {
+			failed.Exception = nova.ReadException(failed.Fault, "")
 			s.Snapshot.Evacuations, s.Snapshot.Servers = append(s.Snapshot.Evacuations, m), []nova.Server{failed}
 		}
 		ledger.answered(response, policy, s.Now)

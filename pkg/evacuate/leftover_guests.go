@@ -60,7 +60,7 @@ func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
 		return false
 	}
 	guest, dest := s.guest(inst), inst.Last.Dest
-	isLeftBehind := inst.Guest.Exists || history.FailedAfterSpawn(inst.Server.Fault)
+	isLeftBehind := inst.Guest.Exists || inst.MayHaveStartedGuest()
 	isOnlyGuest := guest.MayRun() && guest.Host == dest && len(inst.OtherGuestHosts(dest)) == 0
 	return isLeftBehind && isOnlyGuest && dest != inst.MigratedTo
 }

@@ -32,7 +32,8 @@ func checkMessages(t *testing.T, words []record.Message) {
 func TestEachReasonSaysWhatToDo(t *testing.T) {
 	refused := &nova.Error{Op: "evacuate instance 6f0c8a52", Kind: nova.ErrRefused, Code: 403,
 		Message: "Policy doesn't allow it to be performed."}
-	of := history.Instance{Server: nova.Server{ID: "6f0c8a52", VMState: "paused", Fault: "No valid host was found."},
+	of := history.Instance{Server: nova.Server{ID: "6f0c8a52", VMState: "paused", Fault: "No valid host was found.",
+		Exception: nova.Exception{Kind: nova.NoValidHost}},
 		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
 			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
 		Guest: history.Guest{Host: "compute-2"}, StaleRequestOn: "compute-3"}

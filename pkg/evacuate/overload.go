@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 )
 
 // This file tells the Throttle what has become of a host's rebuilds.
@@ -47,14 +48,11 @@ func (t *tally) take(s Situation) (o outcomes) {
 // mayBeOverload reports whether fewer rebuilds might have kept an instance's last one from failing. Faults rarely show
 // an overload, so that holds unless another cause is known.
 func mayBeOverload(inst history.Instance, s Situation) bool {
-	switch {
-	case inst.Last.Events.LacksDisk,
-		history.IsDiskLocked(inst.Server),
-		history.IsPermanent(inst.Server.Fault),
-		s.Obstacles[inst.Server.ID].DownBackend != "":
-		return false
+	hasOwnCause := func(e nova.Exception) bool {
+		return e.Kind == nova.DiskMissing || e.Kind == nova.DiskLocked || e.Kind == nova.Permanent
 	}
-	return true
+	isBackendDown := s.Obstacles[inst.Server.ID].DownBackend != ""
+	return !hasOwnCause(inst.Server.Exception) && !hasOwnCause(inst.Last.Events.Exception) && !isBackendDown
 }
 
 // countRebuilds counts the rebuilds that load the cloud's services: they have begun, and are not overdue.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -30,8 +29,7 @@ type textlessNova struct {
 func (o *textlessNova) Servers(ctx context.Context, host string) ([]nova.Server, error) {
 	servers, err := o.Nova.Servers(ctx, host)
 	for n := range servers {
-		// Only the fault says that the hypervisor has a guest already.
-		if o.stripTexts && !strings.HasSuffix(servers[n].Fault, "already exists.") {
+		if o.stripTexts {
 			servers[n].Name, servers[n].Fault = "", ""
 		}
 	}

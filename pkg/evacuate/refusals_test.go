@@ -18,7 +18,7 @@ func afterRefusal(change func(*scene)) scene {
 		s.Snapshot.Servers[0].FromImage = true
 		s.Snapshot.Evacuations = []nova.Migration{
 			evacuation(1, "moved", nova.StatusFailed, "d1"), evacuation(2, "a", nova.StatusAccepted, "")}
-		s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Rebuilds: 1, Host: "d1", Failed: true, LacksDisk: true}}
+		s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Rebuilds: 1, Host: "d1", Failed: true, Exception: nova.Exception{Kind: nova.DiskMissing}}}
 		s.Snapshot.Allocations = map[string][]string{"a": {"src", "d1"}}
 		change(s)
 	})

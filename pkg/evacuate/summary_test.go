@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -64,7 +65,7 @@ func TestLeftoverGuestsNeedAHoldIfTheyAreSeveral(t *testing.T) {
 		s := newScene(func(s *scene) {
 			for n := range c.guests {
 				i := inError(fmt.Sprintf("5b1c0a52-8f5a-4d0e-9a53-%012d", n))
-				i.Fault = "Instance instance-1 already exists."
+				i.Exception.Guest = nova.FoundGuest
 				s.Snapshot.Servers = append(s.Snapshot.Servers, i)
 				s.Snapshot.Evacuations = append(s.Snapshot.Evacuations,
 					evacuation(n+1, i.ID, "failed", fmt.Sprint("d", n%2+1)))

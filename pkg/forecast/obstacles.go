@@ -2,7 +2,6 @@ package forecast
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/nova"
@@ -236,5 +235,5 @@ func FailedToEvacuate(i nova.Server, host nova.Service) bool {
 	return host.ForcedDown && i.VMState == "error" && i.Fault != "" && !i.NeverRan
 }
 
-// FoundNoHost reports whether the instance's last fault is the scheduler's NoValidHost. The API has only its text.
-func FoundNoHost(i nova.Server) bool { return strings.HasPrefix(i.Fault, "No valid host") }
+// FoundNoHost reports whether the instance's last fault is the scheduler's NoValidHost.
+func FoundNoHost(i nova.Server) bool { return i.Exception.Kind == nova.NoValidHost }

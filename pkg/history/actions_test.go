@@ -82,18 +82,3 @@ func TestReadPower(t *testing.T) {
 		}
 	}
 }
-
-func TestFaultsThatProveNoGuest(t *testing.T) {
-	for fault, proves := range map[string]bool{
-		"Image 7c1f could not be found.": true,
-		"libvirtError":                   true,
-		"RemoteError":                    false,
-		"ConnectFailure":                 false,
-		"Failed to get resource provider with UUID 6f0c": false,
-		"Unable to connect to Placement":                 false,
-	} {
-		if provesNoGuest(fault) != proves {
-			t.Errorf("%q proves that the destination has no guest: %v", fault, !proves)
-		}
-	}
-}

@@ -63,7 +63,7 @@ func SecondGuests(host string, operations []nova.Operation) (others []string) {
 			if o.IsDoubledEvacuation() {
 				others = append(others, step.Host)
 			}
-			hasStartedGuest := step.Result == "Success" || FailedAfterSpawn(step.Details)
+			hasStartedGuest := step.Result == "Success" || step.Exception.Guest == nova.MayHaveStartedGuest
 			if o.Name != "evacuate" || !hasStartedGuest {
 				continue
 			}

@@ -12,7 +12,7 @@ func TestWhereTheAccountOfEvacuationsHasAGuestLeft(t *testing.T) {
 	done := time.Date(2026, 1, 1, 3, 0, 0, 0, time.UTC)
 	good := func(dest string) nova.EvacuateAction { return nova.EvacuateAction{Dest: dest, Finished: done} }
 	failed := func(dest, err string) nova.EvacuateAction {
-		return nova.EvacuateAction{Dest: dest, Finished: done, Failed: true, Err: err}
+		return nova.EvacuateAction{Dest: dest, Finished: done, Failed: true, Exception: exceptionOf(err)}
 	}
 	for _, c := range []struct {
 		name    string

@@ -189,9 +189,17 @@ func (s *scene) host(name, state string, facts map[string]string) {
 	s.look.Services = append(s.look.Services, one)
 }
 
+// exceptionOf returns the meaning of a scenario's fault. Only libvirtError has a traceback, which is that of a spawn.
+func exceptionOf(fault string) nova.Exception {
+	if fault == "libvirtError" {
+		return nova.Exception{Guest: nova.FoundNoGuest}
+	}
+	return nova.ReadException(fault, "")
+}
+
 func (s *scene) instance(id, state string, facts map[string]string) {
 	one := nova.Server{ID: id, Name: "vm-" + id, Host: "src", VMState: state, TaskState: facts["task"],
-		Fault: facts["fault"], Partial: state == "partial"}
+		Fault: facts["fault"], Exception: exceptionOf(facts["fault"]), Partial: state == "partial"}
 	if changed := facts["changed"]; changed != "" {
 		one.Updated = s.moment(changed)
 	}
@@ -221,7 +229,8 @@ func (s *scene) events(id string, facts map[string]string) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	c := nova.RebuildEvents{Host: facts["on"], Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"]}
+	c := nova.RebuildEvents{Host: facts["on"], Failed: facts["failed"] != "", Failure: facts["failure"], Err: facts["given-up"],
+		Exception: exceptionOf(facts["failure"])}
 	for name, at := range map[string]*time.Time{"sent": &c.Sent, "taken": &c.Started, "ended": &c.Ended} {
 		if text := facts[name]; text != "" {
 			*at = s.moment(text)

@@ -113,7 +113,7 @@ const (
 // Both requests have written into the first record, which names d1.
 func TestTheEventsTellWhereCollidingRequestsHaveLeftAGuest(t *testing.T) {
 	failed := func(host string, at int, failure string) nova.RebuildEvents {
-		return nova.RebuildEvents{Rebuilds: 1, Host: host, Started: second(at), Failed: true, FailedAt: second(at + 5), Failure: failure}
+		return nova.RebuildEvents{Rebuilds: 1, Host: host, Started: second(at), Failed: true, FailedAt: second(at + 5), Exception: exceptionOf(failure)}
 	}
 	for name, c := range map[string]struct {
 		first, retry nova.RebuildEvents
@@ -128,7 +128,7 @@ func TestTheEventsTellWhereCollidingRequestsHaveLeftAGuest(t *testing.T) {
 		s := afterControllerLoss(c.first)
 		s.Evacuations, s.Events[2] = append(s.Evacuations, accepted(2, 250)), c.retry
 		s.Evacuations[0].Status, s.Evacuations[0].Dest, s.Evacuations[0].Updated = nova.StatusFailed, "d1", second(256)
-		s.Servers[0].VMState, s.Servers[0].TaskState, s.Servers[0].Fault = vmError, "", lostAfterward
+		s.Servers[0].VMState, s.Servers[0].TaskState, s.Servers[0].Exception = vmError, "", exceptionOf(lostAfterward)
 		if i := Read(s).Instances[0]; i.Guest.Host != c.guest || !slices.Equal(i.Collision(), c.collision) {
 			t.Errorf("%s: a guest on %q, and a collision on %q", name, i.Guest.Host, i.Collision())
 		}
@@ -161,9 +161,9 @@ func TestAnOutageDoesNotStretchTheTimeOfARebuild(t *testing.T) {
 // The last result is that of a rebuild without a guest, and hides how the other one has ended.
 func TestEachHostOfADoubledRequestMayHaveAGuest(t *testing.T) {
 	s := afterControllerLoss(nova.RebuildEvents{Conductors: 2, Rebuilds: 2, Host: "d1", OtherHosts: []string{"d2"},
-		Started: second(12), LastStarted: second(251), Failed: true, FailedAt: second(240), Failure: lostTheRace})
+		Started: second(12), LastStarted: second(251), Failed: true, FailedAt: second(240), Exception: exceptionOf(lostTheRace)})
 	s.Evacuations[0].Status, s.Evacuations[0].Dest, s.Evacuations[0].Updated = nova.StatusFailed, "d1", second(240)
-	s.Servers[0].VMState, s.Servers[0].TaskState, s.Servers[0].Fault = vmError, "", lostTheRace
+	s.Servers[0].VMState, s.Servers[0].TaskState, s.Servers[0].Exception = vmError, "", exceptionOf(lostTheRace)
 	i := Read(s).Instances[0]
 	if others := i.OtherGuestHosts("d1"); i.Guest.Host != "d1" || !slices.Equal(others, []string{"d2"}) {
 		t.Errorf("guests on %q and %q, want d1 and d2", i.Guest.Host, others)

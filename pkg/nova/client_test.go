@@ -548,7 +548,7 @@ func TestServersReadsAllPagesAndBelievesOnlyTheMarker(t *testing.T) {
 		{ID: "a", Name: "n-a", Host: "h", VMState: "active"},
 		{ID: "b", Name: "n-b", Host: "h", VMState: "error", TaskState: "rebuilding"},
 		{ID: "c", Partial: true},
-		{ID: "d", Name: "n-d", VMState: "building", Fault: "No valid host was found."},
+		{ID: "d", Name: "n-d", VMState: "building", Fault: "No valid host was found.", Exception: Exception{Kind: NoValidHost}},
 	}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Error(diff)

@@ -69,7 +69,7 @@ func TestTheEventsOfAnEvacuationTellItsCourse(t *testing.T) {
 			`"hostId": "af36", "details": null`, `"details": "RemoteError"`).Replace(rebuiltAnswer), "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37), Sent: at(32, 38),
 				Rebuilds: 1, Started: at(32, 38), LastStarted: at(32, 38),
-				Host: "compute-3", Failed: true, FailedAt: at(32, 40), Failure: "RemoteError"}},
+				Host: "compute-3", Failed: true, FailedAt: at(32, 40), Failure: "RemoteError", Exception: writeFailed}},
 		{"still with the conductor", at(32, 36), goingOnAnswer, "req-c6aa44b1",
 			RebuildEvents{Conductors: 1, Conductor: "controller", Taken: at(32, 37)}},
 		{"given up", at(28, 38), givenUpAnswer, "req-75cf0d42",

@@ -37,7 +37,7 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	cloud := newCloud(t, answers(map[string]string{"GET /compute/v2.1/servers/detail": `{"servers": [
 		{"id": "a", "name": "vm-a", "OS-EXT-SRV-ATTR:host": "one", "OS-EXT-STS:vm_state": "error",
 			"OS-EXT-STS:task_state": "rebuilding", "OS-EXT-STS:power_state": 1, "progress": 40,
-			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: no disk",
+			"fault": {"code": 500, "message": "libvirtError", "details": "libvirt.libvirtError: Lockspace resource",
 				"created": "2026-03-01T03:00:15Z"},
 			"created": "2026-03-01T03:00:00Z",
 			"updated": "2026-03-01T03:00:20Z", "OS-SRV-USG:launched_at": "2026-03-01T03:00:10.000000",
@@ -54,7 +54,8 @@ func TestEachFieldOfAnInstanceIsReadFromNovasAnswer(t *testing.T) {
 	}
 	want := []Server{
 		{ID: "a", Name: "vm-a", Host: "one", VMState: "error", TaskState: "rebuilding", PowerState: PowerRunning,
-			Fault: "libvirtError", FaultDetail: "no disk", Created: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC),
+			Fault: "libvirtError", FaultDetail: "Lockspace resource", Exception: diskLocked,
+			Created: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC),
 			Updated: time.Date(2026, 3, 1, 3, 0, 20, 0, time.UTC), Launched: time.Date(2026, 3, 1, 3, 0, 10, 0, time.UTC),
 			Project: "p", Metadata: map[string]string{"role": "web"}, Tags: []string{"ha"}, FromImage: true, Image: "i",
 			FaultAt:  time.Date(2026, 3, 1, 3, 0, 15, 0, time.UTC),

@@ -50,7 +50,7 @@ func (f *Faults) Complete(
 		known := before[listed.ID]
 		if listed.IsUnchangedSince(known.server) && known.at.Sub(known.since) >= faultSettling {
 			servers[n].Fault, servers[n].FaultDetail, results[n] = known.server.Fault, known.server.FaultDetail, known
-			servers[n].FaultAt = known.server.FaultAt
+			servers[n].FaultAt, servers[n].Exception = known.server.FaultAt, known.server.Exception
 			continue
 		}
 		group.Go(func() error {

@@ -76,7 +76,7 @@ func (a ActionLog) migrationFailure(m Migration) (f MigrationFailure, err error)
 
 // findsDiskUnshared reports whether the source's check has raised InvalidSharedStorage.
 func (e ActionEvent) findsDiskUnshared() bool {
-	return strings.Contains(e.Details, "is not on shared storage") || e.Details == DiskRefusal
+	return e.Exception.Kind == DiskMissing || strings.Contains(e.Details, "is not on shared storage")
 }
 
 // WasAskedSince reports whether a user has asked anything of an instance since a live migration, before Nova itself has

@@ -69,6 +69,7 @@ func newCloud(f *Facts, now func() time.Time) *cloud {
 				continue
 			}
 			server.Host, server.TaskState, server.Fault, server.FaultDetail = h.Host, "", "", ""
+			server.Exception = nova.Exception{}
 			server.Name, server.Updated = cmp.Or(server.Name, server.ID), c.stamp()
 			i := &instance{Server: server, stopped: server.VMState == "stopped"}
 			c.instances[i.ID], h.instances, h.allocated = i, append(h.instances, i), append(h.allocated, i.ID)
@@ -132,7 +133,7 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 	dest := c.schedule(i, target)
 	if dest == nil {
 		i.VMState, i.Fault = "error", "No valid host was found. There are not enough hosts available."
-		e.record.Dest = target
+		i.Exception, e.record.Dest = nova.Exception{Kind: nova.NoValidHost}, target
 		e.record.Status, e.action.Finished, e.action.Failed, e.action.Err = nova.StatusError, began, true, i.Fault
 		return
 	}
@@ -148,12 +149,15 @@ func (c *cloud) evacuate(i *instance, target string, stop bool) {
 		ended := c.stamp()
 		if fault := c.facts.Faults[i.ID]; fault != "" {
 			i.VMState, i.TaskState, i.Fault, i.Updated = "error", "", fault, ended
+			// Its cause is known to keep a guest from starting.
+			i.Exception = nova.Exception{Kind: nova.ReadException(fault, "").Kind, Guest: nova.FoundNoGuest}
 			e.record.Status, e.record.Updated = nova.StatusFailed, ended
 			e.action.Finished, e.action.Failed, e.action.Err = ended, true, fault
 			dest.allocated = slices.DeleteFunc(dest.allocated, func(id string) bool { return id == i.ID })
 			return
 		}
 		i.Host, i.VMState, i.TaskState, i.Fault, i.Updated, i.Launched = dest.Host, after, "", "", ended, ended
+		i.Exception = nova.Exception{}
 		e.record.Status, e.record.Updated, e.action.Finished = nova.StatusDone, ended, ended
 		source.instances = slices.DeleteFunc(source.instances, func(other *instance) bool { return other == i })
 		dest.instances = append(dest.instances, i)

@@ -25,7 +25,7 @@ func TestTheRemedyForALeftover(t *testing.T) {
 	const ok, failed, running = "Success", "Error", ""
 	arrival, replay := op("evacuate", 1, step("new", 2, ok)), op("evacuate", 0, step("old", 15, failed))
 	spawned := step("old", 15, failed)
-	spawned.Details = "Conflict updating instance a. Expected: {'task_state': ['rebuild_spawning']}."
+	spawned.Exception.Guest = nova.MayHaveStartedGuest
 	stop, syncStop := op("stop", -90, step("old", -90, ok)), op("stop", -90, step("earlier", -90, ok))
 	syncStop.ByNova = true
 	type ops = []nova.Operation

@@ -47,7 +47,7 @@ func TestAdviceStartsNoInstanceThatItsUserHadStopped(t *testing.T) {
 					{Name: "lock", Started: stopped}, {Name: "stop", Started: stopped},
 					{Name: "evacuate", Started: failed}, {Name: c.usersAction, Started: fenced.Add(-time.Hour)},
 				},
-				rebuild: nova.EvacuateAction{Dest: "b", Finished: failed, Failed: true, Err: c.fault},
+				rebuild: nova.EvacuateAction{Dest: "b", Finished: failed, Failed: true, Exception: nova.ReadException(c.fault, "")},
 			},
 			evacuations: map[string][]nova.Migration{"id": {{Dest: "b", Status: nova.StatusFailed, Created: failed}}},
 		}

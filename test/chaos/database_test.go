@@ -39,14 +39,6 @@ func (w *world) resultsAreCutOff(some injector) {
 	})
 }
 
-// failure returns the error of a rebuild as a supervisor sees it.
-func (g guards) failure(err string) string {
-	if g.noCutOff && err == "RemoteError" {
-		return "libvirtError"
-	}
-	return err
-}
-
 // awaitSpawn waits until an evacuation has only its guest left to start. It reports whether that was in time for a fault.
 func (w *world) awaitSpawn() bool {
 	for !slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool { return i.TaskState == "rebuild_spawning" }) {

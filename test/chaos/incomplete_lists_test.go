@@ -125,7 +125,7 @@ func (d novaDirect) listing(ctx context.Context, host string) (l nova.Listing, e
 	all = slices.DeleteFunc(all, func(i nova.Server) bool { return d.w.env.isUnreadable(i.ID) })
 	if d.w.guards.noFaultsByID || d.w.chance("nova-api has cell0's database") < 0.5 {
 		for n := range all {
-			all[n].Fault, all[n].FaultDetail = "", ""
+			all[n].Fault, all[n].FaultDetail, all[n].Exception = "", "", nova.Exception{}
 		}
 	}
 	if l.Servers, err = truncateIfLost(d, "servers", host, all, err); err != nil {

@@ -243,7 +243,7 @@ func (p *process) Servers(ctx context.Context, host string) (servers []nova.Serv
 	p.neighbourEvacuatesBetweenLists(ctx, host, "early")
 	err = p.request(ctx, "servers", host, func() (err error) { servers, err = p.servers(ctx, host); return err })
 	for n := range servers {
-		servers[n].Fault = p.w.guards.failure(servers[n].Fault)
+		servers[n].Exception = p.w.guards.exception(servers[n].Fault, servers[n].Exception)
 		servers[n].Ephemeral = servers[n].Ephemeral && !p.w.guards.noEphemeral
 		p.w.guards.hideOverload(&servers[n])
 	}
@@ -320,7 +320,7 @@ func (p *process) RebuildEvents(ctx context.Context, id string, created time.Tim
 	if p.w.guards.noConductorName {
 		course.Conductor = conductorOn("ctl3")
 	}
-	course.Failure = p.w.guards.failure(course.Failure)
+	course.Exception = p.w.guards.exception(course.Failure, course.Exception)
 	return course, err
 }
 

@@ -20,6 +20,8 @@ var ordinaryFaults = []struct {
 	{"users", (*world).usersAct},
 	{"database", (*world).databaseFails},
 	{"results", (*world).resultsAreCutOff},
+	{hiddenGuests, (*world).cleanupsFail},
+	{languages, (*world).hostsTranslate},
 	{"fences", (*world).fencesLie},
 	{"shell", (*world).operatorFences},
 	{"devices", (*world).devicesDie},

@@ -26,7 +26,10 @@ func (s *suite) diskCheck() {
 
 	s.must(s.client.EvacuateWithDisk(s.Context(), id, dest))
 	s.until("the refusal", "ERROR error - "+source+", failed "+dest, func() string { return s.looks(id) + ", " + s.records(id) })
-	s.until("its event", "true "+dest, func() string { e := s.traced(id); return fmt.Sprint(e.LacksDisk, " ", e.Host) })
+	s.until("its event", "true "+dest, func() string {
+		e := s.traced(id)
+		return fmt.Sprint(e.Exception.Kind == nova.DiskMissing, " ", e.Host)
+	})
 	s.is("its fault", s.fault(id), nova.DiskRefusal)
 	s.until("the allocations", fmt.Sprint([]string{source}), allocations)
 

@@ -97,6 +97,12 @@ func simulated(t *testing.T, microversion string) {
 				return change(host, novasim.HostChange{Hang: &on})
 			case "cut_off":
 				return change(host, novasim.HostChange{CutOff: &on})
+			case "claim_fail":
+				return change(host, novasim.HostChange{Fail: new(map[bool]string{true: novasim.ClaimFailure}[on])})
+			case "cleanup_fail":
+				return change(host, novasim.HostChange{CleanupFails: &on})
+			case "translate":
+				return change(host, novasim.HostChange{Translates: &on})
 			case "resume_guests":
 				return change(host, novasim.HostChange{ResumeGuests: &on})
 			case "power_sync":

@@ -47,7 +47,7 @@ type Cloud struct {
 	// Volume sets the status that Cinder has for the volume from which a server was booted.
 	Volume func(server, status string) error
 	// Knob changes how the hypervisor of a host carries out a rebuild: spawn_delay,
-	// spawn_fail, spawn_hang, cut_off; an empty value resets the knob. With resume_guests its
+	// spawn_fail, spawn_hang, cut_off, claim_fail, cleanup_fail, translate; an empty value resets the knob. With resume_guests its
 	// nova-compute starts the guests that ran when the host lost its power. power_sync says when
 	// Nova first syncs power states after a start of nova-compute: now or never. undefine removes the domain of a
 	// server. migrate_fault makes the live migrations from the host stall, fail, or end in error. Hosts with the same
@@ -129,6 +129,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"a rebuild that ends while the cell's database is away never ends in Nova, and its guest is there",
 			(*suite).databaseAway},
 		{"a rebuild that cannot write its result may end as failed, and its guest is there", (*suite).cutOff},
+		{"a traceback shows in any language how far a rebuild has come, unless the cleanup fails", (*suite).tracebacks},
 		{"what is sent while a backup has the database locked hangs, and takes effect after that", (*suite).writesFrozen},
 		{"a destination that was dead when it was chosen replays the message", (*suite).replayed},
 		{"the source's start makes a record completed whose rebuild goes on, and the rebuild ends done after that",

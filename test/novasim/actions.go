@@ -1,6 +1,7 @@
 package novasim
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -15,12 +16,16 @@ type Action struct {
 	Failed bool
 	// Events are newest first (nova/db/main/api.py, action_events_get).
 	Events []nova.ActionEvent
+	// Tracebacks has those of the events that have failed, by their names.
+	Tracebacks map[string]string
 }
 
 // action is an action whose events still change.
 type action struct {
 	Action
 	events []*nova.ActionEvent
+	// fault is the last failure of a rebuild, as the instance's fault shows it.
+	fault fault
 }
 
 // seconds cuts off the fraction of the second, which Nova's database does not keep.
@@ -47,7 +52,8 @@ func (c *Cloud) finish(a *action, step *nova.ActionEvent, failure string) {
 	a.Updated = seconds(c.now)
 	e.Finished, e.Result = a.Updated, "Success"
 	if failure != "" {
-		e.Result, e.Details, a.Failed = "Error", failure, true
+		e.Result, a.Failed = "Error", true
+		c.raise(a, step, e, failure)
 	}
 }
 
@@ -64,6 +70,7 @@ func (c *Cloud) Actions(id string, deleted bool) ([]Action, error) {
 		one := a.Action
 		one.Events = each(a.events, func(e *nova.ActionEvent) nova.ActionEvent { return *e })
 		slices.Reverse(one.Events)
+		one.Tracebacks = maps.Clone(a.Tracebacks)
 		actions = append(actions, one)
 	}
 	return actions, nil

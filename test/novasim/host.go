@@ -55,15 +55,16 @@ type host struct {
 	orphanedConsumer bool     // the queue counts a consumer on a node of the broker that is down
 	delayed          []letter // messages that an isolated node of the broker holds
 
-	rebuildTime, claimDelay time.Duration
-	fail                    string
-	failLeft                int // how many rebuilds are still to fail; negative: all
-	hang, cutOff, noUplink  bool
-	burnt, noLibvirt        bool
-	capacity                int
-	syncDelay               time.Duration
-	arrivalFault            ArrivalFault
-	storage, address        string
+	rebuildTime, claimDelay  time.Duration
+	fail                     string
+	failLeft                 int // how many rebuilds are still to fail; negative: all
+	hang, cutOff, noUplink   bool
+	burnt, noLibvirt         bool
+	capacity                 int
+	syncDelay                time.Duration
+	arrivalFault             ArrivalFault
+	storage, address         string
+	translates, cleanupFails bool
 }
 
 func (c *Cloud) host(name string) *host {
@@ -156,6 +157,11 @@ type HostChange struct {
 	// CutOff makes rebuilds fail after their guests were started, for as long as it is true: the database
 	// is away for the write of their result, and back for that of their failure (seen on Nova 26.2).
 	CutOff *bool `json:"cut_off,omitempty"`
+	// CleanupFails has placement fail one request after each failed rebuild, for as long as it is true. That error
+	// replaces the rebuild's own (seen on Nova 26.2).
+	CleanupFails *bool `json:"cleanup_fails,omitempty"`
+	// Translates is true if nova-compute words its own exceptions in another language than English.
+	Translates *bool `json:"translates,omitempty"`
 	// Uplink is false while the host has no connection to the tenants' networks. Its guests send, and receive only ARP.
 	Uplink *bool `json:"uplink,omitempty"`
 	// NetworkAgent is false while the host's network agent is stopped, also across a boot. Its guests receive only ARP.
@@ -222,6 +228,12 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.CutOff != nil {
 		h.cutOff = *change.CutOff
+	}
+	if change.CleanupFails != nil {
+		h.cleanupFails = *change.CleanupFails
+	}
+	if change.Translates != nil {
+		h.translates = *change.Translates
 	}
 	if change.NetworkAgent != nil {
 		c.setNetworkAgent(h, *change.NetworkAgent)
