@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
@@ -99,23 +102,20 @@ func evacuateManually(c *cli.Context) error {
 	if err := checkPolicy(c, conn.cfg, supervisorRuns); err != nil {
 		return err
 	}
-	if !supervisorRuns {
-		if err := conn.requirePermission(c, names); err != nil {
-			return err
-		}
-	}
-	if err := confirmDiskStakes(c, conn.manualDiskStakes(c.Context, names)); err != nil {
+	if err := conn.checkBeforeEvacuation(c, names, supervisorRuns); err != nil {
 		return err
+	}
+	if c.Bool("fence") { // all of them first: each record waits for Nova
+		for _, name := range names {
+			if err := conn.fenceFirst(c, view, name); err != nil {
+				return err
+			}
+		}
 	}
 	manual := conn.manualEvacuation()
 	manual.PoweredOff = c.Bool("i-have-powered-it-off")
 	var order []string
 	for _, name := range names {
-		if c.Bool("fence") {
-			if err := conn.fenceFirst(c, view, name); err != nil {
-				return err
-			}
-		}
 		r, err := manual.Record(c.Context, name)
 		if err != nil {
 			return err
@@ -134,22 +134,49 @@ func evacuateManually(c *cli.Context) error {
 	return conn.evacuateLocally(c, f)
 }
 
+// fencingDelayLimit is how long `host --fence` waits for OpenStack in all before it fences. A host's guests may be
+// corrupting their disks meanwhile.
+const fencingDelayLimit = 10 * time.Second
+
+// checkBeforeEvacuation refuses if this command would have to evacuate and may not, and has the operator confirm the
+// disks at stake. It asks Nova about both at once, so that neither uses up the other's time.
+func (conn connections) checkBeforeEvacuation(c *cli.Context, hosts []string, supervisorRuns bool) error {
+	ctx := c.Context
+	if c.Bool("fence") {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, fencingDelayLimit)
+		defer cancel()
+	}
+	var stakes []diskStake
+	var listing sync.WaitGroup
+	listing.Go(func() { stakes = conn.manualDiskStakes(ctx, hosts) })
+	var refusal error
+	if !supervisorRuns {
+		refusal = conn.requirePermission(ctx, c.App.ErrWriter, hosts)
+	}
+	listing.Wait()
+	if err := cmp.Or(refusal, context.Cause(c.Context)); err != nil {
+		return err
+	}
+	return confirmDiskStakes(c, stakes)
+}
+
 // requirePermission refuses if Nova's policy does not let this command's user evacuate the hosts. If Nova does not say,
 // it only warns: a host may have to be fenced while Nova is down.
-func (conn connections) requirePermission(c *cli.Context, hosts []string) error {
+func (conn connections) requirePermission(ctx context.Context, warnings io.Writer, hosts []string) error {
 	for _, host := range hosts {
-		err := conn.manualEvacuation().CheckPermission(c.Context, host, conn.nova.MayEvacuate)
+		err := conn.manualEvacuation().CheckPermission(ctx, host, conn.nova.MayEvacuate)
 		if nova.IsEvacuationForbidden(err) {
 			return refused("host: Nova's policy %s refuses this command's user, so nothing was fenced or changed. "+
 				"To use the credentials of the nova-evacuate resource, unset the OS_* variables and omit the login "+
 				"options. Otherwise %s", nova.EvacuationPolicy, nova.GrantAdvice)
 		}
 		if err != nil {
-			fmt.Fprintf(c.App.ErrWriter, "nova-evac: it is unknown whether this user may evacuate: %v\n", err)
+			fmt.Fprintf(warnings, "nova-evac: it is unknown whether this user may evacuate: %v\n", err)
 			break // the other hosts would wait for the same timeout
 		}
 	}
-	return context.Cause(c.Context)
+	return nil
 }
 
 // supervised reports whether a supervisor is running on any node.
