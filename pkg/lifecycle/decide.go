@@ -123,7 +123,7 @@ func (h *State) planEvacuation() Step {
 	if h.Owner != "" {
 		s.Log += fmt.Sprintf(", and takes over from %s: %s", h.Owner, h.Ownership.Why)
 	}
-	if (h.Phase == record.Fenced || h.Total == 0) && h.Hold != record.Resumed && h.Request == "" {
+	if (h.Phase == record.Fenced || h.Total == 0) && !h.SkipsGuard() && h.Request == "" {
 		s.Action = Begin
 	}
 	s.Next = h.Claimed(h.Self, h.Ownership.Unconfirmed, h.Now)

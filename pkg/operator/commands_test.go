@@ -54,7 +54,12 @@ func TestResume(t *testing.T) {
 	for _, tt := range []struct{ name, record, want string }{
 		{"an operator's hold", "hold=operator", "hold=resumed named="},
 		{"the guard's hold", "hold=guard", "hold=resumed"},
-		{"a host that is on", "phase=evacuating hold=source back=yes", "hold=resumed"},
+		{"a host that is on", "phase=evacuating hold=source back=yes", "hold=source"},
+		{"held, and on", "phase=evacuating hold=operator back=yes", "hold=source back=yes"},
+		{"held by the guard, and running", "hold=guard back=running", "phase=evacuating hold=source back=running"},
+		{"being admitted, and on", "wish=admit/1 back=yes", "hold=source wish="},
+		{"a hold says nothing about the owner", "phase=evacuating owner=gone hold=operator", "owner=gone hold=resumed"},
+		{"the owner of a host that is on", "phase=evacuating owner=gone hold=source back=yes", "owner= hold=source"},
 		{"confirms the name", "hold=name", "hold=resumed named=yes"},
 		{"withdraws a request", "wish=admit/1", "hold=resumed wish="},
 		{"a hold of the power", "phase=evacuated skipped=1 hold=operator", "phase=evacuated hold="},

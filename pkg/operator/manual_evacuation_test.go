@@ -72,6 +72,21 @@ func TestManualEvacuationNeedsProofOfPowerOff(t *testing.T) {
 			m.PoweredOff, m.Probe = true, probes(cluster.Unreachable, cluster.Unreachable, cluster.Reachable)
 		}, refusedAsUp},
 
+		{"on during its evacuation", func(f *fixture, _ *ManualEvacuation) {
+			f.forceDown()
+			f.put(host, "phase=evacuating hold=source back=yes")
+		}, "gen=1 hold=source back=yes"},
+		{"on during its evacuation, and then confirmed", func(f *fixture, m *ManualEvacuation) {
+			f.forceDown()
+			f.put(host, "phase=evacuating hold=source back=running")
+			m.PoweredOff, m.Probe = true, probes()
+		}, "phase=fenced gen=2 hold= back="},
+		{"on during its evacuation, and confirmed although it answers", func(f *fixture, m *ManualEvacuation) {
+			f.forceDown()
+			f.put(host, "phase=evacuating hold=source back=yes")
+			m.PoweredOff, m.Probe = true, probes(cluster.Reachable)
+		}, refusedAsUp},
+
 		{"reachable, but forced down as the refusal advises", func(f *fixture, m *ManualEvacuation) {
 			f.forceDown()
 			m.PoweredOff, m.Probe = true, probes(cluster.Reachable)

@@ -29,22 +29,28 @@ func (r Resumption) OverridesDiskProtection() bool {
 	return r.GiveUpDisks || r.Before.KeepsLocalDisks() && !r.After.KeepsLocalDisks()
 }
 
-// AwaitsFencing reports whether the disks are given up, but nothing moves while the host counts as powered on.
-func (r Resumption) AwaitsFencing() bool {
-	return r.GiveUpDisks && r.After.Power != record.PowerOff && !r.After.PowerOverridden()
-}
+// AwaitsFencing reports whether the host counts as powered on. No instance then moves until it is fenced again, unless
+// its evacuation is unfinished and its gate holds.
+func (r Resumption) AwaitsFencing() bool { return r.Evacuates() && r.After.Power != record.PowerOff }
+
+// DeclaresOwnerDead reports whether another supervisor may take over from an owner that has left the cluster.
+func (r Resumption) DeclaresOwnerDead() bool { return r.Before.Owner != r.After.Owner }
 
 // risksMoreThan reports whether the resumption may cost disks of which an operator has not been told with shown.
 func (r Resumption) risksMoreThan(shown Resumption) bool {
 	isSameFencing := r.Before.ID == shown.Before.ID && r.Before.Gen == shown.Before.Gen
 	beginsToEvacuate := r.Evacuates() && !shown.Evacuates()
 	beginsToOverride := r.OverridesDiskProtection() && !shown.OverridesDiskProtection()
-	return r.Evacuates() && !isSameFencing || beginsToEvacuate || beginsToOverride
+	beginsToDisown := r.DeclaresOwnerDead() && !shown.DeclaresOwnerDead()
+	return (r.Evacuates() && !isSameFencing) || beginsToEvacuate || beginsToOverride || beginsToDisown
 }
 
-// Resume releases the hold on a host's evacuation, whatever its cause. If the host is powered on, the operator vouches
-// that the remaining instances do not run there. If the cluster no longer knows the owner's node, the operator vouches
-// that the owner is dead. A host that has kept its local disks and is off is evacuated again, like one that has failed.
+// Resume releases the hold on a host's evacuation, whatever its cause. It says nothing about the host's power, so the
+// supervisors evacuate nothing from a host that is on, unless its gate holds. A host that has kept its local disks and
+// is off is evacuated again, like one that has failed.
+//
+// If the host is not held, and the cluster no longer knows the owner's node, the operator vouches that the owner is
+// dead. Only then has status asked to verify that.
 func (o Commands) Resume(ctx context.Context, host string) error {
 	_, err := o.resume(ctx, Resumption{Name: host}, func(Resumption) error { return nil })
 	return err
@@ -54,7 +60,7 @@ func (o Commands) Resume(ctx context.Context, host string) error {
 var errPreview = errors.New("only a preview")
 
 // PreviewResume returns what Resume would do, and changes nothing. With giveUpDisks, no instance waits for its disk any
-// longer, and the operator does not vouch for a host that is powered on.
+// longer.
 func (o Commands) PreviewResume(ctx context.Context, host string, giveUpDisks bool) (Resumption, error) {
 	neverWrite := func(Resumption) error { return errPreview }
 	r, err := o.resume(ctx, Resumption{Name: host, GiveUpDisks: giveUpDisks}, neverWrite)
@@ -86,8 +92,9 @@ func (o Commands) resume(ctx context.Context, r Resumption, allow func(Resumptio
 	}
 	err := o.change(ctx, r.Name, func(before record.Record) (after record.Record, err error) {
 		isOwnerLost := before.Owner != "" && o.Members != nil && view.Owner(before.Owner) == cluster.OwnerNodeUnknown
+		disowns := isOwnerLost && !before.OnHold() && !r.GiveUpDisks
 		after = before
-		if isOwnerLost {
+		if disowns {
 			after = after.Disowned(o.Now())
 		}
 		if before.Hold == record.HeldByName {
@@ -103,7 +110,7 @@ func (o Commands) resume(ctx context.Context, r Resumption, allow func(Resumptio
 			after = withoutHold(after, o.Now())
 		case before.KeepsLocalDisks() && before.Phase == record.Evacuated && before.Owner == "":
 			after = withoutHold(after.AsFailed().Reopened(o.Now()), o.Now())
-		case !isOwnerLost:
+		case !disowns:
 			err = errors.New("it is not held")
 		}
 		if err != nil {
@@ -120,11 +127,12 @@ func isHeld(r record.Record) bool {
 	return r.OnHold() || r.Hold == record.HeldBySource || r.Unfinished() && r.Request != ""
 }
 
+// withoutHold returns the resumed record. One that only the host's power holds keeps the status that says so.
 func withoutHold(r record.Record, now time.Time) record.Record {
-	if r.Unfinished() {
-		return r.Held(record.Resumed, record.AwaitingOwner, now)
+	if r.Hold == record.HeldBySource && r.SkipsGuard() && r.Request == "" {
+		return r
 	}
-	return r.Held("", record.AwaitingOwner, now)
+	return r.Resuming(now)
 }
 
 // withDisksGivenUp returns the record after `resume --give-up-disks`. A host that was shut down stays off afterwards.
@@ -144,8 +152,6 @@ func withDisksGivenUp(r record.Record, now time.Time) (record.Record, error) {
 	switch isOn := r.Power != record.PowerOff; {
 	case (isOn || isUnderWay) && !r.OnHold() && r.Request == "":
 		return r, nil
-	case isOn && r.Unfinished(): // Resumed would vouch that no guest runs there
-		return r.Held(record.HeldBySource, record.AwaitingOwner, now), nil
 	case !isOn && !r.Unfinished() && r.Owner == "": // with an owner, the supervisors reopen it
 		r = r.Reopened(now)
 	}

@@ -30,7 +30,7 @@ func TestResumeGivesUpDisks(t *testing.T) {
 				f.must(err)
 				f.wantRecord(host, tt.want)
 			}
-			if r := f.record(host); !r.Waiver.Given || r.PowerOverridden() {
+			if r := f.record(host); !r.Waiver.Given {
 				f.Errorf("the record: %s", r.Encode())
 			}
 		})

@@ -85,6 +85,13 @@ func PowerHoldMessage(r Record, reason string) Message {
 	return m.WithCommand("end the hold", "nova-evac resume "+r.Host)
 }
 
+// ResumeLimit says what `resume` cannot do for a host that is on again, and how its instances can move. host is the
+// name in its record.
+func ResumeLimit(host string) string {
+	return fmt.Sprintf("%s was powered on since its fencing, so 'resume' evacuates nothing unless its gate holds. "+
+		"To power it off first, which stops any guests there: nova-evac host --fence %[1]s", host)
+}
+
 // PurgeMessage asks an operator to purge a host's RPC queues. recorded is the host's name in its record, and host that
 // in Nova. problem says what is queued.
 func PurgeMessage(recorded, host, problem string) Message {

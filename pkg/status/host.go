@@ -175,10 +175,16 @@ func OfRecord(r record.Record, malformed error) Host {
 	if r.IsReboot() {
 		cause = Rebooted
 	}
-	return Host{
+	h := Host{
 		Host: r.Host, Node: r.Node, Phase: phase, Cause: cause, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
 		Counts: r.Counts, Since: r.Since, Updated: r.Updated,
 	}.WithStatus(r.Status)
+	// The text of a hold advises resume, and may have been written while the host was off.
+	awaitsResume := r.Unfinished() && r.OnHold() && r.Hold != record.HeldByName
+	if awaitsResume && r.Power != record.PowerOff {
+		h.WaitingFor = record.Steps(append(record.Lines(h.WaitingFor), record.ResumeLimit(r.Host))...)
+	}
+	return h
 }
 
 // WithStatus returns the host with the text and the typed fields of a status.

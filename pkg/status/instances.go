@@ -138,7 +138,7 @@ func (h Host) whyNotListed(view Viewer) string {
 // removalAdvice says whether the host's leftover guests may be removed, and what to do next.
 func (h Host) removalAdvice() []string {
 	resume := "nova-evac resume " + h.Host
-	if h.mayRun() { // with resume, an operator vouches that no guest runs there
+	if h.mayRun() { // resume alone would evacuate nothing
 		resume = fmt.Sprintf("see 'DANGER: risk of split brain' in the manual, because %s is on.", h.Host)
 	}
 	switch h.GuestRemoval {

@@ -69,14 +69,14 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	return e.power.source(e.record.Record, e.canProbe())
 }
 
-// isComputeStopped reports whether the host is off or gated. An operator's resume of a host that is on does not count.
+// isComputeStopped reports whether the host is off or gated.
 func (e *evacuator) isComputeStopped() bool {
 	e.mu.Lock()
 	r := e.record.Record
 	source := e.power.source(r, e.canProbe())
 	assumed := source == evacuate.SourceOff && e.power.unprobeable
 	e.mu.Unlock()
-	return !r.PowerOverridden() && source.Safe() && (!assumed || e.s.isRecordedAsOff(e.ctx, r.Host))
+	return source.Safe() && (!assumed || e.s.isRecordedAsOff(e.ctx, r.Host))
 }
 
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.
@@ -95,11 +95,6 @@ func (p sourcePower) source(r record.Record, canProbe bool) evacuate.SourceState
 	power := r.Power
 	if p.power.StrongerThan(power) {
 		power = p.power
-	} else if r.PowerOverridden() {
-		if p.off() {
-			return evacuate.SourceUnknown // the host may boot now; first record that it was off
-		}
-		return evacuate.SourceOff
 	}
 	gateMayHold := p.gate.Holds() || canProbe && (!p.gateQueried || p.gate == cluster.GateHeard)
 	switch {
@@ -124,23 +119,6 @@ func (p sourcePower) computeMayRun() bool {
 
 // off reports whether at least cluster.MinProbes consecutive probes got no response.
 func (p sourcePower) off() bool { return p.series.IsUnreachable() }
-
-// recordPowerOff records that a host has gone off after an operator resumed its evacuation while it was on. If it is
-// seen on again, it has rebooted, and the operator's override does not cover that.
-func (e *evacuator) recordPowerOff() {
-	err := e.update(sameGeneration, func(r *record.Record) {
-		if r.PowerOverridden() {
-			*r = r.WentOff(e.s.Now())
-		}
-	})
-	if err != nil {
-		e.log.Debugf("record that the host is off: %v", err) // the next probe retries
-		return
-	}
-	e.mu.Lock()
-	e.power.series = cluster.ProbeSeries{}
-	e.mu.Unlock()
-}
 
 // watchSource probes the host's machine until the evacuation ends. It records changes of the power state, and has the
 // host fenced again if mayRefence allows it. It closes probed once there are enough probes for a first result.
@@ -223,10 +201,7 @@ func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
 
 // recordProbes applies a completed round, and writes any change of the power state to the record.
 func (e *evacuator) recordProbes(round probeRound) {
-	switch power, changed := e.applyProbe(round); {
-	case changed && power == record.PowerOff:
-		e.recordPowerOff()
-	case changed:
+	if power, changed := e.applyProbe(round); changed {
 		e.recordPowerOn(power)
 	}
 }
@@ -246,7 +221,7 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 		for range round.times {
 			p.series.Observe(cluster.Unreachable, round.began)
 		}
-	case !r.PowerOverridden() || !p.off(): // otherwise it must first be recorded that the host was off
+	default:
 		p.series = cluster.ProbeSeries{}
 	}
 	// Unless both say off, a failed probe proves nothing: a switch may have rebooted.
@@ -257,11 +232,6 @@ func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, change
 	if round.early && p.neverOff { // keep probing until the machine is unreachable, or has had time to go off
 		p.probes = 0
 		return p.power, false
-	}
-	// The host is not taken to be off while heartbeats from before it went off still count.
-	if r.PowerOverridden() && p.off() && p.liveness < history.StampChanged {
-		p.power = record.PowerOff
-		return p.power, true
 	}
 	p.gate, p.gateQueried, p.starting = round.gate, round.gateQueried,
 		round.result == cluster.Reachable && !e.s.isMember(r.NodeName())

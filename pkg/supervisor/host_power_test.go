@@ -2,6 +2,7 @@ package supervisor
 
 import (
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
@@ -10,8 +11,8 @@ import (
 )
 
 func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
-	on, runs, resumed := record.Record{Power: record.PowerOn}, record.Record{Power: record.ComputeRunning},
-		record.Record{Power: record.PowerOn, Hold: record.Resumed}
+	on := record.Record{Phase: record.Evacuating, Power: record.PowerOn}
+	runs := record.Record{Phase: record.Evacuating, Power: record.ComputeRunning}
 	asked := sourcePower{probes: cluster.MinProbes, gateQueried: true}
 	for _, c := range []struct {
 		name   string
@@ -38,11 +39,7 @@ func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
 		{"and its gate was heard before", on, sourcePower{gateQueried: true, gate: cluster.GateHeard}, history.Silent, false, evacuate.SourceUnknown},
 		{"its nova-compute runs, whatever the gate says", runs, sourcePower{gateQueried: true, gate: cluster.GateHolds},
 			history.Silent, false, evacuate.SourceRuns},
-		{"an operator says that nothing runs there", resumed, asked, history.Silent, false, evacuate.SourceOff},
-		{"it has gone off after that, which is not on record yet", resumed,
-			sourcePower{probes: cluster.MinProbes, gateQueried: true, series: cluster.ProbeSeries{Failures: cluster.MinProbes}}, history.Silent, false, evacuate.SourceUnknown},
-		{"its nova-compute was started after that", resumed,
-			sourcePower{probes: cluster.MinProbes, gateQueried: true, power: record.ComputeRunning}, history.Alive, false, evacuate.SourceRuns},
+		{"an operator has resumed it", on.Resuming(time.Time{}), asked, history.Silent, false, evacuate.SourceOn},
 	} {
 		c.seen.liveness = c.sign
 		if got := c.seen.source(c.record, !c.alone); got != c.want {

@@ -709,12 +709,9 @@ func TestAHostThatIsOnIsHeldWhereNothingIsFencedAgain(t *testing.T) {
 		if len(status) != 1 || status[0].Phase != "held" || status[0].Power != "on" || !strings.Contains(status[0].WaitingFor, "DANGER") {
 			w.Errorf("%+v", status)
 		}
-		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		r = w.awaitAllArrived(20)
-		if r.Phase != record.Returning || r.Gen != 1 {
-			w.Errorf("%s", r.Encode())
-		}
 		w.requireFencedAgain(0)
+		w.must(h.fenceHost("compute-1"))
+		w.awaitAllArrived(20)
 	})
 }
 
@@ -966,32 +963,11 @@ func TestAHostThatCameOnWhileTheGuardHeldItWaitsForItsNovaCompute(t *testing.T) 
 				if w.accepted() > 0 || w.record().Hold != record.HeldBySource {
 					w.Errorf("%d were sent: %s", w.accepted(), w.record().Encode())
 				}
-				w.must(w.operator().Resume(w.Context(), "compute-1"))
+				w.must(h.fenceHost("compute-1"))
 				w.awaitAllArrived(5)
 			})
 		})
 	}
-}
-
-func TestAnOperatorsResumeEndsWhenTheHostBootsOnceMore(t *testing.T) {
-	simulateWithPower(t, 100, func(w *world, h *fakePower) {
-		w.refence, h.computeAtPowerOn = false, "held"
-		w.start("ctl1")
-		w.must(h.fenceHost("compute-1"))
-		w.awaitOwner()
-		w.powerOnManually()
-		w.awaitHeldBySource()
-		w.must(w.operator().Resume(w.Context(), "compute-1"))
-		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		w.awaitRecord("off", func(r record.Record) bool { return r.Hold == record.Resumed && r.Power == record.PowerOff })
-		h.pressButton("compute-1")
-		w.awaitHeldBySource()
-		sent := w.accepted()
-		time.Sleep(time.Hour)
-		if now := w.accepted(); now != sent || now == 100 {
-			w.Errorf("%d, later %d of 100 were sent", sent, now)
-		}
-	})
 }
 
 func TestAHostOfWhichNovaWasNeverToldIsNotForcedDown(t *testing.T) {
