@@ -10,7 +10,8 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// yesFlag is for scripts, which cannot answer a prompt.
+// yesFlag is for scripts, which cannot answer a prompt. It answers "Continue?", and states no fact: each fact that
+// nova-evac cannot verify has a flag of its own.
 var yesFlag = &cli.BoolFlag{Name: "yes", Usage: "do not ask for confirmation", DisableDefaultText: true}
 
 // maxAnswer limits the line that readAnswer reads, in bytes.
@@ -30,8 +31,7 @@ func confirm(c *cli.Context) error {
 	fmt.Fprint(c.App.Writer, "Continue? [y/N] ")
 	answer, err := readAnswer(stdin(c.Context))
 	if errors.Is(err, errInterrupted) {
-		fmt.Fprintln(c.App.Writer)
-		return &exitError{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
+		return interruptedAtPrompt(c, err)
 	}
 	if answer != "y" && answer != "yes" {
 		if err != nil && answer == "" {
@@ -40,4 +40,11 @@ func confirm(c *cli.Context) error {
 		return refused("cancelled; the change was not made")
 	}
 	return nil
+}
+
+// interruptedAtPrompt ends the prompt's line, and returns the command's error for a signal that came instead of an
+// answer.
+func interruptedAtPrompt(c *cli.Context, err error) error {
+	fmt.Fprintln(c.App.Writer)
+	return &exitError{exitNotYet, fmt.Errorf("%w; the change was not made", err)}
 }

@@ -141,7 +141,7 @@ func TestASignalEndsACommandInGoodOrder(t *testing.T) {
 			}
 			was := stored()
 			question := func(r *running) bool { return strings.Contains(r.String(), "Continue?") }
-			code, printed := interrupted(t, server.URL, signal, question, "nova-evac", "forget", "--records", store.Path, "compute-1")
+			code, printed := interrupted(t, server.URL, signal, question, "nova-evac", "admit", "--records", store.Path, "compute-1")
 			if code != exitNotYet || !strings.Contains(printed, "interrupted; the change was not made") || stored() != was {
 				t.Errorf("at the question: %d, %s", code, printed)
 			}

@@ -21,6 +21,7 @@ func TestMessages(t *testing.T) {
 	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
 	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
 	c.Add("purgePending", purgePending("compute-1"))
+	c.Add("retriedRebuildIsQueued", retriedRebuildIsQueued("compute-1", "compute-1"))
 	c.Add("notListed", notListed("compute-1"))
 	c.Add("cellDown", cellDown("compute-1"))
 	c.Add("notMember", notMember("compute-1", true))

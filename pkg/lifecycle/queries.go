@@ -84,6 +84,7 @@ func (h *State) canKeepInstances() bool      { return h.resultOf(QueryColdStart)
 func (h *State) isGatedMember() bool         { return h.resultOf(QueryGatedMember).OK }
 func (h *State) hasRestartWatch() bool       { return h.resultOf(QueryRestartWatch).OK }
 func (h *State) isRestartOverdue() bool      { return h.resultOf(QueryRestartOverdue).OK }
+func (h *State) isRetriedRebuildSlow() bool  { return h.resultOf(QueryRetriedRebuilds).OK }
 func (h *State) isRestartRecent() bool       { return h.resultOf(QueryRestartRecent).OK }
 
 func (h *State) nameConflict() blocker       { return h.resultOf(QueryNameConflict).Blocker }

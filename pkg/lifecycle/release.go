@@ -76,8 +76,9 @@ func (h *State) planRelease() Step {
 }
 
 // awaitQueuedRebuilds blocks a start while the host's queue may hold a rebuild of an instance that has yet to move. An
-// operator's admit waits only while that instance is being rebuilt elsewhere.
-func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
+// operator's admit waits only while that instance is being rebuilt elsewhere. If that takes long, only a purge lets the
+// host start sooner.
+func (h *State) awaitQueuedRebuilds(proof stopProof) (wait Step, blocked bool) {
 	switch {
 	case !h.admitRequested():
 		cause := h.queuedRebuild()
@@ -87,8 +88,14 @@ func (h *State) awaitQueuedRebuilds() (wait Step, blocked bool) {
 		return h.waitQuietly(cause), true
 	case h.retriedRebuild().IsZero():
 		return Step{}, false
+	case !h.isRetriedRebuildSlow():
+		return h.wait(h.retriedRebuild()), true
+	case IsPurgeAttested(h.Record), proof == provenStopped && h.purge() == PurgeComplete:
+		return Step{}, false
+	case proof == provenStopped && h.purge() == PurgePending:
+		return h.wait(purgePending(h.Match.Service.Host)), true
 	}
-	return h.wait(h.retriedRebuild()), true
+	return withoutRequest(h.wait(retriedRebuildIsQueued(h.Host, h.Match.Service.Host))), true
 }
 
 // stopProof is what is known about a host's nova-compute before a step that lets it start.
@@ -105,7 +112,7 @@ const (
 // awaitStart has the conditions of every step after which the host's nova-compute may start. Most are checked only once
 // it is this supervisor's turn, with a fresh view.
 func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
-	if wait, blocked := h.awaitQueuedRebuilds(); blocked {
+	if wait, blocked := h.awaitQueuedRebuilds(proof); blocked {
 		return wait, true
 	}
 	stopped := proof == provenStopped
@@ -123,9 +130,16 @@ func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
 	case stopped && h.hasLateArrivals():
 		return h.reopenForArrivals(), true
 	}
-	switch {
-	case !h.inboundMigration().IsZero():
+	if !h.inboundMigration().IsZero() {
 		return h.wait(h.inboundMigration()), true
+	}
+	return h.awaitEmptyQueue(proof)
+}
+
+// awaitEmptyQueue blocks while a user's request may be queued for the host. If only an operator can purge it, the
+// step ends the operator's request, which has to be repeated with the statement that the purge is done.
+func (h *State) awaitEmptyQueue(proof stopProof) (wait Step, blocked bool) {
+	switch stopped := proof == provenStopped; {
 	case stopped && h.awaitsPurge():
 		return h.waitQuietly(purgePending(h.Match.Service.Host)), true
 	case stopped && h.purge() == PurgeComplete: // nothing is queued
@@ -166,16 +180,20 @@ func (h *State) awaitsPurge() bool {
 func (h *State) hasQueuedRPC() bool { return !IsPurgeAttested(h.Record) && !h.queuedRPC().IsZero() }
 
 // IsPurgeAttested reports whether a host's queue counts as empty by its record alone: it was purged under the last
-// claim, or an operator admits the host after the record required a purge.
+// claim, or an operator admits or forgets the host after the record required a purge. The commands refuse that without
+// the operator's statement.
 func IsPurgeAttested(r record.Record) bool {
-	return r.QueuePurged() || r.Request == record.RequestAdmit && r.PurgeDue
+	isStated := r.PurgeDue && (r.Request == record.RequestAdmit || r.Request == record.RequestForget)
+	return r.QueuePurged() || isStated
 }
 
 // requiresPurge reports whether an operator has yet to purge the RPC queue of a host whose nova-compute cannot start.
 func requiresPurge(r record.Record) bool {
-	stopped := r.Power == record.PowerOff || r.Unreleased
-	return stopped && r.PurgeDue && !r.QueuePurged()
+	return awaitsStart(r) && r.PurgeDue && !r.QueuePurged()
 }
+
+// awaitsStart reports whether no supervisor has let the nova-compute of an evacuated host start yet.
+func awaitsStart(r record.Record) bool { return r.Power == record.PowerOff || r.Unreleased }
 
 // inboundMigration returns a blocker while Nova may still finish a migration to the host that the host's death
 // interrupted. Nova then has the instance on this host, and its guest is gone.

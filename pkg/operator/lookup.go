@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -106,6 +107,33 @@ type Host struct {
 	Recorded bool
 	// Service is the host's nova-compute. It is zero if the host has a record but no unique match in Nova.
 	Service nova.Service
+	// duplicates are the host's other records.
+	duplicates []cib.Stored
+}
+
+// records returns all records of the host.
+func (h Host) records() []cib.Stored {
+	if !h.Recorded {
+		return nil
+	}
+	return append([]cib.Stored{h.Record}, h.duplicates...)
+}
+
+// AwaitsPurge reports whether a record of the host asks an operator to purge its RPC queues.
+func (h Host) AwaitsPurge() bool {
+	return slices.ContainsFunc(h.records(), func(r cib.Stored) bool { return r.PurgeDue })
+}
+
+// StatusText returns what an operator has to read before admit or forget: the host's status, and each request for a
+// purge.
+func (h Host) StatusText() string {
+	var texts []string
+	for n, r := range h.records() {
+		if n == 0 || r.PurgeDue {
+			texts = append(texts, record.Lines(r.TextForAdmit(cmp.Or(h.Service.Host, r.Host)))...)
+		}
+	}
+	return record.Steps(texts...)
 }
 
 // Find looks hosts up, and returns them in the same order. A missing record is not an error.
@@ -120,15 +148,21 @@ func (o Commands) Find(ctx context.Context, names ...string) ([]Host, error) {
 		if err != nil {
 			return nil, err
 		}
-		hosts[n].Name = name
-		if hosts[n].Service, err = f.service(name); err != nil {
+		if hosts[n], err = f.host(name); err != nil {
 			return nil, err
-		}
-		if f.record != nil {
-			hosts[n].Record, hosts[n].Recorded = *f.record, true
 		}
 	}
 	return hosts, nil
+}
+
+// host returns the host that was looked up as name.
+func (f lookupResult) host(name string) (h Host, err error) {
+	h = Host{Name: name, duplicates: f.others}
+	if f.record != nil {
+		h.Record, h.Recorded = *f.record, true
+	}
+	h.Service, err = f.service(name)
+	return h, err
 }
 
 // service returns the nova-compute service of the host that was looked up as name. It returns the zero value if the

@@ -48,6 +48,12 @@ func (f *fixture) awaitPurge(name string) {
 	f.setReason(name, record.ReasonQueuedRPC)
 }
 
+func (f *fixture) beginEvacuation() {
+	f.die()
+	f.forceDown()
+	f.evacuate(f.instances[0])
+}
+
 func (f *fixture) dieDuringLiveMigration() {
 	f.must(f.cloud.LiveMigrate(f.instances[0], other, "req-1"))
 	time.Sleep(time.Minute)
@@ -133,7 +139,40 @@ func TestForget(t *testing.T) {
 		{"in service", func(*fixture) {}, unneeded},
 		{"forced down by an operator", (*fixture).forceDown, unneeded},
 		{"held", func(f *fixture) { f.put(host, "hold=operator") }, "wish=forget/1"},
-		{"a purge is due", func(f *fixture) { f.awaitPurge(host) }, "wish=forget/1"},
+		{"a purge is due", func(f *fixture) { f.awaitPurge(host) }, refused},
+		{"a duplicate record asks for a purge", func(f *fixture) {
+			f.put("compute-1", "phase=evacuated owner=ctl1")
+			f.awaitPurge(host)
+		}, refused},
+		{"the purge is confirmed", func(f *fixture) {
+			f.awaitPurge(host)
+			f.commands.PurgeConfirmed = map[string]bool{host: true}
+		}, "wish=forget/1"},
+		{"evacuated", func(f *fixture) {
+			f.beginEvacuation()
+			f.put(host, "phase=evacuated total=2 done=2")
+		}, "wish=forget/1"},
+		{"being evacuated", func(f *fixture) { f.put(host, "phase=evacuating owner=ctl1") }, refused},
+		{"being forgotten", func(f *fixture) { f.put(host, "phase=evacuating owner=ctl1 wish=forget/1") },
+			"wish=forget/1"},
+		{"held after a failed rebuild", func(f *fixture) { f.put(host, "phase=evacuating hold=operator failed=1") },
+			refused},
+		{"held, and only Nova shows a rebuild", func(f *fixture) {
+			f.beginEvacuation()
+			f.put(host, "hold=operator")
+		}, refused},
+		{"malformed during a rebuild", func(f *fixture) {
+			f.beginEvacuation()
+			f.put(host, "done=x")
+		}, refused},
+		{"its record is lost during a rebuild", func(f *fixture) {
+			f.loseRecord()
+			f.evacuate(f.instances[0])
+		}, refused},
+		{"Nova does not list its evacuations", func(f *fixture) {
+			f.put(host, "hold=operator")
+			f.failNova("Evacuations", errOutage)
+		}, refused},
 		{"a lost record would be restored from its marker", (*fixture).loseRecord, "wish=forget/3"},
 		{"rebooted", (*fixture).reportReboot, "wish=forget/1 phase=returning skipped=2"},
 		{"its guests are not started", func(f *fixture) {
@@ -146,6 +185,17 @@ func TestForget(t *testing.T) {
 			f.wantRequest(Commands.Forget, host, tt.want)
 		})
 	}
+}
+
+func TestForgetRefusesIfAnEvacuationBeginsMeanwhile(t *testing.T) {
+	run(t, "after the check", func(f *fixture) {
+		f.put(host, "")
+		f.afterLookup(func() { f.put(host, "phase=evacuating owner=ctl1") })
+		if err := f.submit(Commands.Forget, host); err == nil || errors.Is(err, errStored) {
+			f.Errorf("got %v, want a refusal", err)
+		}
+		f.wantRecord(host, "wish=")
+	})
 }
 
 func TestRequestsForUnresolvedNames(t *testing.T) {

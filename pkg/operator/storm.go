@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
@@ -41,13 +40,11 @@ func (o Commands) Storm(ctx context.Context, disarmed []record.Disarmed) (hosts 
 		match := in.cloud.Of(r.Record)
 		why := whySkipped(r, match, disarmed)
 		if why == "" && r.Request == "" { // the counts start over with each fencing, and may lag behind Nova
-			evacuations, err := o.Nova.Evacuations(ctx, match.Service.Host, time.Time{})
+			hasBegun, err := nova.IsPartlyEvacuated(ctx, o.Nova, match.Service.Host)
 			if err != nil {
 				return nil, nil, err
 			}
-			if slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
-				return m.Source == match.Service.Host && m.AwaitsSource()
-			}) {
+			if hasBegun {
 				why = partlyEvacuated
 			}
 		}

@@ -92,18 +92,20 @@ func ResumeLimit(host string) string {
 		"To power it off first, which stops any guests there: nova-evac host --fence %[1]s", host)
 }
 
+// PurgedFlag is the option of admit and forget with which an operator states that a host's RPC queues are empty.
+const PurgedFlag = "i-have-purged-its-queues"
+
 // PurgeMessage asks an operator to purge a host's RPC queues. recorded is the host's name in its record, and host that
 // in Nova. problem says what is queued.
 func PurgeMessage(recorded, host, problem string) Message {
 	return Message{
 		Reason:  ReasonQueuedRPC,
 		Problem: problem,
-		Next: "Its nova-compute must not start: it would execute the message, " +
-			"although the instance now runs elsewhere.",
+		Next:    "Its nova-compute must not start: it would execute that, although the instance runs elsewhere.",
 		Action: Steps(
 			"Purge the queue, with -p VHOST if Nova has its own: "+PurgeCommand+" compute."+host,
 			"Since Nova 33, also: "+PurgeCommand+" compute-alt."+host,
-			"When 'rabbitmqctl list_queues' shows them empty or gone: nova-evac admit "+recorded,
+			"When 'rabbitmqctl list_queues' shows them empty or gone: nova-evac admit "+recorded+" --"+PurgedFlag,
 		)}
 }
 

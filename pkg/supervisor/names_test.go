@@ -377,6 +377,7 @@ func TestAnOperatorSaysAnyNameOfAHost(t *testing.T) {
 				w.awaitOnlyRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByOperator && r.Owner == "" })
 				w.must(o.Resume(w.Context(), name))
 				w.awaitOnlyRecord("carried on", func(r record.Record) bool { return r.Owner == "ctl1" })
+				w.awaitOnlyRecord("evacuated", isFinished)
 				w.must(o.Forget(w.Context(), name))
 				if all := w.allRecords(); len(all) > 0 {
 					w.Errorf("it is still there: %s", all[0].Encode())

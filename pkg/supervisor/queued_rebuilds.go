@@ -13,7 +13,7 @@ import (
 // retried.
 
 // retriedRebuildTimeout is the longest that an operator's admit waits for a rebuild whose first request is still in the
-// host's queue. It is less than the time for which the command waits.
+// host's queue. Then the host needs a purge. It is less than the time for which the command waits.
 const retriedRebuildTimeout = 2 * time.Minute
 
 // queuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.

@@ -93,7 +93,7 @@ func TestAHostThatItsOperatorHasDisabledIsLeftAlone(t *testing.T) {
 	})
 }
 
-// Nova's database has lost the end of a rebuild on compute-3. Then an operator has the dead host forgotten.
+// Nova's database has lost the end of a rebuild on compute-3. Then release 0.8.0 forgets the dead host.
 func TestAHostThatStandsByIsEnabledForAGuestThatMayRunThere(t *testing.T) {
 	withReserve(t, 3, func(w *world) {
 		w.fence()
@@ -111,7 +111,10 @@ func TestAHostThatStandsByIsEnabledForAGuestThatMayRunThere(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		w.must(w.cloud.ChangeControllers(novasim.ControllerChange{Database: "thaw"}))
 		w.awaitRecord("two are on other hosts", func(r record.Record) bool { return r.Done == 2 })
-		w.must(w.operator().Forget(w.Context(), "compute-1"))
+		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
+		w.awaitRecord("without an owner", func(r record.Record) bool { return r.Owner == "" })
+		w.must(w.cloud.SetService("compute-1", nova.Down(nova.DisownedReason)))
+		w.records.Restore(map[string]string{})
 		w.awaitReserveState(nova.ReserveReason)
 
 		w.must(novasim.Direct{Cloud: w.cloud}.Reset(w.Context(), lost, "error"))

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/loop"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -214,36 +213,4 @@ func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (ser
 		}
 	}
 	return service, context.Cause(c.ctx)
-}
-
-// forget deletes the record of the claimed host. The host remains disabled in Nova, but with an operator's reason in
-// place of the marker, so that no supervisor restores the record.
-func (c *claim) forget() {
-	err := c.deleteForgotten()
-	if err == nil {
-		c.log.Info("an operator has asked to forget the host: its record is deleted")
-		return
-	}
-	c.log.Warnf("forget the host: %v; retrying", err)
-	c.release(anyGeneration, func(r *record.Record) { *r = r.Released(false, c.s.Now()) })
-}
-
-func (c *claim) deleteForgotten() error {
-	services, err := c.s.Nova.Services(context.WithoutCancel(c.ctx))
-	if err != nil {
-		return err
-	}
-	m := c.s.cloud(services).Of(c.stored().Record)
-	if m.State != hostname.Unique {
-		return c.deleteRecord()
-	}
-	if err := c.dismissGuests(m.Service); err != nil {
-		return err
-	}
-	if m.Service.Marked() {
-		if err := c.disown(m.Service); err != nil {
-			return err
-		}
-	}
-	return c.deleteRecord()
 }

@@ -358,9 +358,9 @@ func TestAHostIsHeldInTheMiddleAndResumed(t *testing.T) {
 
 func TestAForgottenHostStaysAsItIs(t *testing.T) {
 	simulate(t, 20, func(w *world) {
-		w.start("ctl1")
 		w.fence()
-		w.awaitOwner()
+		w.must(w.operator().Hold(w.Context(), "compute-1", ""))
+		w.start("ctl1")
 		w.must(w.operator().Forget(w.Context(), "compute-1"))
 		time.Sleep(10 * time.Minute) // the marker in Nova must not bring the record back
 		all, err := w.records.Query(w.Context())
@@ -485,10 +485,12 @@ func TestAHostIsNotPoweredOnWhileAnInstanceIsOnItsWayToAHostThatHasDied(t *testi
 	})
 }
 
-func TestAnOperatorForgetsAHostWhoseOwnerHasDied(t *testing.T) {
+func TestForgetRefusesAHostWhoseOwnerHasDied(t *testing.T) {
 	simulate(t, 20, func(w *world) {
 		w.fenceAndKillOwner()
-		w.must(w.operator().Forget(w.Context(), "compute-1"))
+		if err := w.operator().Forget(w.Context(), "compute-1"); err == nil {
+			w.Error("the host is forgotten, although requests of its owner may still take effect")
+		}
 	})
 }
 

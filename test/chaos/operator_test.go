@@ -56,10 +56,9 @@ func (w *world) intervene(about string) {
 	if !hasty {
 		w.pause("held "+about, time.Second, 90*time.Second)
 	}
-	// A wise operator resumes an evacuation only if the host is off.
 	if kind := w.chance("ends " + about); hasty {
 		w.count("an operator admits a host at once whose owner has died")
-	} else if kind < 0.5 && !w.isPoweredOn(host) {
+	} else if kind < 0.5 {
 		w.repeatCommand(about, host, "resumes", func(o operator.Commands) error {
 			if r, found := w.recordOf(host); !found || r.Hold != record.HeldByOperator {
 				return nil // the CIB has gone back, or another record was made
@@ -68,7 +67,14 @@ func (w *world) intervene(about string) {
 		})
 		return
 	} else if kind < 0.7 {
-		w.repeatCommand(about, host, "forgets", func(o operator.Commands) error { return w.forget(o, host) })
+		w.repeatCommand(about, host, "forgets", func(o operator.Commands) error {
+			err := w.forget(o, host)
+			if err != nil && evacuationNotEnded.MatchString(err.Error()) {
+				w.count("forget is refused during an evacuation")
+				return nil // the refusal advises admit
+			}
+			return err
+		})
 		w.pause("forgotten "+about, time.Second, time.Minute)
 	}
 	w.repeatCommand(about, host, "admits", func(o operator.Commands) error { return w.admit(about, host, o) })
@@ -98,7 +104,7 @@ func (w *world) forget(o operator.Commands, host string) error {
 	was := m.forgotten
 	m.forgotten = true // the record may be gone before the command returns
 	w.mu.Unlock()
-	err := o.Forget(context.Background(), host)
+	err := w.forgetRecord(o, host)
 	if now := w.cloud.Now(); err == nil {
 		w.env.ledger.update(func(l *ledger) { l.forgot[host] = now })
 	}
@@ -108,6 +114,17 @@ func (w *world) forget(o operator.Commands, host string) error {
 	m.forgetMayFollow = err != nil
 	w.forgotten[host] = w.forgotten[host] || err == nil
 	return err
+}
+
+// forgetRecord has an operator run forget, and first purge the host's queue if the command shows that this is due.
+func (w *world) forgetRecord(o operator.Commands, name string) error {
+	host := w.novaName(name)
+	shown := w.anyRecordContains(host, record.PurgeCommand)
+	if shown && !w.purgeQueue(host) {
+		return errors.New("the queue is not empty yet")
+	}
+	o.PurgeConfirmed = map[string]bool{name: shown}
+	return o.Forget(context.Background(), name)
 }
 
 // noteLateForget notes a forget that takes effect after its command has given up. The request stays in the record, or
@@ -138,13 +155,13 @@ func (w *world) runRandomCommand(about string) {
 		err = w.forget(o, host)
 	case word == "holds":
 		err = o.Hold(context.Background(), host, "the operator")
-	case w.isPoweredOn(host): // nobody has a host evacuated that is on
-		return
 	case word == "resumes":
 		if r, _ := w.recordOf(host); r.Hold == record.HeldByName { // that would confirm an old host name
 			return
 		}
 		err = w.resume(o, host)
+	case w.isPoweredOn(host): // nobody declares a host off that is on
+		return
 	default:
 		w.evacuateManually(host)
 	}
@@ -278,14 +295,14 @@ func (w *world) endHold(r cib.Stored, host string) {
 	}
 	w.actedAt["hold "+host] = time.Now()
 	about, o := w.nth("hold "+host), w.shell(host)
-	if w.isPoweredOn(host) {
+	if w.isPoweredOn(host) && w.chance("keeps "+about) < 0.5 {
 		err := w.admit(about, host, o)
 		w.log("an operator admits %s once more: %v", host, err)
 		// If the record's name may mean another host, it stays when this host is admitted. It also stays if the operator
 		// has fenced the host instead.
 		all, _ := w.records.Query(context.Background())
 		if left, found := cib.Find(all, r.Host); err == nil && found && left.Hold == record.HeldByOperator && w.computeRuns(host) {
-			w.log("an operator forgets %s: %v", r.Host, o.Forget(context.Background(), r.Host))
+			w.log("an operator forgets %s: %v", r.Host, w.forgetRecord(o, r.Host))
 		}
 		return
 	}
@@ -297,6 +314,9 @@ func (w *world) resume(o operator.Commands, name string) error {
 	w.mu.Lock()
 	delete(w.waiting, w.novaName(name))
 	w.mu.Unlock()
+	if host := w.novaName(name); w.machines[host] != nil && w.isPoweredOn(host) {
+		w.count("an operator resumes a host that is on")
+	}
 	return o.Resume(context.Background(), name)
 }
 

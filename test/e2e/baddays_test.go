@@ -135,7 +135,7 @@ func userStarts(c *cluster) {
 		c.Errorf("%+v", h)
 	}
 	c.must(c.Control(c.Context(), "purge", host))
-	c.admit(host)
+	c.admit(host, "--"+record.PurgedFlag)
 	if s, on := api.server(c, ids[0]), c.guests()[ids[0]]; s.Host == host || !slices.Equal(on, []string{s.Host}) {
 		c.Errorf("%+v, its guest is on %v", s, on)
 	}
@@ -282,9 +282,9 @@ func (c *cluster) awaitStatusText(host, text string) status.Host {
 }
 
 // admit has an operator admit a host, and waits until it is in service.
-func (c *cluster) admit(host string) {
+func (c *cluster) admit(host string, options ...string) {
 	c.Helper()
-	_, err := c.execOnAnyController("nova-evac", "admit", "--yes", host)
+	_, err := c.execOnAnyController(append([]string{"nova-evac", "admit", "--yes", host}, options...)...)
 	c.must(err)
 	c.awaitReturnOnNova(host)
 }

@@ -181,7 +181,7 @@ func (n *brokerNight) purgeAndAdmitWhenAsked() {
 	}
 	n.rabbitmqctl("purge_queue", queue)
 	n.awaitQueued("/", n.host, 0)
-	n.admit(n.host)
+	n.admit(n.host, "--"+record.PurgedFlag)
 	n.awaitInService()
 }
 

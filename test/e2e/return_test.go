@@ -119,6 +119,9 @@ func testReturns(run func(name string, with map[string]int, test func(c *cluster
 	run("an operator has a host fenced, disarms, holds, resumes, forgets and admits, and maintenance mode is kept",
 		map[string]int{"compute-1": 46, "compute-2": 8}, testOperatorCommands)
 
+	run("resume evacuates nothing from a held host that was powered on, and host --fence does",
+		map[string]int{"compute-1": heldHostInstances}, testResumeOfRunningHost)
+
 	run("the minority's CIB wins at the merge of a partition, and the record it lacks is back", map[string]int{"compute-1": 40}, func(c *cluster) {
 		// ctl3 is cut off and cannot be fenced; it goes on writing to its own copy of the CIB.
 		c.breakBMC("fail", "ctl3")
