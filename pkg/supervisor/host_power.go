@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
@@ -50,6 +51,8 @@ type sourcePower struct {
 	neverOff bool
 	series   cluster.ProbeSeries
 	liveness history.Liveness // according to the heartbeats at the engine's last poll
+	// suspectUntil is how long the host counts as one that may send heartbeats; see suspectBoot.
+	suspectUntil time.Time
 	// refenceErr is the error of the last attempt to fence the host again; nil if it succeeded or there was none.
 	refenceErr error
 }
@@ -62,11 +65,29 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	if e.s.Now().Before(e.power.suspectUntil) {
+		liveness = max(liveness, history.StampChanged)
+	}
 	e.power.liveness = liveness
 	if liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
 	return e.power.source(e.record.Record, e.canProbe())
+}
+
+// suspectBoot takes the services of an evacuation's first poll. Nobody watches a held host, so it may have booted
+// unnoticed, and a probe may not reach it. If its service has just changed, nothing is submitted until a further
+// heartbeat would have shown. The engine does the same for a host that no owner has claimed yet.
+func (e *evacuator) suspectBoot(service nova.Service, all []nova.Service) {
+	if e.claimed.Hold != record.Resumed || !service.ForcedDown || !history.RecentlyHeard(service, all) {
+		return
+	}
+	if !e.s.serviceFencingTime(e.claimed, service).CertainlyBeforeBy(timing.MinBoot, history.Stamp(service.Updated)) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.power.suspectUntil = e.s.Now().Add(history.HeartbeatTimeout)
 }
 
 // isComputeStopped reports whether the host is off or gated.

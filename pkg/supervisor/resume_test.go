@@ -35,6 +35,10 @@ func TestResumeEvacuatesNothingFromAHostThatIsOn(t *testing.T) {
 	}{
 		{"the hook has recorded the power-on", (*world).powerOnManually, resume},
 		{"nobody has noted it", func(w *world) { w.fakePower.pressButton("compute-1") }, resume},
+		{"only its heartbeats show it", func(w *world) {
+			w.fakePower.withoutAddress()
+			w.fakePower.pressButton("compute-1")
+		}, resume},
 		{"release 0.8.0 has stored the resume", (*world).powerOnManually, resumeAsOlderRelease},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -58,6 +62,19 @@ func TestResumeEvacuatesNothingFromAHostThatIsOn(t *testing.T) {
 			}, resumeGuests)
 		})
 	}
+}
+
+func TestResumeOfAHostThatHasStayedOffTakesEffectAtOnce(t *testing.T) {
+	simulateWithPower(t, 30, func(w *world, _ *fakePower) {
+		w.start("ctl1")
+		w.holdHalfway()
+		sent := w.accepted()
+		w.must(w.operator().Resume(w.Context(), "compute-1"))
+		time.Sleep(15 * time.Second)
+		if w.accepted() == sent {
+			w.Errorf("no further evacuation: %s", w.record().Encode())
+		}
+	})
 }
 
 func TestResumeOverridesAStormForAHostBehindItsGate(t *testing.T) {
