@@ -166,7 +166,8 @@ func (s *soak) injectFault() {
 		}
 		s.watch(time.Duration(s.random.IntN(20)) * time.Second)
 		if _, err := s.execOnAnyController("nova-evac", "resume", host); err != nil {
-			if h, gone := s.record(host); gone == nil && h.Phase != record.Returning { // a return to service ends a hold
+			// A return to service ends a hold, and resume exits with 3 for a host that is on.
+			if h, gone := s.record(host); gone == nil && h.Phase != record.Returning && h.Power == "off" {
 				s.must(err)
 			}
 		}
