@@ -38,6 +38,7 @@ func testResumeOfRunningHost(c *cluster) {
 			return fmt.Errorf("%+v", report)
 		}))
 	}
+	c.setParameter("refence", "no") // the lab's guests start while their host still counts as booting
 	setRebuildTime("30s")
 	c.must(c.Kill(c.Context(), host, "power"))
 	awaitCloud("the first rebuild", func(r novasim.Report) bool { return r.InProgress > 0 })
