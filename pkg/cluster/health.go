@@ -42,11 +42,16 @@ func HealthOf(name, value string) Health {
 }
 
 // healthAttributesOf returns the value of Coverage.HealthAttributes. The attribute manager cannot list names, so only
-// the CIB shows which exist.
+// the CIB shows which exist. ACLs may keep a remote node's attributes out of the CIB, so those of the probes count too.
 func healthAttributesOf(c cibconfig.Config) map[string]map[string]string {
 	all := map[string]map[string]string{}
 	for _, pair := range c.Status.Find("node_state", "transient_attributes", "instance_attributes", "nvpair") {
 		if name := pair.Attr("name"); IsHealthAttribute(name) {
+			all[name] = nil
+		}
+	}
+	for _, p := range c.Primitives {
+		if name := p.Attribute(); IsHealthAttribute(name) {
 			all[name] = nil
 		}
 	}

@@ -35,14 +35,17 @@ func TestCoverageHasTheHealthAttributes(t *testing.T) {
 	config, err := cibconfig.Parse([]byte(`<cib><configuration><nodes>
 		<node id="c1" uname="c1" type="remote"><instance_attributes id="a">
 			<nvpair id="b" name="#health-manual" value="red"/><nvpair id="c" name="rack" value="0"/>
-		</instance_attributes></node></nodes><resources/></configuration>
+		</instance_attributes></node></nodes><resources>
+			<primitive id="san" class="ocf" provider="heartbeat" type="storage-mon"/>
+			<primitive id="gateway" class="ocf" provider="pacemaker" type="ping"/>
+		</resources></configuration>
 		<status><node_state id="c2" uname="c2"><transient_attributes id="c2"><instance_attributes id="d">
 			<nvpair id="e" name="#health-disks" value="green"/><nvpair id="f" name="pingd" value="0"/>
 		</instance_attributes></transient_attributes></node_state></status></cib>`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := map[string]map[string]string{"#health-manual": {"c1": "red"}, "#health-disks": nil}
+	want := map[string]map[string]string{"#health-manual": {"c1": "red"}, "#health-disks": nil, "#health-san": nil}
 	if diff := cmp.Diff(want, CoverageOf(config).HealthAttributes); diff != "" {
 		t.Error(diff)
 	}
