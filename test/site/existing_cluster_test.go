@@ -81,6 +81,7 @@ func addHostsByPlaybook(s *site) {
 	if out := s.run("ctl1", "cibadmin --query"); strings.Contains(out, "<rsc_defaults") {
 		s.Error("the playbook has set a default in a cluster that it has not built")
 	}
+	s.expectNoACLs()
 }
 
 func addUnconfinedAddress(s *site) {

@@ -45,6 +45,7 @@ func runHyperconverged(booted *site, prepare step) {
 			s.playbook("install")
 			s.expectRecommended()
 			s.expectMonitorsOn()
+			s.run("ctl1", hasACLs+"; test ! -e /etc/nova-evac/new-cluster")
 		}, nil},
 		{"a second run", func(s *site) { s.expectNoChange("install") }, nil},
 		{"patch", patchMember, nil},

@@ -11,13 +11,18 @@ import (
 )
 
 // TestTutorial types the commands of docs/tutorial.md, with Ansible's default settings. Its log has the output and the
-// times for that page. That site, in the recommended configuration, then has two blackouts.
+// times for that page. That site, in the recommended configuration and with ACLs, then has its ordinary days, and two
+// blackouts.
 func TestTutorial(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
 		{"a cloud without a cluster", startCloud, nil},
 		{"the inventory", describeSite, nil},
 		{"the playbooks", runFirstPlaybooks, nil},
+		{"the ACLs", expectACLs, nil},
 		{"the drill", runFirstDrill, []string{"compute-1"}},
+		{"a reboot", rebootUnannounced, nil},
+		{"a maintenance", maintainHost, nil},
+		{"a health probe fails", failHealthProbe, nil},
 		{"a blackout", func(s *site) { promise.Blackout.Measured(s, s.surviveBlackout(computes)) }, nil},
 		{"a blackout with a slow host", func(s *site) {
 			s.setBootDelay(2*time.Minute, "compute-2")

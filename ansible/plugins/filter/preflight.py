@@ -37,7 +37,9 @@ class Site:
         return bool(found - {wanted}) and are_ours and not any(m["cluster"]["has_resources"] for m in self.controllers)
 
     def builds_cluster(self) -> bool:
-        """This run creates the cluster, or completes one that an interrupted run has left without resources."""
+        """This run creates the cluster, or completes one that an interrupted run has begun."""
+        if any(m["is_being_built"] for m in self.controllers) and not self.cluster["has_supervisor"]:
+            return True
         if any(m["cluster"]["has_resources"] for m in self.controllers):
             return False
         if self.starts_anew or all(m["is_bare"] for m in self.controllers):

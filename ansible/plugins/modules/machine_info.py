@@ -35,6 +35,7 @@ machine:
     resolved: {description: The addresses of each of I(names)., type: dict}
     nfs_mounts: {description: Their lines in /proc/mounts., type: list}
     stored_cib: {description: The file in which a controller keeps its CIB., type: str}
+    is_being_built: {description: Whether an earlier run has yet to complete a controller's new cluster., type: bool}
     cluster: {description: What a controller's CIB has., type: dict}
     pacemaker: {description: The version that is installed or that apt would install. Not under Kolla., type: str}
     agents: {description: The fence agents that are installed. Not under Kolla., type: list}
@@ -112,6 +113,7 @@ def main() -> None:
         machine["resolved"] = dict(zip(params["names"], pool.map(resolve, params["names"])))
     if params["is_controller"]:
         machine["stored_cib"] = stored_cib(params["engine"])
+        machine["is_being_built"] = Path("/etc/nova-evac/new-cluster").exists()
         machine["cluster"] = describe(cib.read_any(params["prefix"], machine["stored_cib"]))
     module.exit_json(changed=False, machine=machine)
 

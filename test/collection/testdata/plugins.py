@@ -177,6 +177,24 @@ class Sparing(unittest.TestCase):
                              ["ipmi-a", "fence-a-2-1"])
 
 
+class ACLs(unittest.TestCase):
+    CONFIG = fromstring("""<configuration><acls>
+        <acl_role id="nova-evac-acl-read"/><acl_role id="nova-evac-acl-park-a"/><acl_role id="nova-evac-acl-park-b"/>
+        <acl_role id="own"/><acl_target id="monitor"><role id="own"/></acl_target>
+        <acl_target id="nova-evac-acl-user-a" name="a">
+            <role id="nova-evac-acl-read"/><role id="nova-evac-acl-park-a"/></acl_target>
+        <acl_target id="b"><role id="own"/><role id="nova-evac-acl-park-b"/></acl_target>
+        </acls></configuration>""")
+
+    def test_only_the_access_from_setup_is_removed(self):
+        user_a, park_a = "//acl_target[@id='nova-evac-acl-user-a']", "//acl_role[@id='nova-evac-acl-park-a']"
+        role_of_b = "//acl_target[@id='b']/role[@id='nova-evac-acl-park-b']"
+        read, park_b = "//acl_role[@id='nova-evac-acl-read']", "//acl_role[@id='nova-evac-acl-park-b']"
+        for node, want in [("a", [user_a, park_a]), ("b", [role_of_b, park_b]), ("c", []),
+                           ("", [user_a, role_of_b, read, park_a, park_b])]:
+            self.assertEqual([command[-1] for command in cluster_info.remove_acls(self.CONFIG, node)], want)
+
+
 class Filters(unittest.TestCase):
     CONF = "nodelist {\n    node {\n        name: a\n        nodeid: 4\n        ring0_addr: 192.0.2.1\n    }\n}\n"
 

@@ -31,7 +31,7 @@ def judge(cluster=NO_CLUSTER, settings=None, **changes):
         "node": node, "address": node, "second_address": "", "is_controller": node != "c", "is_compute": node == "c",
         "is_bare": node != "c" and cluster is NO_CLUSTER, "cluster": cluster, "resolved": RESOLVED, "debs": {},
         "os_family": "Debian", "architecture": "x86_64", "pacemaker": "2.1.5-1", "corosync_conf": "", "key_sums": {},
-        "is_connected": False, "containers": [], "engine_error": "", "dist": "dist",
+        "is_being_built": False, "is_connected": False, "containers": [], "engine_error": "", "dist": "dist",
         **changes.get(node, {})} for node in "abc"]
     return preflight.judge_site(machines, {
         "engine": "", "kolla_image": "image:1", "reconfigure": False, "parameters": {}, "files": FILES, "leader": "a",
@@ -94,6 +94,9 @@ class Site(unittest.TestCase):
             (dict(cluster=UNUSED, a=foreign, b={"is_bare": True}), False),
             (dict(cluster=UNUSED, settings=KOLLA), False),
             (dict(cluster=INSTALLED, a=ours, b=ours), False),
+            (dict(cluster={**UNUSED, "has_resources": True}, settings=KOLLA), False),
+            (dict(cluster={**UNUSED, "has_resources": True}, settings=KOLLA, b={"is_being_built": True}), True),
+            (dict(cluster=INSTALLED, settings=KOLLA, b={"is_being_built": True}), False),
         ]:
             self.assertEqual(judge(**given)["builds_cluster"], want, given)
 

@@ -80,7 +80,7 @@
 
 # Before the first resource, after which a second run could not tell who has built the cluster.
 - name: Set the defaults of a new cluster
-  ansible.builtin.import_tasks: stickiness.yml
+  ansible.builtin.import_tasks: new_cluster.yml
 
 - name: Add the new compute hosts
   ansible.builtin.include_tasks: remote_nodes.yml

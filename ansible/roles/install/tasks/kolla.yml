@@ -19,6 +19,14 @@
       ansible.builtin.template:
         {src: globals.yml.j2, dest: "{{ nova_evac_kolla_directory }}/globals.d/nova-evac.yml", mode: "0644"}
 
+# The role creates resources. If the run ends after that, only this file tells the next one who has built the cluster.
+- name: Note that the cluster is new
+  ansible.builtin.copy:
+    dest: /etc/nova-evac/new-cluster
+    content: "The playbook nova_evac.ha.install is building this cluster, and has yet to set its defaults.\n"
+    mode: "0600"
+  when: nova_evac_is_controller and nova_evac_site.builds_cluster
+
 - name: Run Kolla's role
   ansible.builtin.include_tasks: kolla_role.yml
   when: nova_evac_needs_kolla_role

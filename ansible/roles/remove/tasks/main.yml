@@ -102,10 +102,10 @@
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
-- name: Delete its fence devices and levels
+- name: Delete its ACLs, fence devices and levels
   ansible.builtin.command:
     argv: "{{ nova_evac_prefix + item }}"
-  loop: "{{ nova_evac_cluster.remove_node_devices }}"
+  loop: "{{ nova_evac_cluster.remove_node_acls + nova_evac_cluster.remove_node_devices }}"
   changed_when: true
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true

@@ -67,6 +67,15 @@
 - name: Remove nova-evac from the machines
   ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
 
+# After the gates, which could not open without them. enable-acl stays as it is.
+- name: Delete nova-evac's ACLs
+  ansible.builtin.command:
+    argv: "{{ nova_evac_prefix + item }}"
+  loop: "{{ nova_evac_cluster.remove_acls }}"
+  changed_when: true
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
 - name: Remove the gate's file
   ansible.builtin.file: {path: /etc/nova-evac/gate-mounts, state: absent}
   when: nova_evac_is_compute

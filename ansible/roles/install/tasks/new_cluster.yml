@@ -14,3 +14,17 @@
   changed_when: true
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
+
+# Without ACLs, root on any compute host can read the whole CIB, and forge a record. A remote node has no access at all
+# until setup has given it its roles, which happens before it gets its gate.
+- name: Turn on the ACLs of a new cluster
+  ansible.builtin.command:
+    argv: "{{ nova_evac_prefix + ['crm_attribute', '--name', 'enable-acl', '--update', 'true'] }}"
+  when: nova_evac_site.builds_cluster and not nova_evac_cluster.has_acl_option
+  changed_when: true
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
+- name: Note that the cluster has its defaults
+  ansible.builtin.file: {path: /etc/nova-evac/new-cluster, state: absent}
+  when: nova_evac_under_kolla and nova_evac_is_controller
