@@ -91,6 +91,10 @@ class Cluster:
         pairs = primitive.iterfind("instance_attributes/nvpair")
         return {OLD_NAMES.get(p.attrib["name"], p.attrib["name"]): p.get("value", "") for p in pairs}
 
+    def nodes(self) -> set[str]:
+        members = {node.get("uname", "") for node in self.cib.iterfind("configuration/nodes/node")}
+        return members | {p.attrib["id"] for p in self.cib.iterfind("configuration//primitive[@type='remote']")}
+
     def has_plain_host_maps(self) -> bool:
         """Pacemaker 3.0.2, whose feature set is 3.20.5, has dropped the escapes of pcmk_host_map."""
         return [int(number) for number in re.findall(r"\d+", self.cib.get("crm_feature_set", ""))] >= [3, 20, 5]
@@ -182,6 +186,23 @@ def new_id(device: bmc.Device) -> str:
 
 def target_of(device: bmc.Device) -> list[str]:
     return [device.agent, *(device.options.get(name, "") for name in (*SELECTORS, "ip"))]
+
+
+def machines_of(device: bmc.Device) -> list[tuple[str, ...]]:
+    """Returns what identifies the machine that a device switches, once for each address of its name.
+
+    It is empty if the agent finds the machine by its node's name, as fence_sbd does. pkg/cibconfig has setup's rule.
+    """
+    agent, options = device.agent, device.options
+    if not options.get("ip"):  # any parameter may choose the hypervisor
+        chosen = sorted(f"{name}={value}" for name, value in options.items() if not name.startswith("pcmk_"))
+        return [(agent, *chosen)] if options.get("plug") else []
+    if agent in bmc.IPMI_AGENTS:  # they are one program
+        agent = "fence_ipmilan"
+    if agent in DEFAULT_PORTS:  # these ignore a plug
+        options = {"ipport": DEFAULT_PORTS[agent], **options, "plug": ""}
+    chosen = [options.get(name, "") for name in (*SELECTORS, "switch")]  # switch chooses among chained PDUs
+    return [(agent, address, *chosen) for address in sorted(bmc.addresses(options["ip"].lower()))]
 
 
 def is_same_target(a: bmc.Device, b: bmc.Device) -> bool:

@@ -4,7 +4,7 @@ from __future__ import annotations
 import os
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
-from itertools import combinations, groupby
+from itertools import groupby
 from pathlib import Path
 from xml.etree.ElementTree import Element, SubElement, fromstring, tostring
 
@@ -13,8 +13,8 @@ from ansible_collections.nova_evac.ha.plugins.module_utils import bmc
 from ansible_collections.nova_evac.ha.plugins.module_utils.cib import OWN_DEVICE, has_record, read_any
 from ansible_collections.nova_evac.ha.plugins.module_utils.command import run
 from ansible_collections.nova_evac.ha.plugins.module_utils.devices import (
-    OLD_NAMES, SCRIPTS, SELECTORS, Cluster, Failure, devices_of, has_script, is_hook, is_same_target, new_id,
-    parameters_of, script_for, script_of, target_of, text)
+    OLD_NAMES, SCRIPTS, SELECTORS, Cluster, Failure, devices_of, has_script, is_hook, is_same_target, machines_of,
+    new_id, parameters_of, script_for, script_of, text)
 from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Problem, problem
 from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
 
@@ -121,9 +121,9 @@ class Site:
 
     def try_all(self) -> None:
         cluster = Cluster(read_any(self.prefix, self.module.params["stored_cib"]))
-        self.find_duplicates()
-        self.find_unfenceable(cluster)
         self.complete_options(cluster)
+        self.find_duplicates(cluster)
+        self.find_unfenceable(cluster)
         tried = self.with_agents(self.working + self.users_of_shared_script(cluster))
         with ThreadPoolExecutor(max_workers=16) as pool:
             found = list(pool.map(lambda device: self.try_device(cluster, device), tried))
@@ -138,11 +138,28 @@ class Site:
         if levels := ", ".join(dict.fromkeys(device.node for device in answering if device.level > 1)):
             self.notes.append(f"The further fencing levels of {levels} answer. Only a drill shows what they switch.")
 
-    def find_duplicates(self) -> None:
-        found = {b.node: f"{b} is also {a}. The failure of one machine would have the other powered off."
-                 for a, b in combinations(self.devices, 2)
-                 if a.node != b.node and "ip" in a.options and target_of(a) == target_of(b)}
-        self.problems += [problem(node, f"{why} Correct its address.") for node, why in found.items()]
+    def find_duplicates(self, cluster: Cluster) -> None:
+        """Refuses a device that would switch the machine of another node, also of one that --limit leaves out."""
+        hazard = "The failure of one machine would have the other powered off. Correct the address or the plug."
+        owners: dict[tuple[str, ...], dict[str, str]] = {}
+        for name, device in self.other_devices(cluster):
+            for machine in machines_of(device):
+                owners.setdefault(machine, {})[device.node] = f"the fence device {name} of {device.node}"
+        for device in self.devices:
+            machines = machines_of(device)
+            twins = [twin for machine in machines for node, twin in owners.get(machine, {}).items()
+                     if node != device.node]
+            if twins:
+                self.problems.append(problem(device.node, f"{device} is also {twins[0]}. {hazard}"))
+            for machine in machines:
+                owners.setdefault(machine, {})[device.node] = str(device)
+
+    def other_devices(self, cluster: Cluster) -> list[tuple[str, bmc.Device]]:
+        """Returns the cluster's power devices that this run will not correct, by their IDs, once for each node."""
+        corrected = [cluster.own(device) for device in self.working]
+        nodes = cluster.nodes() | {machine["node"] for machine in self.module.params["machines"]}
+        return [(p.attrib["id"], cluster.as_device(p, node)) for p in cluster.devices
+                if p not in corrected and not is_hook(p) for node in cluster.plugs(p) if node in nodes]
 
     def find_unfenceable(self, cluster: Cluster) -> None:
         """A device of the operator's may find out itself which nodes it fences, so setup judges such a cluster."""

@@ -19,7 +19,8 @@ def machine(node, ip, machine_uuid="", levels=(), **bmc):
 
 
 def site_of(*machines, confirmed=()):
-    params = {"machines": machines, "broken": [], "confirmed": confirmed, "prefix": [], "agent_prefix": []}
+    params = {"machines": machines, "broken": [], "confirmed": confirmed, "prefix": [], "agent_prefix": [],
+              "stored_cib": ""}
     return fencing.Site(SimpleNamespace(params=params))
 
 
@@ -138,6 +139,61 @@ class Devices(unittest.TestCase):
             s = site_of(machine("a", ""))
             s.find_unfenceable(cluster(device))
             self.assertEqual(len(s.problems), count, device)
+
+
+class Duplicates(unittest.TestCase):
+    NAMES = {"bmc-a": {"192.0.2.1", "2001:db8::1"}}
+    REMOTE = '<primitive id="a" type="remote"/>'
+
+    def problems(self, *machines, cib=""):
+        s, found = site_of(*machines), cluster(cib)
+        with mock.patch.object(fencing.bmc, "addresses", lambda host: self.NAMES.get(host, {host})), \
+                mock.patch.object(fencing, "read_any", return_value=found.cib), \
+                mock.patch.object(s, "with_agents", return_value=[]):
+            s.try_all()
+        self.assertFalse(any(p["is_tolerable"] for p in s.problems))
+        return [p["text"] for p in s.problems]
+
+    def test_two_nodes_must_not_switch_one_machine(self):
+        outlet, guest = {"agent": "fence_apc", "ip": "192.0.2.8", "plug": 7}, {"agent": "fence_xvm", "plug": "vm"}
+        for a, b in [
+            (machine("a", "192.0.2.1"), machine("b", "192.0.2.1", ipport=623)),
+            (machine("a", "BMC-A"), machine("b", "192.0.2.1")),
+            (machine("a", "192.0.2.1", plug=1), machine("b", "192.0.2.1", agent="fence_idrac", plug=2)),
+            (machine("a", "192.0.2.1", levels=[[outlet]]), machine("b", "192.0.2.2", levels=[[outlet]])),
+            (machine("a", "192.0.2.1", levels=[[guest]]), machine("b", "192.0.2.2", levels=[[guest]])),
+        ]:
+            with self.subTest(a):
+                only, = self.problems(a, b)
+                self.assertRegex(only, "^b: .* of b .* is also .* of a ")
+
+    def test_one_device_may_serve_many_nodes(self):
+        for agent, name, values in [
+            ("fence_bladecenter", "plug", [1, 2]), ("fence_apc", "port", [1, 2]), ("fence_virsh", "plug", "ab"),
+            ("fence_ipmilan", "target", ["0x82", "0x84"]), ("fence_ipmilan", "ipport", [6230, 6231]),
+            ("fence_redfish", "systems_uri", ["/1", "/2"]), ("fence_apc_snmp", "switch", [1, 2]),
+        ]:
+            machines = [machine(node, "192.0.2.1", agent=agent, **{name: value}) for node, value in zip("ab", values)]
+            self.assertEqual(self.problems(*machines), [], agent)
+        guest = {"agent": "fence_kubevirt", "plug": "vm"}
+        for a, b in [[{"agent": "fence_kdump"}] * 2, [{**guest, "namespace": name} for name in "ab"]]:
+            self.assertEqual(self.problems(machine("a", "", levels=[[a]]), machine("b", "", levels=[[b]])), [])
+
+    def test_the_devices_of_the_cluster_count(self):
+        copied = machine("b", "192.0.2.1")
+        for machines, cib in [([copied], self.REMOTE + ipmi("192.0.2.1")),
+                              ([machine("a", ""), copied], ipmi("bmc-a", "by hand", "ipaddr"))]:
+            only, = self.problems(*machines, cib=cib)
+            self.assertIn("is also the fence device ipmi-a of a", only)
+
+    def test_a_device_that_is_corrected_or_unused_does_not_count(self):
+        successor = machine("b", "192.0.2.1")
+        self.assertEqual(self.problems(machine("a", "192.0.2.2"), successor, cib=self.REMOTE + ipmi("192.0.2.1")), [])
+        self.assertEqual(self.problems(successor, cib=ipmi("192.0.2.1")), [])
+
+    def test_a_target_that_only_the_cluster_has_tells_blades_apart(self):
+        bridged = ipmi("192.0.2.1").replace("</instance", '<nvpair id="t" name="target" value="0x82"/></instance')
+        self.assertEqual(self.problems(machine("a", "192.0.2.1"), machine("b", "192.0.2.1"), cib=bridged), [])
 
 
 class Sparing(unittest.TestCase):
