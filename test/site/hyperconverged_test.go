@@ -73,7 +73,7 @@ func installCollectionForMixedSite(s *site) {
 
 func patchBothKinds(s *site) {
 	boots := s.bootTimes()
-	s.expectNoEvacuation(func() { s.playbook("patch --limit ctl1,compute-2", s.expectDownAtMost(1)) })
+	s.expectNoEvacuation(func() { s.playbook(patchInPlace+" --limit ctl1,compute-2", s.expectDownAtMost(1)) })
 	s.must(s.allRun())
 	s.expectRebooted(boots, "ctl1", "compute-2")
 }
@@ -88,7 +88,8 @@ func patchMember(s *site) {
 	s.share("checks.yml", "- ansible.builtin.shell: echo checked >>/root/checks")
 	boots := s.bootTimes()
 	s.expectNoEvacuation(func() {
-		s.playbook("patch --limit "+host+" --extra-vars nova_evac_patch_checks=/mnt/checks.yml", s.expectDownAtMost(1))
+		s.playbook(patchInPlace+" --limit "+host+" --extra-vars nova_evac_patch_checks=/mnt/checks.yml",
+			s.expectDownAtMost(1))
 	})
 	s.must(s.allRun())
 	s.expectRebooted(boots, host)

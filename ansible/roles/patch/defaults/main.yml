@@ -1,4 +1,4 @@
 ---
 # meta/argument_specs.yml describes these.
-nova_evac_patch_migrate: false
+nova_evac_patch_copy_local_disks: false
 nova_evac_patch_allow_down: []

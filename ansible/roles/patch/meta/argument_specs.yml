@@ -4,7 +4,12 @@ argument_specs:
     short_description: Reboot a compute host in a maintenance, and wait until it is protected again
     options:
       nova_evac_patch_migrate:
-        description: Live-migrate the host's instances first, and stop if a guest remains. Otherwise they are down during the reboot.
+        description: >-
+          Required for compute hosts. With true, their instances are live-migrated first, and the playbook stops if a
+          guest remains. With false, they are down during the reboot.
+        type: bool
+      nova_evac_patch_copy_local_disks:
+        description: Let the migrations copy local disks. Nova can lose the disk of a guest that powers off during the copy.
         type: bool
       nova_evac_patch_allow_down:
         description: >-
@@ -26,7 +31,7 @@ argument_specs:
       nova_evac_patch_host_checks:
         description: >-
           A file of your tasks that wait for what any compute host may serve, such as Ceph's OSDs. They run before and
-          after the maintenance of every host.
+          after the maintenance of every host. Required if a host has Ceph's OSDs.
         type: path
       nova_evac_patch_timeout:
         description: >-

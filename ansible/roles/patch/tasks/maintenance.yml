@@ -11,6 +11,7 @@
         login: "{{ nova_evac_login }}"
         drain: "{{ nova_evac_machine.node }}"
         allow_down: "{{ nova_evac_patch_allow_down }}"
+        copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"
         timeout: "{{ nova_evac_patch_timeout | default(omit) }}"
       when: nova_evac_patch_migrate | bool
       delegate_to: "{{ nova_evac_leader }}"
