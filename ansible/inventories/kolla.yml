@@ -22,8 +22,9 @@ all:
     nova_evac_bmc_password: "{{ vault_bmc_password }}"
     # Nova's transport_url. Remove this line if the controllers have nova-conductor.
     nova_evac_transport_url: "{{ vault_transport_url }}"
-    # An instance with a local disk waits for its failed host. With evacuate, it would move, and get a blank disk.
-    nova_evac_parameters: {local_disks: leave}
+    # An instance whose disk is not declared as shared waits for its failed host. If such disks are really local,
+    # this line accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
+    # nova_evac_parameters: {local_disks: leave}
 # The controllers, with the addresses of Kolla's api_interface. One that computes is also in Kolla's group compute.
 hacluster:
   hosts:

@@ -33,14 +33,22 @@ func (s *site) whileUnmounted(during func()) {
 	s.run("compute-1", `test -z "$(ls -A `+instancesPath+`)"`) // no probe file is left
 }
 
-// installUndeclared: under leave, the instances on that storage would wait for their hosts.
+// installUndeclared: the instances on that storage would wait for their hosts.
 func installUndeclared(s *site) {
 	summary := summaryOf(s.playbook("install --extra-vars nova_evac_shared_disks="))
 	s.Log(summary)
-	if !strings.Contains(summary, "WARNING: local_disks is leave") || !strings.Contains(summary, lineToAdd) {
+	if !strings.Contains(summary, "undeclared disks are not evacuated") || !strings.Contains(summary, lineToAdd) {
 		s.Error("the summary lacks the line to add")
 	}
-	s.run("ctl1", "crm_resource --resource nova-evacuate --get-parameter local_disks | grep -x leave")
+	s.expectDisksNotChosen()
+}
+
+// expectDisksNotChosen: an explicit local_disks would end the warnings, so no playbook may write one unasked.
+func (s *site) expectDisksNotChosen() {
+	s.Helper()
+	if strings.Contains(s.run("ctl1", "cibadmin --query --scope resources"), `name="local_disks"`) {
+		s.Error("the playbook has set local_disks")
+	}
 }
 
 // bootWithoutMount: the host keeps its power and its instances, and an operator is told. Meanwhile the playbook must not

@@ -9,6 +9,8 @@ from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Probl
 
 # Only an existing site can have these. The upgrade makes a remote node's watchdog harmless.
 TOLERATED_TOPICS = ("watchdog", "pacemaker")
+# In check's findings and in status: instances would wait for their host, because nobody has chosen local_disks.
+DISKS_NOT_CHOSEN = "local_disks_not_chosen"
 NFS_DANGERS = {
     r"\S+ \S+ nfs4? (\S*,)?(nolock|local_lock=(all|posix))[, ]":
         "nothing keeps two guests from writing to one disk. Mount it without nolock and local_lock.",
@@ -59,9 +61,17 @@ def check_verdict(findings: list[Any]) -> dict[str, list[str]]:
         if f["severity"] in ("warning", "broken"):
             subject = " ".join(filter(None, [f["check"], f.get("about")]))
             text = " -> ".join(filter(None, [f["found"], f.get("do")]))
-            kind = "errors" if f["severity"] == "broken" and f["check"] not in TOLERATED_TOPICS else "warnings"
+            is_tolerated = f["check"] in TOLERATED_TOPICS or f.get("cause") == DISKS_NOT_CHOSEN
+            kind = "errors" if f["severity"] == "broken" and not is_tolerated else "warnings"
             result[kind].append(f"{f['severity'].upper()}: {subject}: {text}")
     return result
+
+
+def status_warnings(hosts: list[Any]) -> list[str]:
+    """Returns what `nova-evac status` lists, and its --wait-protected ignores."""
+    return [f"WARNING: {line}" for line in merged([
+        f"{host['host']}: not protected, because instances with undeclared disks would wait for their host. "
+        "To see the choices: nova-evac check" for host in hosts if host.get("cause") == DISKS_NOT_CHOSEN])]
 
 
 def awaited_nodes(cluster: Any, wanted: list[str]) -> list[str]:
@@ -92,5 +102,6 @@ def why_not_online(cluster: Any, wanted: list[str], under_kolla: bool) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Any]:
-        filters: list[Any] = [problems_in, verdict, nfs_warnings, check_verdict, awaited_nodes, why_not_online]
+        filters: list[Any] = [problems_in, verdict, nfs_warnings, check_verdict, status_warnings, awaited_nodes,
+                              why_not_online]
         return {f.__name__: f for f in filters}

@@ -8,6 +8,12 @@ from ansible_collections.nova_evac.ha.plugins.filter.messages import merged
 from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Problem, problem
 
 GATE_MOUNTS = "/etc/nova-evac/gate-mounts"
+NOT_CHOSEN = ("no shared disks are declared, so an instance with a disk there waits for its failed host. Declare "
+              "shared storage, or choose: in nova_evac_parameters, set local_disks to leave to accept the wait, or to "
+              "evacuate to replace such disks with blank ones.")
+UPGRADE_STEP = ("Up to 0.8.0, instances on undeclared Ceph or NFS, or on local disks, were evacuated. They no longer "
+                "move. A supervisor of 0.8.0 still has that default, which replaces local disks, also after a "
+                "rollback.")
 
 
 class Host:
@@ -128,7 +134,8 @@ class Storages:
         return wanted
 
 
-def judge_storage(machines: list[Any], storages: list[Any], aggregates: Any, local_disks: str) -> dict[str, Any]:
+def judge_storage(machines: list[Any], storages: list[Any], aggregates: Any, local_disks: str,
+                  is_installed: bool) -> dict[str, Any]:
     """machines and storages are those of the compute hosts. aggregates has the names of Nova's declarations, by node.
 
     local_disks is empty unless the operator has chosen a value.
@@ -138,11 +145,9 @@ def judge_storage(machines: list[Any], storages: list[Any], aggregates: Any, loc
     warnings, advice = merged(list(site.doubts())), list(site.lines_to_add())
     undeclared = [host for host in site.hosts if not host.aggregates]
     if undeclared and not local_disks:
-        warnings.append(
-            f"{names(undeclared)}: no shared disks are declared, so an evacuation replaces a local disk with a blank "
-            "one. In nova_evac_parameters, set local_disks to leave to keep such disks, or to evacuate to accept that.")
-    reminders = [f"WARNING: local_disks is leave, so instances with undeclared disks are not evacuated. {line}"
-                 for line in advice if local_disks == "leave"]
+        warnings += [f"{names(undeclared)}: {NOT_CHOSEN}"] + [UPGRADE_STEP] * is_installed
+    reminders = [f"WARNING: instances with undeclared disks are not evacuated. {line}"
+                 for line in advice if local_disks != "evacuate"]
     return {"problems": list(site.false_declarations()), "warnings": [f"WARNING: {line}" for line in warnings],
             "advice": advice, "reminders": reminders, "gate_mounts": site.gate_mounts()}
 

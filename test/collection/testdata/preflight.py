@@ -176,6 +176,15 @@ class Messages(unittest.TestCase):
         self.assertEqual(messages.check_verdict(findings),
                          {"errors": ["BROKEN: level: x"], "warnings": ["BROKEN: watchdog: x"]})
 
+    def test_disks_without_a_choice_stop_no_playbook(self):
+        broken = {"severity": "broken", "check": "disks"}
+        findings = [{**broken, "found": "x", "cause": "local_disks_not_chosen"}, {**broken, "found": "y"}]
+        self.assertEqual(messages.check_verdict(findings),
+                         {"errors": ["BROKEN: disks: y"], "warnings": ["BROKEN: disks: x"]})
+        hosts = [{"host": "a", "cause": "local_disks_not_chosen"}, {"host": "b", "cause": "unhealthy"}, {"host": "c"}]
+        only, = messages.status_warnings(hosts)
+        self.assertRegex(only, "^WARNING: a: not protected")
+
     def test_a_wait_names_what_is_missing(self):
         cluster = {"nodes": ["a", "b", "c"], "members": ["a", "b"], "fencing": True}
         for state, want, unwanted in [({"online": ["a"]}, "Not online: b[.] .*UDP port 5405", "3121|FENCING"),

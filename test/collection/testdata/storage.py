@@ -30,10 +30,10 @@ HUNG = directory("", None, error="no answer in 30 seconds")
 LVM = {**UNKNOWN, "kind": "lvm", "place": "vg"}
 
 
-def judge(*storages, declared="abcd", in_nova="", local_disks="leave"):
+def judge(*storages, declared="abcd", in_nova="", local_disks="leave", is_installed=False):
     """Judges the hosts a, b and so on."""
     machines = [{"node": node, "shared_disks": "nas" * (node in declared)} for node in "abcd"[:len(storages)]]
-    return judge_storage(machines, list(storages), {node: ["own"] for node in in_nova}, local_disks)
+    return judge_storage(machines, list(storages), {node: ["own"] for node in in_nova}, local_disks, is_installed)
 
 
 class Judgement(unittest.TestCase):
@@ -88,11 +88,17 @@ class Judgement(unittest.TestCase):
                 self.assertRegex(line, pattern)
                 self.assertIn(line, reminder)
             self.assertEqual(judge(*storages, declared=declared, local_disks="evacuate")["reminders"], [])
+            self.assertEqual(judge(*storages, declared=declared, local_disks="")["reminders"], verdict["reminders"])
 
     def test_a_site_that_has_not_chosen_is_warned(self):
         for local_disks, count in [("", 1), ("leave", 0), ("evacuate", 0)]:
             warnings = judge(A, B, directory("c", "c"), declared="ab", local_disks=local_disks)["warnings"]
             self.assertEqual([line.startswith("WARNING: c: no shared") for line in warnings], [True] * count)
+
+    def test_an_installed_site_that_has_not_chosen_gets_the_upgrade_step(self):
+        for local_disks, declared, want in [("", "", True), ("leave", "", False), ("", "ab", False)]:
+            said = " ".join(judge(A, B, declared=declared, local_disks=local_disks, is_installed=True)["warnings"])
+            self.assertEqual("also after a rollback" in said, want, said)
 
     def test_a_gate_waits_only_for_a_verified_mount(self):
         self.assertEqual(judge(A, {**B, "mount": ""}, directory("c", "c"), HUNG)["gate_mounts"], {"a": NFS})

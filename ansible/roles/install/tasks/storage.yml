@@ -35,5 +35,6 @@
     nova_evac_disks: >-
       {{ nova_evac_computes | nova_evac.ha.judge_storage(
            nova_evac_compute_vars | map(attribute='nova_evac_storage') | list,
-           hostvars[nova_evac_leader].nova_evac_declared.aggregates | default({}), nova_evac_site.local_disks) }}
+           hostvars[nova_evac_leader].nova_evac_declared.aggregates | default({}), nova_evac_site.local_disks,
+           nova_evac_site.is_installed) }}
   run_once: true

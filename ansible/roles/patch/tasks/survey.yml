@@ -40,6 +40,21 @@
   when: nova_evac_unchecked | length > 0
   run_once: true
 
+# The wait for protection, which comes before each host, reports a failure.
+- name: List the hosts that are not fine
+  ansible.builtin.command: /usr/sbin/nova-evac status --output json
+  register: nova_evac_status
+  failed_when: false
+  changed_when: false
+  check_mode: false
+  delegate_to: "{{ nova_evac_leader }}"
+  run_once: true
+
+- name: Note those that the wait for protection ignores
+  ansible.builtin.set_fact:
+    nova_evac_warnings: "{{ nova_evac_status.stdout | default('[]', true) | from_json | nova_evac.ha.status_warnings }}"
+  run_once: true
+
 - name: Name the instances that probably cannot migrate
   nova_evac.ha.nova:
     login: "{{ nova_evac_login }}"
