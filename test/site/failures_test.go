@@ -53,7 +53,7 @@ func admit(arguments string) func(*site) {
 	return func(s *site) {
 		for _, host := range computes {
 			s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Storage: host}))
-			s.addInstances(novasim.Batch{Host: host, Count: 2, FromImage: true})
+			s.addInstances(novasim.Batch{Host: host, Count: 2, FromImage: true, ExtraSpecs: givesUpDisk})
 		}
 		before := s.evacuationRequests()
 		s.switchPower("off", computes...)

@@ -101,12 +101,15 @@ func (s *site) disturb(d time.Duration) {
 	}
 }
 
+// givesUpDisk is a flavor whose instances are evacuated with a blank disk, so that a needless evacuation shows.
+var givesUpDisk = map[string]string{"nova-evac:local_disks": "evacuate"}
+
 // addLocalDisks gives each host an instance that an evacuation would leave with a blank disk.
 func (s *site) addLocalDisks(hosts ...string) {
 	s.Helper()
 	for _, host := range hosts {
 		s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Storage: host}))
-		s.addInstances(novasim.Batch{Host: host, FromImage: true})
+		s.addInstances(novasim.Batch{Host: host, FromImage: true, ExtraSpecs: givesUpDisk})
 	}
 }
 

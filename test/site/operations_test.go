@@ -389,7 +389,7 @@ func (d *day) cutPower(ctx context.Context, o operation) error {
 	}
 	err = d.awaitInService(ctx, o.target)
 	d.locked(func() { delete(d.failed, o.target) })
-	for _, batch := range []novasim.Batch{{Count: 2}, {FromImage: true}} {
+	for _, batch := range []novasim.Batch{{Count: 2}, {FromImage: true, ExtraSpecs: givesUpDisk}} {
 		if err == nil {
 			batch.Host, batch.New = o.target, true
 			_, err = d.cloud.AddInstances(ctx, batch)
