@@ -11,9 +11,32 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
+
+func TestThePreflightRefusesMasakariWithoutTheOperatorsWord(t *testing.T) {
+	skipUnlessSlow(t)
+	s := newSite(t)
+	s.buildProgram()
+	cloud, keystone := s.startCloud()
+	problems := func(refuses bool) string {
+		return fmt.Sprint(s.module("program", object{"node": "ctl1", "file": s.path("nova-evac"), "password": "secret",
+			"login":           object{"auth_url": keystone, "username": "admin", "project_name": "admin"},
+			"refuse_masakari": refuses}, "").Problems)
+	}
+	if got := problems(true); got != "[]" {
+		t.Errorf("without Masakari: %s", got)
+	}
+	s.must(cloud.SetService("compute-1", nova.Disabled(nova.MasakariReason)))
+	if got := problems(true); !strings.Contains(got, "nova_evac_masakari_monitor_stopped") {
+		t.Errorf("beside Masakari: %s", got)
+	}
+	if got := problems(false); got != "[]" {
+		t.Errorf("with the operator's word: %s", got)
+	}
+}
 
 // The module nova has its own client, for the requests that the program does not offer.
 func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {

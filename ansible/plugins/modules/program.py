@@ -26,6 +26,7 @@ options:
   cacert: {description: The text of the CA certificate., type: str}
   transport_url: {description: RabbitMQ's URL. The one that is in use is not tried., type: str}
   parameters: {description: Parameters of the resource nova-evacuate., type: dict, default: {}}
+  refuse_masakari: {description: Whether a Masakari that may evacuate hosts is a problem., type: bool, default: false}
 """
 
 RETURN = """
@@ -64,6 +65,13 @@ def in_variables(text: str) -> str:
 def login_problems(node: str, findings: list[Any]) -> list[Problem]:
     return [problem(node, in_variables(f"nova-evac cannot use Nova. {f['found']}: {f['do']}."))
             for f in findings if f["severity"] == "broken" and f["check"] in ("login", "policy")]
+
+
+def masakari_problems(findings: list[Any]) -> list[Problem]:
+    """setup would refuse these too, but only when the cluster is built, and Kolla's role has turned its fencing off."""
+    return [problem("inventory", f"{f['found']}. Stop and disable masakari-hostmonitor on every machine, and then set "
+                    "nova_evac_masakari_monitor_stopped to true.")
+            for f in findings if f["check"] == "masakari" and f["severity"] != "fine"]
 
 
 def broker_problems(node: str, findings: list[Any], file: str) -> Iterator[Problem]:
@@ -106,6 +114,7 @@ def main() -> None:
         "cacert": {"type": "str"},
         "transport_url": {"type": "str", "no_log": True},
         "parameters": {"type": "dict", "default": {}},
+        "refuse_masakari": {"type": "bool", "default": False},
     }, supports_check_mode=True)
     params, node = module.params, module.params["node"]
     program, transport = unpack(Path(params["file"])), new_transport(params["transport_url"])
@@ -129,6 +138,8 @@ def main() -> None:
         can_log_in = not problems
         if transport and can_log_in:  # the queues are those of Nova's hosts
             problems += broker_problems(node, findings, options["transport_url_file"])
+        if params["refuse_masakari"] and can_log_in:
+            problems += masakari_problems(findings)
         if params["parameters"]:
             problems += parameter_problems(module, program, options)
     module.exit_json(changed=False, problems=problems, can_log_in=can_log_in)

@@ -4,3 +4,4 @@ nova_evac_reconfigure: false
 nova_evac_kolla_command: [kolla-ansible, reconfigure]
 nova_evac_kolla_volumes: []
 nova_evac_correct_fencing: []
+nova_evac_masakari_monitor_stopped: false

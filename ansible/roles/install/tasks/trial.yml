@@ -30,6 +30,7 @@
             cacert: "{{ nova_evac_ca_text }}"
             transport_url: "{{ nova_evac_transport_url | default(omit) }}"
             parameters: "{{ nova_evac_parameters }}"
+            refuse_masakari: "{{ not nova_evac_site.is_installed and not nova_evac_masakari_monitor_stopped | bool }}"
           register: nova_evac_asked
           failed_when: false
         - name: Remove the directory
