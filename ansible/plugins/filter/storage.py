@@ -100,7 +100,8 @@ class Storages:
     def doubts(self) -> Iterator[str]:
         for host in self.hosts:
             for path in host.storage["missing_mounts"] if host.kind != "ceph" else []:
-                yield (f"{host.node}: {path} is not mounted, so the gate does not let nova-compute start. Mount it. "
+                yield (f"{host.node}: {path} is not mounted, or is read-only or hidden, so the gate does not let "
+                       "nova-compute start. Mount it for writing. "
                        f"If the storage has changed for good, delete {GATE_MOUNTS} there.")
             if host.storage["error"]:
                 yield f"{host.node}: the storage of its instances is not verified: {host.storage['error']}."

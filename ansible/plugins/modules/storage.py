@@ -146,14 +146,39 @@ def innermost(table: list[Mount], directory: str) -> Mount | None:
     return max(around, key=lambda mount: len(mount.path)) if around else None
 
 
+def writable_mounts(mountinfo: str) -> list[Mount]:
+    """Returns the mounts that are not read-only, and that no later one hides."""
+    rows = {row[0]: row for row in map(str.split, mountinfo.splitlines())}
+
+    def is_reached(row: list[str]) -> bool:
+        siblings = [other for other in rows.values() if other[1] == row[1] and other[4] not in ("/", row[4])]
+        parent = rows.get(row[1], row)
+        is_covered = any(PurePosixPath(row[4]).is_relative_to(other[4]) for other in siblings)
+        return not is_covered and (parent is row or is_reached(parent))
+
+    def is_usable(row: list[str]) -> bool:
+        is_beneath = any(other[1] == row[0] and other[4] == row[4] for other in rows.values())
+        return "ro" not in f"{row[5]},{row[-1]}".split(",") and not is_beneath and is_reached(row)
+
+    return mounts("\n".join(" ".join(row) for row in rows.values() if is_usable(row)))
+
+
 def missing_mounts() -> list[str]:
     """Returns the paths for which the gate would wait, as pkg/gate/mount.go reads its file."""
     if not os.path.isfile(GATE_MOUNTS):
         return []
-    table = mounts(Path("/proc/self/mountinfo").read_text(errors="replace"))
+    table = writable_mounts(Path("/proc/self/mountinfo").read_text(errors="replace"))
     present = {(kind, m.path) for m in table for kind in ("", m.kind.replace("nfs4", "nfs"))}
+
+    def is_present(kind: str, path: str) -> bool:
+        try:  # realpath may hang, so it comes last, and has a limit
+            return (kind, os.path.normpath(path)) in present or \
+                (kind, output_of(["realpath", "-m", path]).rstrip("\n")) in present
+        except Failure:
+            return False
+
     wanted = re.findall(r"(?m)^[ \t]*(?:([^\s#/]\S*)[ \t]+)?(/.*?)\s*$", Path(GATE_MOUNTS).read_text(errors="replace"))
-    return [path for kind, path in wanted if (kind.replace("nfs4", "nfs"), os.path.normpath(path)) not in present]
+    return [path for kind, path in wanted if not is_present(kind.replace("nfs4", "nfs"), path)]
 
 
 def ask_ceph(compute: Compute, conf: Conf) -> str:

@@ -183,6 +183,20 @@ class Probe(unittest.TestCase):
         with kill.call_args[0][0] as process:
             process.kill()
 
+    def test_the_mounts_for_which_the_gate_waits(self):
+        root, nfs = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n", "2 1 0:50 / /srv/nova rw - nfs4 nas:/ rw\n"
+        for path, table, is_missing in [
+            ("/srv/nova", nfs, False),
+            ("/link", nfs, False),
+            ("/srv/nova", nfs.replace("rw -", "ro -"), True),
+            ("/srv/nova", nfs + "3 2 0:51 / /srv/nova rw - tmpfs none rw\n", True),
+            ("/srv/nova", nfs + "3 1 0:51 / /srv rw - tmpfs none rw\n", True),
+        ]:
+            with mock.patch.object(Path, "read_text", side_effect=[root + table, f"nfs {path}\n"]), \
+                    mock.patch("os.path.isfile", return_value=True), \
+                    mock.patch.object(storage, "output_of", return_value="/srv/nova\n"):
+                self.assertEqual(storage.missing_mounts(), [path] * is_missing, table)
+
     def test_the_mount_of_a_container(self):
         root, data = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n", "/var/lib/docker/volumes/nova_compute/_data"
 
