@@ -29,6 +29,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"a second host", spellWait(timing.DownDetection)},
 		{"api_timeout", spellWait(nova.DefaultTimeout)},
 		{"a controller is lost", spellWait(history.MaxGap)},
+		{"has just started", unexportedWait(t, "pkg/guests/watcher.go", "maxWaitForFirstRound")},
 		{"a request has died", spellWait(history.MaxTransitTime)},
 		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
 		{"keep failing", unexportedWait(t, "pkg/evacuate/give_up.go", "alertAfter")},

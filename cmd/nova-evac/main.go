@@ -45,8 +45,9 @@ const (
 	// also missing if they are in the cluster's resource and Pacemaker is down.
 	exitMisuse = 2
 	// exitNotYet: interrupted (`status --watch` exits with 0). The supervisors continue; if none is running, repeat the
-	// command. `setup --diff`: changes are needed. `status --wait-protected`: a host is still not protected. `gate`:
-	// `--timeout` expired, and nova-compute must not start yet. `gate --await-restart`: no restart is needed.
+	// command. `resume`: the host is on, so no instance moves yet. `setup --diff`: changes are needed. `status
+	// --wait-protected`: a host is still not protected. `gate`: `--timeout` expired, and nova-compute must not start
+	// yet. `gate --await-restart`: no restart is needed.
 	exitNotYet = 3
 	// exitNoNova: Nova or Keystone is unreachable or fails, or the login is refused.
 	exitNoNova = 4

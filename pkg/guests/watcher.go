@@ -26,7 +26,7 @@ const (
 	// maxReportAge is how long after the reports have arrived a round may still query Nova, and start a guest.
 	maxReportAge = 2 * roundInterval
 	// maxWaitForFirstRound is how long after the Watcher's creation a start waits for it. There may be no host to ask.
-	maxWaitForFirstRound = 3 * maxReportAge
+	maxWaitForFirstRound = 1 * time.Minute
 	// askConcurrency is how many monitors are asked at once. One that is off takes two seconds.
 	askConcurrency = 64
 )

@@ -188,7 +188,8 @@ func firstRequestOnSlowAPI(ctx context.Context, forcedDown bool) (time.Duration,
 	if _, err := cloud.AddInstances(ctx, novasim.Batch{Host: host, Count: 1, FromImage: true}); err != nil {
 		return 0, err
 	}
-	if _, stop, err = controllers(ctx, dir, url, records.Path, "--storm-share", "100"); err != nil {
+	if _, stop, err = controllers(ctx, dir, url, records.Path, "--storm-share", "100",
+		"--local-disks", "evacuate"); err != nil {
 		return 0, err
 	}
 	defer stop()
