@@ -342,7 +342,7 @@ func (f *follower) poll(ctx context.Context) ([]status.Host, error) {
 	all := status.Newest(stored, f.live(ctx))
 	var hosts []status.Host
 	for _, name := range f.order {
-		// An older supervisor may have merged its record into another one, under another name of the host.
+		// Its record may stand under another name of the host.
 		if matches := status.Named(all, name); len(matches) == 1 {
 			hosts = append(hosts, matches[0])
 		}

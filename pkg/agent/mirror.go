@@ -28,7 +28,7 @@ const (
 )
 
 // adoptedReason is the disabled_reason of a host that an older agent has fenced, until its record's owner writes the
-// marker. nova.Service.DisabledByUs is true for it, in older versions too.
+// marker. nova.Service.DisabledByUs is true for it.
 const adoptedReason = record.ReasonPrefix + ": fenced by an older agent; 'nova-evac status' says more"
 
 // Attributes reads and writes a node attribute. It is implemented by cluster.Attribute.

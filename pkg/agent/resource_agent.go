@@ -246,8 +246,7 @@ func (a *ResourceAgent) monitor(ctx context.Context) error {
 	return a.checkHealth(ctx, control.Request{Op: control.OpMonitor})
 }
 
-// reload passes the supervisor the parameters that the metadata marks as reloadable. An older supervisor refuses, and
-// Pacemaker then restarts it.
+// reload passes the supervisor the parameters that the metadata marks as reloadable.
 func (a *ResourceAgent) reload(ctx context.Context) error {
 	cfg, err := a.validate()
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // checkACLs reports the compute hosts to which the cluster's ACLs deny what nova-evac needs there. It does not ask
-// whether a host has a gate, because an older gate is not known.
+// whether a host has a gate, because the ACLs may hide that.
 func (ck *checker) checkACLs(c Cluster, h computeHosts) {
 	if !c.Config.HasACLs() {
 		return

@@ -27,11 +27,9 @@ func (r Recovery) Reconnect(ctx context.Context) error {
 type NodeList Attribute
 
 const (
-	// ShutDownNodes are the remote nodes that have left cleanly, and could not be parked. Releases 0.4.0 and 0.4.1 list
-	// all nodes that have shut down.
+	// ShutDownNodes are the remote nodes that have left cleanly, and could not be parked.
 	ShutDownNodes NodeList = "nova-evac-shut-down"
-	// ReachedNodes are those that the cluster has reached since its start. Releases 0.4.0 and 0.4.1 keep this list
-	// only if they have started soon after the cluster.
+	// ReachedNodes are those that the cluster has reached since its start.
 	ReachedNodes NodeList = "nova-evac-reached"
 )
 

@@ -106,7 +106,7 @@ func (a *Announcer) newID(c condition) string {
 		a.uses = map[string]int{}
 	}
 	discriminator := c.onset
-	if c.Name != Unfenced && c.Name != Unprotected { // these keep the IDs that earlier versions give them
+	if c.Name != Unfenced && c.Name != Unprotected { // these keep the IDs that 0.8.0 gives them
 		discriminator += " " + c.key()
 	}
 	id := Event{Host: c.Host}.notificationID(c.Name, discriminator)

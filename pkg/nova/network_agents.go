@@ -73,7 +73,7 @@ func (all NetworkAgents) LacksNetwork(host string) bool {
 }
 
 // NoNetworkReason is the disabled_reason of a host that has returned from a fencing without its network agent. Like
-// DrainReason it outlasts a fencing, and is no veto. Versions up to 0.7.0 take it for an operator's.
+// DrainReason it outlasts a fencing, and is no veto.
 const NoNetworkReason = "disabled by nova-evac until its network agent is alive"
 
 // DisabledForNetwork reports whether the service has NoNetworkReason, with or without a marker after it.

@@ -195,7 +195,7 @@ const (
 )
 
 // ReturnedReason replaces the marker of a host that is up again, and has no record. Service.DisabledByUs is true for
-// it, in older versions too, but it describes no fencing from which a record could be restored.
+// it, but it describes no fencing from which a record could be restored.
 const ReturnedReason = record.ReasonPrefix + ": the host has run since its fencing; 'nova-evac admit' enables it"
 
 // ForceDown sets forced_down on a service. Unless disable is empty, the same request disables the service with that

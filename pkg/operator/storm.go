@@ -91,7 +91,7 @@ func whySkipped(r cib.Stored, match hostname.Match, disarmed []record.Disarmed) 
 	return ""
 }
 
-// heldByStorm reports whether a host will be evacuated as soon as fewer hosts are down. Older versions do not store why
+// heldByStorm reports whether a host will be evacuated as soon as fewer hosts are down. Formats 1 to 4 do not say why
 // the guard holds a host.
 func heldByStorm(r cib.Stored) bool {
 	return r.Err == nil && r.Unfinished() && r.Request == "" && (r.Hold == record.HeldByGuard || r.Hold == "") &&

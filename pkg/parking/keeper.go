@@ -182,7 +182,7 @@ func (k *Keeper) hasWork() bool {
 // take takes a node's next step.
 func (k *Keeper) take(ctx context.Context, n node) error {
 	log, next := k.Log.WithField("host", n.name), n.nextStep()
-	if next == park || next == markAway { // an older supervisor would undo neither
+	if next == park || next == markAway { // only a supervisor undoes either
 		if able, err := k.Cluster.CanUnpark(ctx, k.view); !able {
 			return err
 		}

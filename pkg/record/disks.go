@@ -14,8 +14,8 @@ type DiskWaiver struct {
 	Under string
 }
 
-// waiverKey stores Record.Waiver as ID/GENERATION/CLAIM. An older version keeps the key through the next fencing, and
-// in a record that it corrects, so it counts only while the ID and the generation are the record's own.
+// waiverKey stores Record.Waiver as ID/GENERATION/CLAIM. It counts only while the ID and the generation are the
+// record's own.
 const waiverKey = "give_up_disks"
 
 func (r Record) encodeWaiver() string {

@@ -131,8 +131,7 @@ func (m Message) Description() string { return sentences(m.Problem, m.Next) }
 // String returns the whole message.
 func (m Message) String() string { return sentences(m.Problem, m.Next, m.advice()) }
 
-// nothingToDo begins the advice of a message that requires no action. Versions that write format 3 or 4 take the
-// urgency from this wording and from that of unlessClause, so neither may change while they are supported.
+// nothingToDo begins the advice of a message that requires no action.
 const nothingToDo = "Nothing to do"
 
 func unlessClause(timeout time.Duration) string {

@@ -45,8 +45,8 @@ func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record 
 	return r
 }
 
-// IsReboot reports whether the record is one of NewlyRebooted, and the host has not been fenced since. An older version
-// preserves the outage in the next generation.
+// IsReboot reports whether the record is one of NewlyRebooted, and the host has not been fenced since. A stored record
+// of a later generation may still have the outage.
 func (r Record) IsReboot() bool { return r.Gen == 1 && !r.Outage.IsZero() }
 
 // RebootedAgain returns the record that takes the place of r, which must await guests, after another boot of its host.

@@ -19,7 +19,7 @@ type Restart struct {
 }
 
 // RequestsRestart reports whether the host is to restart its nova-compute now. A request stands only while it is the
-// record's last write. So a hold, a claim and any write of an older version withdraw it, without knowing of it.
+// record's last write. So a hold and a claim withdraw it, without knowing of it.
 func (r Record) RequestsRestart() bool {
 	// Two writes within a second have the same time.
 	undisturbed := r.Phase == Returning && r.Owner == "" && !r.OnHold() && !r.HoldsGate()
@@ -57,7 +57,7 @@ func (r *Record) parseRestart(value string) error {
 	if errors.Join(genErr, countErr, neededErr) != nil || count == 0 {
 		return fmt.Errorf("%s=%s: must begin with three counts", restartKey, value)
 	}
-	if gen != r.Gen { // an older version has kept an earlier generation's request
+	if gen != r.Gen { // an earlier generation's request
 		return nil
 	}
 	r.Restart = Restart{Number: count, Needed: needed}

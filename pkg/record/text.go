@@ -55,7 +55,7 @@ func abridge(text string, limit int) string {
 
 // escape returns a text in printable ASCII, with all else percent-encoded as in a URL. Pacemaker 2.1 prints other
 // characters as octal escapes (crm_xml_escape): the value read would differ from the value written, and no
-// compare-and-swap could match it. An older version keeps the encoding, and shows it.
+// compare-and-swap could match it.
 func escape(text string) string {
 	var b strings.Builder
 	for _, c := range []byte(text) {

@@ -100,7 +100,7 @@ func (c *claim) purgeBeforeStart(host string) (mayStart, purged bool) {
 	return err == nil && found.IsZero(), !s.purges.of(r).emptyUpTo.IsZero()
 }
 
-// purgeAtEnd purges the stale queue of a host that was just evacuated, because an older gate opens now. It reports
+// purgeAtEnd purges the stale queue of a host that was just evacuated, before anything can start it. It reports
 // whether the record has to keep the result: that is final if no supervisor can purge the queue before the start.
 func (e *evacuator) purgeAtEnd(host string) bool {
 	s, r := e.s, e.current()

@@ -52,14 +52,12 @@ func (v Verification) Among(hosts int) Verification {
 //
 //	more,needs_look,no_writes=k,1,a more,working,=m,2
 //
-// Each number is the difference between an evacuation and the one before it, in base 36. Versions up to 0.2.1 skip
-// these lists, and verify those instances themselves. Each result's Disk is in such a list too, which versions up to
-// 0.7.0 skip:
+// Each number is the difference between an evacuation and the one before it, in base 36. Each result's Disk is in such a
+// list too:
 //
 //	disk,at_risk=h,1 disk,kept=j
 //
-// A verification of restarts keeps only its findings. It has the key on in place of source, so versions up to 0.7.0 omit
-// it as malformed.
+// A verification of restarts keeps only its findings. It has the key on in place of source.
 func (v Verification) Encode() string {
 	if v.OfRestarts {
 		v.Results = slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.State != NeedsLook })

@@ -1,5 +1,5 @@
 ---
-# A file, and no option: a gate of an older release ignores it, and a gate that waits reads it again.
+# A file, and no option: a gate that waits reads it again.
 - name: Have the gate wait for the mount that the preflight has verified
   when: nova_evac_disks.gate_mounts[nova_evac_machine.node] != ''
   block:

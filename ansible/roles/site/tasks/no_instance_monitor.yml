@@ -1,5 +1,5 @@
 ---
-# A host with an older release has no such unit.
+# A host without the compute package has no such unit.
 - name: Look for the instance monitor's unit
   ansible.builtin.command:  # noqa: command-instead-of-module
     cmd: systemctl show --property=LoadState --value nova-evac-instance-monitor.service
