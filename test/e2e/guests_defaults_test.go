@@ -15,14 +15,11 @@ import (
 	"github.com/nova-evac/nova-evac/test/older"
 )
 
-// replacesLocalDisks is the last release whose default replaced a local disk: 0.8.0.
-const replacesLocalDisks = "efd57ca0"
-
 // TestGuestsOnTheDefaults has real guests on local disks, default timers, and a site that has chosen nothing. It has
 // neither the gate nor access to the broker, and begins with the supervisors of 0.8.0.
 func TestGuestsOnTheDefaults(t *testing.T) {
 	lab.RequireRoot(t)
-	source, old := older.Source(t, replacesLocalDisks), filepath.Join(dirForNodes(t), "nova-evac")
+	source, old := older.Source(t, older.Previous), filepath.Join(dirForNodes(t), "nova-evac")
 	command(t, source, "go", "build", "-buildvcs=false", "-o", old, "./cmd/nova-evac")
 	example, err := os.ReadFile(exampleOf(t, source, lab.Nova, 3))
 	if err != nil {
