@@ -120,7 +120,7 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			if err := p.set(p.Default); err != nil {
 				t.Error("its default cannot be read:", err)
 			}
-			want := map[Kind]any{Text: new(string), Password: new(Secret), YesNo: new(bool), Number: new(int),
+			want := map[Kind]any{Text: new(string), Password: new(nova.Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Address: new(string),
 				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line),
 				Attributes: new([]string), Restarts: new(rules.Restarts)}[p.Kind]

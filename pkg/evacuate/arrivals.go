@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // noteArrivals adds to e.arrived the instances that this process has moved and that must be stopped.
@@ -59,7 +60,7 @@ func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
 		accepted := sent && !a.Refused && !a.newerThan(s.History.Began)
-		if i.State != Rebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
+		if i.State != record.InstanceRebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
 			continue
 		}
 		message := deleted(i)

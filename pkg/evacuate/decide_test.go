@@ -925,10 +925,10 @@ func TestDecideNeverSendsWhatMayBeUnderWay(t *testing.T) {
 		if len(plan.Send) > 0 && !s.Snapshot.Services[0].ForcedDown {
 			t.Fatal("sent from a host that is not known to be down")
 		}
-		if len(plan.Send)+plan.Count(Sent, Rebuilding) > max(policy.MaxInFlight, plan.Count(Sent, Rebuilding)) {
+		if len(plan.Send)+plan.Count(record.InstanceSent, record.InstanceRebuilding) > max(policy.MaxInFlight, plan.Count(record.InstanceSent, record.InstanceRebuilding)) {
 			t.Fatal("more in flight than allowed")
 		}
-		if plan.Finished && plan.Count(Skipped) != len(plan.Instances) {
+		if plan.Finished && plan.Count(record.InstanceSkipped) != len(plan.Instances) {
 			t.Fatal("settled with instances left that can be evacuated")
 		}
 		for _, send := range plan.Send {
@@ -1190,11 +1190,11 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 	if asked := PendingQueries(s.situation(), p).Events; len(asked) != 1 || asked[0].Instance != "a" {
 		t.Fatalf("asked: %+v", asked)
 	}
-	if plan := s.decide(p); plan.Instances[0].State != Skipped {
+	if plan := s.decide(p); plan.Instances[0].State != record.InstanceSkipped {
 		t.Errorf("before the answer: %+v", plan.Instances)
 	}
 	s.Snapshot.Events = map[int]nova.RebuildEvents{1: {Sent: t0.Add(-time.Minute), Started: t0.Add(-55 * time.Second)}}
-	if plan := s.decide(p); plan.Instances[0].State != Waiting || plan.Instances[1].State != Skipped || plan.Send[0].Dest != "d1" {
+	if plan := s.decide(p); plan.Instances[0].State != record.InstanceWaiting || plan.Instances[1].State != record.InstanceSkipped || plan.Send[0].Dest != "d1" {
 		t.Errorf("after it: %+v", plan.Instances)
 	}
 }
@@ -1308,7 +1308,7 @@ func TestALiveMigrationFromAHostThatIsBackIsLeftAlone(t *testing.T) {
 	})
 	p := DefaultPolicy
 	p.Rules.LocalDisks = rules.Leave
-	if plan := s.decide(p); !plan.Returned || plan.Instances[0].State != Skipped || len(plan.MarkError) > 0 {
+	if plan := s.decide(p); !plan.Returned || plan.Instances[0].State != record.InstanceSkipped || len(plan.MarkError) > 0 {
 		t.Errorf("%+v", plan)
 	}
 }
@@ -1336,7 +1336,7 @@ func TestAMovedInstanceThatStaysIsPutIntoErrorWhereItsHostWasOff(t *testing.T) {
 			p := DefaultPolicy
 			p.Rules.LocalDisks = rules.Leave
 			plan := s.decide(p)
-			if len(plan.MarkError) != c.keep || plan.Finished != c.settled || plan.Instances[0].State != Skipped {
+			if len(plan.MarkError) != c.keep || plan.Finished != c.settled || plan.Instances[0].State != record.InstanceSkipped {
 				t.Errorf("%+v", plan)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/timing"
 )
 
@@ -161,7 +162,7 @@ func TestARetryDoesNotShowTheDeadDestinationOfTheRequestBefore(t *testing.T) {
 		s.Snapshot.Servers, s.Snapshot.Allocations = []nova.Server{rebuilding("a")}, map[string][]string{"a": {"d1", "src"}}
 		s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", nova.StatusPreMigrating, "d1"), retry}
 	})
-	if i := s.decide(policy).Instances[0]; i.State != Rebuilding || i.Dest != "" {
+	if i := s.decide(policy).Instances[0]; i.State != record.InstanceRebuilding || i.Dest != "" {
 		t.Errorf("%+v", i)
 	}
 }

@@ -55,7 +55,7 @@ func judgeAfterRefusal(i Verdict, inst history.Instance, s Situation, p Policy) 
 	case boundTo != "" && !inst.WasDeclaredDead():
 		// Its retry must go to that host, where it has an allocation. Nova forces no such instance, and without the flag
 		// the disk is at risk. So the request counts as one that is not proven lost, and an operator is asked.
-		i.State, i.Dest, i.Began, i.NotBegun = Rebuilding, boundTo, inst.Last.Created, true
+		i.State, i.Dest, i.Began, i.NotBegun = record.InstanceRebuilding, boundTo, inst.Last.Created, true
 		return i, true
 	case s.AwaitsForecast:
 		return i.because(DiskInDoubt), true

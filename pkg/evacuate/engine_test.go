@@ -194,7 +194,7 @@ func TestWhatWasSentIsNotReportedAsWaiting(t *testing.T) {
 		w.engine.Nova = pollObserver{w.nova, func() {
 			glances++
 			for _, i := range w.latestReport().Instances {
-				if i.State == evacuate.Waiting && w.accepted(i.ID) {
+				if i.State == record.InstanceWaiting && w.accepted(i.ID) {
 					w.Errorf("%s was sent, and is reported as waiting", i.Name)
 				}
 			}

@@ -102,7 +102,7 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 	var longest time.Duration
 	for n, i := range plan.Instances {
 		lasted := s.failingFor(s.History.Instances[n])
-		if (lasted > 0 || s.Attempts[i.ID].Failures > 0) && (i.State == Waiting || i.State == Sent || i.State == Rebuilding) {
+		if (lasted > 0 || s.Attempts[i.ID].Failures > 0) && (i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding) {
 			retried++
 		}
 		longest = max(longest, lasted)
@@ -117,7 +117,7 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 func stillDownMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		if i.State != Failed && i.State != Skipped && !i.Overdue && s.failingFor(inst) >= alertAfter {
+		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && s.failingFor(inst) >= alertAfter {
 			m := record.Message{
 				Reason: record.ReasonInstancesFailed,
 				Problem: fmt.Sprintf("%s has been down for more than %d minutes. %s",

@@ -13,7 +13,7 @@ import (
 func forbiddenMessage(plan Plan, s Situation) record.Message {
 	isForbidden := func(i Verdict) bool {
 		a := s.Attempts[i.ID]
-		return a.Forbidden && a.Failures > 1 && i.State != Rebuilding && i.Reason != HostAdmitted
+		return a.Forbidden && a.Failures > 1 && i.State != record.InstanceRebuilding && i.Reason != HostAdmitted
 	}
 	if !slices.ContainsFunc(plan.Instances, isForbidden) {
 		return record.Message{}

@@ -37,7 +37,7 @@ func GapMessage(g history.Gap) record.Message {
 // oslo.messaging before 14.0.3 may retry the dead node of RabbitMQ until that returns.
 func messagingMessage(plan Plan, s Situation) record.Message {
 	switch {
-	case len(plan.Instances) == plan.Count(Skipped), len(s.Gap.Unheard) == 0:
+	case len(plan.Instances) == plan.Count(record.InstanceSkipped), len(s.Gap.Unheard) == 0:
 	case s.Gap.IsOpen():
 		return GapMessage(s.Gap)
 	case len(s.Gap.Steady) == 0 && len(s.History.Destinations()) == 0:

@@ -25,7 +25,7 @@ func probablyRuns(name, host string) string {
 func guestRetryMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		guest := s.guest(s.History.Instances[n])
-		if i.State != Failed && i.State != Skipped && !i.Overdue && guest.Exists && guest.MayRun() {
+		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && guest.Exists && guest.MayRun() {
 			return record.Message{
 				Reason:  record.ReasonInstancesFailed,
 				Problem: probablyRuns(displayName(i), guest.Host),
@@ -56,7 +56,7 @@ func removeLeftoverGuests(inst history.Instance) string {
 // A rebuild that has failed after its spawn counts before a retry has found the guest. That retry could only fail, and a
 // hold comes too early for some of a whole host's instances.
 func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
-	if i.State != Failed || i.Reason != RebuildFailed || i.GuestAt != "" || isLockedBySource(inst, s) {
+	if i.State != record.InstanceFailed || i.Reason != RebuildFailed || i.GuestAt != "" || isLockedBySource(inst, s) {
 		return false
 	}
 	guest, dest := s.guest(inst), inst.Last.Dest
@@ -80,7 +80,7 @@ func findLeftovers(plan Plan, s Situation) leftovers {
 	l := leftovers{hosts: map[string]string{}}
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		isTried := i.State == Waiting || i.State == Sent || i.State == Rebuilding && !i.Overdue
+		isTried := i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding && !i.Overdue
 		switch {
 		case hasLeftoverGuest(i, inst, s):
 			l.hosts[i.ID], l.isConfirmed = inst.Last.Dest, l.isConfirmed || inst.Guest.Exists
@@ -171,10 +171,10 @@ func isSettled(plan Plan, s Situation) bool {
 // that is about to be rebuilt. An operator who followed that advice would destroy the new guest.
 func (e *Engine) withdrawAdvice(ctx context.Context, plan Plan, s Situation) {
 	for n, i := range plan.Instances {
-		if e.StoreProgress == nil || i.State == Failed || !s.History.Instances[n].Guest.Exists {
+		if e.StoreProgress == nil || i.State == record.InstanceFailed || !s.History.Instances[n].Guest.Exists {
 			continue
 		}
-		wasFailed := func(before Verdict) bool { return before.ID == i.ID && before.State == Failed }
+		wasFailed := func(before Verdict) bool { return before.ID == i.ID && before.State == record.InstanceFailed }
 		if e.last.Instances == nil || slices.ContainsFunc(e.last.Instances, wasFailed) { // or the last owner gave it
 			e.report(plan, s)
 			e.StoreProgress(ctx)

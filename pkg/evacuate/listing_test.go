@@ -9,11 +9,11 @@ import (
 func TestListingGivesEachInstancesCause(t *testing.T) {
 	l := Listing{Leftovers: map[string]string{"web": "compute-3"}}
 	for want, i := range map[record.InstanceCause]Verdict{
-		record.CauseLeftoverGuest: {ID: "web", State: Failed, Reason: RebuildFailed},
-		record.CauseOverdue:       {State: Rebuilding, Overdue: true},
-		record.CauseNotBegun:      {State: Rebuilding, Overdue: true, NotBegun: true},
-		"rebuild_failed":          {State: Failed, Reason: RebuildFailed},
-		"":                        {State: Rebuilding, NotBegun: true},
+		record.CauseLeftoverGuest: {ID: "web", State: record.InstanceFailed, Reason: RebuildFailed},
+		record.CauseOverdue:       {State: record.InstanceRebuilding, Overdue: true},
+		record.CauseNotBegun:      {State: record.InstanceRebuilding, Overdue: true, NotBegun: true},
+		"rebuild_failed":          {State: record.InstanceFailed, Reason: RebuildFailed},
+		"":                        {State: record.InstanceRebuilding, NotBegun: true},
 	} {
 		if got := l.CauseOf(i); got != want {
 			t.Errorf("%+v has the cause %q, want %q", i, got, want)

@@ -78,7 +78,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	migrated := of
 	migrated.Guest = history.Guest{State: history.GuestHostUnusable, Host: "compute-2", LiveMigrating: true}
 	says("it may have migrated, and stays",
-		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", State: Skipped, Reason: LocalDisk}, migrated, s))
+		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", State: record.InstanceSkipped, Reason: LocalDisk}, migrated, s))
 	says("it may have migrated to a host that is down",
 		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: NoResult, GuestAt: "compute-2"}, migrated, s))
 	for name, err := range map[string]error{

@@ -3,6 +3,7 @@ package evacuate
 import (
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file tells the Throttle what has become of a host's rebuilds.
@@ -70,7 +71,7 @@ func countRebuilds(h history.History) (n int) {
 func (e *Engine) addWidth(s *Situation) {
 	d := demand{
 		inFlight: countRebuilds(s.History),
-		wanted:   Plan{Instances: e.last.Instances}.Count(Waiting, Sent, Rebuilding),
+		wanted:   Plan{Instances: e.last.Instances}.Count(record.InstanceWaiting, record.InstanceSent, record.InstanceRebuilding),
 		limit:    e.Policy.MaxInFlight,
 	}
 	limit := e.Policy.Limit(len(s.History.Destinations()))

@@ -14,7 +14,7 @@ import (
 
 // stateSummary reports how many instances are in a state. It explains the most urgent one, and names the other causes.
 // It ignores the instances that another message has covered.
-func stateSummary(plan Plan, s Situation, state State, covered map[string]string) record.Message {
+func stateSummary(plan Plan, s Situation, state record.InstanceState, covered map[string]string) record.Message {
 	var examples []record.Message // one for each cause
 	position := map[string]int{}  // of a cause in examples
 	n, inherited, lead := 0, 0, 0
@@ -43,10 +43,10 @@ func stateSummary(plan Plan, s Situation, state State, covered map[string]string
 	if n > 1 && inherited == n {
 		return takeoverMessage(fmt.Sprintf("%d instances", n), s)
 	}
-	all := map[State]string{
-		Failed:      "could not be evacuated yet",
-		Unconfirmed: "may already be starting elsewhere",
-		Skipped:     "stay on " + s.History.Host,
+	all := map[record.InstanceState]string{
+		record.InstanceFailed:      "could not be evacuated yet",
+		record.InstanceUnconfirmed: "may already be starting elsewhere",
+		record.InstanceSkipped:     "stay on " + s.History.Host,
 	}[state]
 	summary := oneOf(examples[lead], n, all, s.History.Host)
 	return withOtherCauses(summary, slices.Delete(examples, lead, lead+1))

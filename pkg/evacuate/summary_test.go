@@ -38,9 +38,9 @@ func TestSummaryNamesEachCause(t *testing.T) {
 			var plan Plan
 			for _, i := range s.History.Instances {
 				plan.Instances = append(plan.Instances,
-					Verdict{ID: i.Server.ID, Name: i.Server.Name, State: Failed, Reason: RebuildFailed})
+					Verdict{ID: i.Server.ID, Name: i.Server.Name, State: record.InstanceFailed, Reason: RebuildFailed})
 			}
-			m := stateSummary(plan, s, Failed, nil)
+			m := stateSummary(plan, s, record.InstanceFailed, nil)
 			if m.NeedsOperator() != (failingFor == time.Hour) {
 				t.Errorf("%s, after %v: the urgency is %v", name, failingFor, m.Urgency)
 			}
@@ -73,7 +73,7 @@ func TestLeftoverGuestsNeedAHoldIfTheyAreSeveral(t *testing.T) {
 		}).situation()
 		plan := Plan{Service: s.History.Service}
 		for _, i := range s.History.Instances {
-			plan.Instances = append(plan.Instances, Verdict{ID: i.Server.ID, Name: "vm", State: Failed, Reason: RebuildFailed})
+			plan.Instances = append(plan.Instances, Verdict{ID: i.Server.ID, Name: "vm", State: record.InstanceFailed, Reason: RebuildFailed})
 		}
 		status := record.Join(Messages(plan, s)...)
 		text := status.String()

@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"fmt"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"testing"
 	"time"
 )
@@ -84,7 +85,7 @@ func TestANarrowedWaveBeginsWithTheInstancesThatHaveFailedLeast(t *testing.T) {
 	s := Situation{Attempts: map[string]Attempt{}}
 	for n, count := range []int{3, 1, 2, 0} {
 		id := fmt.Sprint(n)
-		plan.Instances, s.Attempts[id] = append(plan.Instances, Verdict{ID: id, State: Waiting}), Attempt{Failures: count}
+		plan.Instances, s.Attempts[id] = append(plan.Instances, Verdict{ID: id, State: record.InstanceWaiting}), Attempt{Failures: count}
 	}
 	for _, c := range []struct {
 		width, maxInFlight int

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 const (
@@ -59,9 +60,9 @@ func blocksLaterTiers(i Verdict, inst history.Instance, s Situation) bool {
 		return !s.QueryTimedOut[i.ID]
 	case i.Reason == RuleInputMissing:
 		return !s.QueryTimedOut[ruleInputKey(i.Decision.Missing, inst.Server)]
-	case i.State == Rebuilding, i.GuestAt != "":
+	case i.State == record.InstanceRebuilding, i.GuestAt != "":
 		return s.History.Age(began) < history.MaxOverdue
-	case i.State == Failed: // it is retried after its backoff; without one, the time is unknown
+	case i.State == record.InstanceFailed: // it is retried after its backoff; without one, the time is unknown
 		return s.Now.Before(s.Attempts[i.ID].NotBefore)
 	}
 	return true

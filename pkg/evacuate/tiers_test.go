@@ -148,7 +148,7 @@ func TestTheGlancesKeepToTheTier(t *testing.T) {
 func TestTiersStopWaitingForAMissingRuleInput(t *testing.T) {
 	inst := history.Instance{Server: nova.Server{ID: "a", Image: "gold"}}
 	for missing, key := range map[rules.Fact]string{rules.Aggregates: "", rules.Image: imageKey("gold"), rules.RootDisk: rootDiskKey("a")} {
-		i := Verdict{State: Failed, Reason: RuleInputMissing, Decision: rules.Decision{Missing: missing}}
+		i := Verdict{State: record.InstanceFailed, Reason: RuleInputMissing, Decision: rules.Decision{Missing: missing}}
 		if !blocksLaterTiers(i, inst, Situation{}) || blocksLaterTiers(i, inst, Situation{QueryTimedOut: map[string]bool{key: true}}) {
 			t.Errorf("query %q", key)
 		}

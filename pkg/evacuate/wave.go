@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"slices"
 	"time"
 )
@@ -61,7 +62,7 @@ func newWave(plan Plan, s Situation) wave {
 	w := wave{plan.Burst, plan.PerDestination, plan.Width, map[string]progress{}}
 	newestTaken := s.History.NewestTakenRequest()
 	for n, i := range plan.Instances {
-		if i.State != Rebuilding {
+		if i.State != record.InstanceRebuilding {
 			continue
 		}
 		var p progress

@@ -95,7 +95,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		}
 		first.OnRecords(all)
 	}
-	one := func(state evacuate.State, why string) evacuate.Progress {
+	one := func(state record.InstanceState, why string) evacuate.Progress {
 		return evacuate.Progress{Instances: []evacuate.Verdict{{ID: "a", Name: "web", State: state}},
 			Why: map[string]record.Message{"a": {Problem: why}}}
 	}
@@ -103,8 +103,8 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 	second, drainSecond := notifications() // on another controller
 	fails := func(why string) func() {
 		return func() {
-			first.OnProgress(again, one(evacuate.Sent, ""))
-			first.OnProgress(again, one(evacuate.Failed, why))
+			first.OnProgress(again, one(record.InstanceSent, ""))
+			first.OnProgress(again, one(record.InstanceFailed, why))
 		}
 	}
 	sees(first)
@@ -122,7 +122,7 @@ func TestWhatOperatorsHearOfAnEvacuation(t *testing.T) {
 		{"and fails for the same reason", fails("no room"), ""},
 		{"and for another one", fails("no disk"), "failed a"},
 		{"its owner dies", func() { sees(first, other); sees(second, other) }, "taken_over"},
-		{"and the next one goes on", func() { second.OnProgress(other, one(evacuate.Sent, "")) }, ""},
+		{"and the next one goes on", func() { second.OnProgress(other, one(record.InstanceSent, "")) }, ""},
 		{"it is evacuated", func() { sees(first, other.Finished(t0)); sees(second, other.Finished(t0)) }, "evacuated"},
 		{"and let in", func() { sees(first); sees(second) }, "let_in"},
 	} {

@@ -86,8 +86,8 @@ func TestAChangeOfARecordIsAnEvent(t *testing.T) {
 func progressOf(instances ...[3]string) evacuate.Progress {
 	p := evacuate.Progress{Why: map[string]record.Message{}}
 	for _, i := range instances {
-		one := evacuate.Verdict{ID: i[0], Name: "vm-" + i[0], State: evacuate.State(i[1])}
-		if one.State == evacuate.Rebuilding {
+		one := evacuate.Verdict{ID: i[0], Name: "vm-" + i[0], State: record.InstanceState(i[1])}
+		if one.State == record.InstanceRebuilding {
 			one.Dest = i[2]
 		} else {
 			p.Why[one.ID] = record.Message{Problem: i[2]}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/history"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -319,7 +318,7 @@ func (m *Monitor) outageOf(ctx context.Context, h host) (outage, error) {
 // offInstances returns the guests that are off, as status lists them.
 func (g inspection) offInstances() (all []status.Instance) {
 	for _, i := range g.off {
-		all = append(all, status.Instance{ID: i.ID, Name: i.Name, State: evacuate.Skipped})
+		all = append(all, status.Instance{ID: i.ID, Name: i.Name, State: record.InstanceSkipped})
 	}
 	return all
 }

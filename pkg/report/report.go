@@ -90,7 +90,7 @@ func (s Seconds) String() string { return time.Duration(s).Round(time.Second).St
 // InstanceState is where an instance stands when the report is built.
 //
 // Three other types look similar, and answer other questions. A history.Outcome interprets one evacuation record of an
-// instance that is still on the host. An evacuate.State is the owner's verdict on what to do next; it depends on the
+// instance that is still on the host. A record.InstanceState is the owner's verdict on what to do next; it depends on the
 // owner's policy and memory, and ends when the instance moves. An event.Name is a change of that verdict, and has an
 // effect on nothing. InstanceState is the only one that any controller can derive, at any later time, and the only one
 // that covers instances after they have moved. AttemptResult is history.Outcome reduced to what is still known by then.

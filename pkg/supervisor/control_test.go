@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -38,7 +37,7 @@ func TestStatusInstancesAreTheSameOnEveryController(t *testing.T) {
 					return w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true}).Hosts[0].Instances
 				}
 				a, b := on("ctl1"), on("ctl2")
-				if !slices.Equal(a, b) || len(a) != 1 || a[0].State != evacuate.Failed || !strings.Contains(a[0].Why, c.why) {
+				if !slices.Equal(a, b) || len(a) != 1 || a[0].State != record.InstanceFailed || !strings.Contains(a[0].Why, c.why) {
 					w.Errorf("ctl1: %+v\nctl2: %+v", a, b)
 				}
 			})

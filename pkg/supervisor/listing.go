@@ -69,9 +69,9 @@ func (s *Supervisor) withInstances(
 	}
 	down, err := s.stillDown(ctx, r, m.Service, map[string]bool{})
 	for _, i := range down {
-		state := evacuate.Skipped
+		state := record.InstanceSkipped
 		if i.Remedy.Manual() {
-			state = evacuate.Failed
+			state = record.InstanceFailed
 		}
 		h.Instances = append(h.Instances, status.Instance{ID: i.ID, Name: i.Name, State: state, Why: i.Why.String()})
 	}

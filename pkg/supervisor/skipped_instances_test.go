@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/rules"
@@ -85,7 +84,7 @@ func TestSkippedInstancesStaySkipped(t *testing.T) {
 					w.Fatalf("status lists %+v; the record: %s", listed, finished.Encode())
 				}
 				for _, i := range listed {
-					if i.State != evacuate.Skipped || !strings.Contains(i.Why, c.why) {
+					if i.State != record.InstanceSkipped || !strings.Contains(i.Why, c.why) {
 						w.Errorf("status lists %+v", i)
 					}
 				}
@@ -130,7 +129,7 @@ func TestStatusAgreesWithTheOwnerWhileADestinationBoots(t *testing.T) {
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "on", Compute: "held"}))
 		time.Sleep(10 * time.Minute) // until then the request counts as queued
 		w.awaitRecord("waiting for compute-2", func(r record.Record) bool { return r.Status.Reason == record.ReasonUnconfirmed })
-		expect := func(state evacuate.State, why string) {
+		expect := func(state record.InstanceState, why string) {
 			w.Helper()
 			for _, node := range []string{"ctl1", "ctl2"} {
 				listed := w.instancesListedBy(node)
@@ -139,13 +138,13 @@ func TestStatusAgreesWithTheOwnerWhileADestinationBoots(t *testing.T) {
 				}
 			}
 		}
-		expect(evacuate.Unconfirmed, "compute-2 is booting")
+		expect(record.InstanceUnconfirmed, "compute-2 is booting")
 
 		// The owner stops waiting, and its next attempts fail.
 		full := 1
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Capacity: &full}))
 		w.awaitRecord("failing", func(r record.Record) bool { return r.Failed > 0 })
 		time.Sleep(2 * time.Minute)
-		expect(evacuate.Failed, "No valid host")
+		expect(record.InstanceFailed, "No valid host")
 	}, func(c *novasim.Config) { c.ScheduleTime, c.ClaimDelay = time.Second, time.Second })
 }
