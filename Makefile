@@ -5,7 +5,7 @@ SOURCE_DATE_EPOCH ?= $(shell git log -1 --format=%ct 2>/dev/null)
 # A distribution may say others: make build CGO_ENABLED=1 GOFLAGS=-buildmode=pie LDFLAGS=...
 LDFLAGS = -s -w
 export CGO_ENABLED = 0
-# A plain `go test` skips the labs and the slow tests: see test/suite.
+# A plain `go test` skips the labs and the slow tests: see test/support/suite.
 export NOVA_EVAC_TESTS = all
 # urfave/cli's own manual pages are not used, and their tables cost each process a megabyte.
 TAGS = urfave_cli_no_docs
@@ -75,7 +75,7 @@ vuln: ## check for known vulnerabilities with govulncheck; needs the network
 
 # Most tests of cmd/nova-evac run whole evacuations in real time; `make test` has them.
 unit: ## run the unit tests and the documentation's checks
-	go test -p 4 ./pkg/... ./ocf ./test/wording
+	go test -p 4 ./pkg/... ./ocf ./test/support/wording
 	go test ./cmd/nova-evac -run 'TestTheDoc|TestTheChange|TestTheReference|TestWhatIsNamed'
 
 # Go's cache keeps packages apart by their flags. With those of `make build`, each is compiled once.
@@ -98,15 +98,15 @@ test-all: build ## run every test, or those of a topic (TOPIC=network RESUME=yes
 
 # make lanes LANE=sid RUN=TestStorm
 lanes: build ## test in another Debian release, as root (LANE=trixie RUN=TestStorm)
-	test/lanes/run.sh $(or $(LANE),trixie) $(if $(RUN),-test.run '$(RUN)')
+	test/lab/lanes/run.sh $(or $(LANE),trixie) $(if $(RUN),-test.run '$(RUN)')
 
 # make chaos SEEDS=10000 TROUBLES=3
 chaos: ## run the fault simulation (FIRST=1 SEEDS=2000 TROUBLES=1 CONFIG=broker,gate NIGHTLY=yes)
 	go test ./test/chaos -count=1 -run TestChaos -first $(or $(FIRST),1) -seeds $(or $(SEEDS),2000) -troubles $(or $(TROUBLES),1) -config '$(CONFIG)' $(if $(NIGHTLY),-nightly) -timeout 2h -v | grep --line-buffered -v '^ *\(===\|---\)'
 
 # The schedules of test/chaos replay exactly, and `make chaos` draws new ones.
-repeat: ## repeat each test that uses synctest, with the race detector; needs gcc (EACH=5s PACKAGES=./pkg/gate)
-	dirs=$$(go list -f '{{.Dir}}' $(or $(PACKAGES),./...) | grep -v '/test/chaos$$') && go run ./test/repeat -each $(or $(EACH),5s) $$dirs
+repeat: ## repeat each test that uses synctest, with the race detector; needs gcc (EACH=5s PACKAGES=./pkg/agent/gate)
+	dirs=$$(go list -f '{{.Dir}}' $(or $(PACKAGES),./...) | grep -v '/test/chaos$$') && go run ./test/runner/repeat -each $(or $(EACH),5s) $$dirs
 
 models: ## verify the models of the gate and of takeovers; needs spin and gcc
 	test/models/run.sh

@@ -1,6 +1,6 @@
-// Package agents provides the agents' metadata for Pacemaker, crmsh and pcs. The descriptions are defined here, and the
+// Package ocf provides the agents' metadata for Pacemaker, crmsh and pcs. The descriptions are defined here, and the
 // parameters come from the table in package config.
-package agents
+package ocf
 
 import (
 	"embed"

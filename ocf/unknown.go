@@ -1,4 +1,4 @@
-package agents
+package ocf
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/suggest"
+	"github.com/nova-evac/nova-evac/pkg/util/suggest"
 )
 
 // UnknownParameters returns a warning for each parameter that none of our agents accepts, since it would otherwise be

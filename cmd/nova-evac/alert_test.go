@@ -4,7 +4,7 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/pkg/control"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 )
 
 // TestAnAlertOfAFencingIsToldFromOthers: after such an alert the supervisor reads the fencing history.

@@ -10,18 +10,18 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/check"
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/command/check"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/forecast"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
 // connections holds what a command needs if it queries Nova.
@@ -97,7 +97,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 
 // backend stores the records of fenced hosts. It is the cluster, or a records file that stands in for it.
 type backend struct {
-	records store
+	records recordStore
 	members supervisor.Membership
 
 	// With a records file there is no cluster, and the remaining fields are nil.
@@ -110,30 +110,30 @@ type backend struct {
 }
 
 // store holds the records, the maintenance windows and the verifications.
-type store interface {
-	cib.Store
+type recordStore interface {
+	store.Store
 	// All reads the records and the windows together.
-	All(ctx context.Context) ([]cib.Stored, []record.Disarmed, error)
+	All(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
 }
 
 // openBackend opens the records file at path, or the cluster if path is empty.
 func openBackend(path string) (backend, error) {
 	if path == "" {
 		return backend{
-			records: cib.Pacemaker{}, members: cluster.Pacemaker{},
+			records: store.Pacemaker{}, members: cluster.Pacemaker{},
 			power: cluster.NewPower(time.Now), fencings: cluster.Pacemaker{}.Fencings, nodeOf: nodeOf,
 		}, nil
 	}
 	// The processes that share the file find each other through a directory next to it, so they all need its real path.
 	// If the file is unusable, the first query reports that, and a gate waits for it.
-	if resolved, err := (cib.File{Path: path}).Resolve(); err == nil {
+	if resolved, err := (store.File{Path: path}).Resolve(); err == nil {
 		path = resolved
 	}
 	dir := path + ".nodes"
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
-		return backend{}, fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+		return backend{}, fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
-	return backend{records: cib.File{Path: path}, members: cluster.Local{Dir: dir}}, nil
+	return backend{records: store.File{Path: path}, members: cluster.Local{Dir: dir}}, nil
 }
 
 func nodeOf(ctx context.Context, names ...string) (string, error) {

@@ -14,14 +14,14 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
-	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // This file has the warnings of the commands that can cost instances their disks.

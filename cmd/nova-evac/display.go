@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // terminalFile returns the file behind out, and whether it is a terminal.

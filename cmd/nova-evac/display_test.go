@@ -18,10 +18,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -114,14 +114,14 @@ func onTerminal(t *testing.T, columns uint16, env []string, until func(printed s
 }
 
 // startSupervisor starts the supervisor of a node, and stops it when the test ends.
-func startSupervisor(t *testing.T, env []string, store cib.File, stateDir, node string, args ...string) *os.Process {
+func startSupervisor(t *testing.T, env []string, recordStore store.File, stateDir, node string, args ...string) *os.Process {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(self)
-	cmd.Args = append([]string{"nova-evac", "supervise", "--records", store.Path, "--node", node, "--state-dir", stateDir}, args...)
+	cmd.Args = append([]string{"nova-evac", "supervise", "--records", recordStore.Path, "--node", node, "--state-dir", stateDir}, args...)
 	cmd.Env = append(os.Environ(), env...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -134,11 +134,11 @@ func startSupervisor(t *testing.T, env []string, store cib.File, stateDir, node 
 }
 
 // awaitRecord waits until the record of compute-1 is as it should be.
-func awaitRecord(t *testing.T, store cib.File, reached func(record.Record) bool) record.Record {
+func awaitRecord(t *testing.T, recordStore store.File, reached func(record.Record) bool) record.Record {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
-		all, err := store.Query(t.Context())
-		if s, found := cib.Find(all, "compute-1"); err == nil && found && reached(s.Record) {
+		all, err := recordStore.Query(t.Context())
+		if s, found := store.Find(all, "compute-1"); err == nil && found && reached(s.Record) {
 			return s.Record
 		}
 		if time.Now().After(end) {
@@ -148,15 +148,15 @@ func awaitRecord(t *testing.T, store cib.File, reached func(record.Record) bool)
 }
 
 // recorded makes a records file with one record, whose reason is long.
-func recorded(t *testing.T) cib.File {
+func recorded(t *testing.T) store.File {
 	t.Helper()
-	store := cib.File{Path: filepath.Join(t.TempDir(), "r")}
+	recordStore := store.File{Path: filepath.Join(t.TempDir(), "r")}
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}).
 		Held(record.HeldByOperator, record.LegacyStatus(strings.Repeat("an operator who looks at the disks ", 6)), time.Now())
-	if _, err := store.Create(t.Context(), r); err != nil {
+	if _, err := recordStore.Create(t.Context(), r); err != nil {
 		t.Fatal(err)
 	}
-	return store
+	return recordStore
 }
 
 func TestColoursAreForTerminalsThatShowThem(t *testing.T) {
@@ -208,28 +208,28 @@ func TestTheViewOfASupervisorsWorkIsLeftWithoutStoppingIt(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	store := cib.File{Path: filepath.Join(dir, "r")}
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
+	recordStore := store.File{Path: filepath.Join(dir, "r")}
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
 		t.Fatal(err)
 	}
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin"}
-	startSupervisor(t, env, store, filepath.Join(dir, "ctl1"), "ctl1")
-	awaitRecord(t, store, func(r record.Record) bool { return r.Owner == "ctl1" })
+	startSupervisor(t, env, recordStore, filepath.Join(dir, "ctl1"), "ctl1")
+	awaitRecord(t, recordStore, func(r record.Record) bool { return r.Owner == "ctl1" })
 	atWork := func(printed string) bool { return strings.Contains(printed, "(4 on compute-2)") }
-	code, printed := onTerminal(t, 100, env, atWork, "nova-evac", "host", "--records", store.Path, "--state-dir",
+	code, printed := onTerminal(t, 100, env, atWork, "nova-evac", "host", "--records", recordStore.Path, "--state-dir",
 		filepath.Join(dir, "ctl1"), "compute-1")
 	if code != exitNotYet || !atWork(printed) || !strings.Contains(printed, "interrupted; the supervisors continue the evacuation") {
 		t.Errorf("%d, %q", code, printed)
 	}
-	status := []string{"nova-evac", "status", "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl1"), "--output", "json"}
+	status := []string{"nova-evac", "status", "--records", recordStore.Path, "--state-dir", filepath.Join(dir, "ctl1"), "--output", "json"}
 	if _, printed := onTerminal(t, 100, nil, nil, append(status, "--instances")...); strings.Count(printed, `"state": "rebuilding"`) != 4 {
 		t.Errorf("with its instances: %s", printed)
 	}
 	if _, printed := onTerminal(t, 100, nil, nil, status...); strings.Contains(printed, "instances") {
 		t.Errorf("without: %s", printed)
 	}
-	all, err := store.Query(t.Context())
-	if s, _ := cib.Find(all, "compute-1"); err != nil || s.Owner != "ctl1" {
+	all, err := recordStore.Query(t.Context())
+	if s, _ := store.Find(all, "compute-1"); err != nil || s.Owner != "ctl1" {
 		t.Errorf("the record is %s, %v", s.Encode(), err)
 	}
 }

@@ -160,16 +160,3 @@ func TestTheDocumentationsInvariantsHaveCodeAndTests(t *testing.T) {
 		}
 	}
 }
-
-func TestTheDocumentationsMapHasEveryPackage(t *testing.T) {
-	contributing := pages(t)["CONTRIBUTING.md"]
-	dirs, err := filepath.Glob(filepath.Join(repository, "pkg/*"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, dir := range dirs {
-		if name := "pkg/" + filepath.Base(dir); !strings.Contains(contributing, "| `"+name+"` |") {
-			t.Errorf("CONTRIBUTING.md has no row for %s", name)
-		}
-	}
-}

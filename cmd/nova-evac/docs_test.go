@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 const (

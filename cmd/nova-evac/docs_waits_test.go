@@ -9,31 +9,31 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/silence"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 func TestTheReferenceHasTheWaits(t *testing.T) {
 	waits := []struct{ when, wait string }{
-		{"one or two hosts", spellWait(silence.DefaultTimeout)},
+		{"one or two hosts", spellWait(sparing.DefaultTimeout)},
 		{"three or more", spellWait(timing.GoneTime)},
-		{"only Nova", unexportedWait(t, "pkg/losthosts/classify.go", "gracePeriod")},
-		{"has returned", unexportedWait(t, "pkg/losthosts/spared.go", "stragglerTime")},
+		{"only Nova", unexportedWait(t, "pkg/supervisor/hostmonitor/classify.go", "gracePeriod")},
+		{"has returned", unexportedWait(t, "pkg/supervisor/hostmonitor/spared.go", "stragglerTime")},
 		{"shuts down", spellWait(parking.AnswerTimeout)},
 		{"has left cleanly", spellWait(timing.GoneTime)},
 		{"a second host", spellWait(timing.DownDetection)},
 		{"api_timeout", spellWait(nova.DefaultTimeout)},
 		{"a controller is lost", spellWait(history.MaxGap)},
-		{"has just started", unexportedWait(t, "pkg/guests/watcher.go", "maxWaitForFirstRound")},
+		{"has just started", unexportedWait(t, "pkg/supervisor/guests/watcher.go", "maxWaitForFirstRound")},
 		{"a request has died", spellWait(history.MaxTransitTime)},
 		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
-		{"keep failing", unexportedWait(t, "pkg/evacuate/give_up.go", "alertAfter")},
-		{"still fail", unexportedWait(t, "pkg/evacuate/give_up.go", "giveUpAfter")},
+		{"keep failing", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "alertAfter")},
+		{"still fail", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "giveUpAfter")},
 		{"an API fails", spellWait(record.Patience)},
 		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},
 		{"does not boot", spellWait(timing.MaxBoot)},
@@ -41,7 +41,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"announces a reboot", spellWait(timing.NormalBoot)},
 		{"a gate", spellWait(timing.BootRecordWait)},
 		{"guests are off", spellWait(history.RecentBoot)},
-		{"fence devices fail", unexportedWait(t, "pkg/losthosts/unfenceable.go", "deviceGrace")},
+		{"fence devices fail", unexportedWait(t, "pkg/supervisor/hostmonitor/unfenceable.go", "deviceGrace")},
 	}
 	_, table, _ := strings.Cut(pages(t)["docs/reference/waits.md"], "---|\n")
 	rows := regexp.MustCompile(`(?m)^\| (.*?) \| (?:up to )?(.*?) \|`).FindAllStringSubmatch(table, -1)

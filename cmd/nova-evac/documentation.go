@@ -12,7 +12,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
@@ -56,11 +56,11 @@ func documentation(app *cli.App) (map[string]string, error) {
 	fish = longAlias.ReplaceAllString(fish, "$1 -l $2")
 	files := map[string]string{"nova-evac.8": commandPage(app), "nova-evac.fish": fish}
 	for name, metadata := range map[string]string{
-		"fence_nova_evac.8":              agents.Hook.Metadata(),
-		"fence_nova_patience.8":          agents.Patience.Metadata(),
-		"fence_nova_rejoin.8":            agents.Rejoin.Metadata(),
-		"ocf_openstack_nova-evacuate.7":  agents.Supervisor.Metadata(),
-		"ocf_openstack_nova-evac-gate.7": agents.Gate.Metadata(),
+		"fence_nova_evac.8":              ocf.Hook.Metadata(),
+		"fence_nova_patience.8":          ocf.Patience.Metadata(),
+		"fence_nova_rejoin.8":            ocf.Rejoin.Metadata(),
+		"ocf_openstack_nova-evacuate.7":  ocf.Supervisor.Metadata(),
+		"ocf_openstack_nova-evac-gate.7": ocf.Gate.Metadata(),
 	} {
 		if files[name], err = agentPage(name, metadata); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -43,16 +43,16 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 	if err := os.WriteFile(key, []byte("a key\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	store := cib.File{Path: filepath.Join(dir, "r")}
+	recordStore := store.File{Path: filepath.Join(dir, "r")}
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret",
 		"OS_PROJECT_NAME=admin"}
 	// A record from before the supervisors' start is reported as late.
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-9", "",
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-9", "",
 		record.Stamp{At: time.Now()}).Held(record.HeldByOperator, record.Status{}, time.Now())); err != nil {
 		t.Fatal(err)
 	}
 	for _, node := range []string{"ctl1", "ctl2"} {
-		startSupervisor(t, env, store, filepath.Join(dir, node), node, "--storm-share", "100", "--webhook",
+		startSupervisor(t, env, recordStore, filepath.Join(dir, node), node, "--storm-share", "100", "--webhook",
 			hook.URL, "--webhook-secret-file", key)
 		for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 			if len(querySupervisor(t.Context(), filepath.Join(dir, node), false).Hosts) > 0 {
@@ -63,7 +63,7 @@ func TestAWebhookIsToldOfAnEvacuation(t *testing.T) {
 			}
 		}
 	}
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "",
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "",
 		record.Stamp{At: time.Now()})); err != nil {
 		t.Fatal(err)
 	}

@@ -10,9 +10,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/silence"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -58,9 +58,9 @@ func countTools(t *testing.T, authURL string) (calls func() []string) {
 		"crm_resource", "stonith_admin", "fence_lab"} {
 		write(tool, countedTool)
 	}
-	write("cib.xml", strings.ReplaceAll(read("../../pkg/cibconfig/testdata/lab.xml"), "http://cloud:5000/v3", authURL))
+	write("cib.xml", strings.ReplaceAll(read("../../pkg/pacemaker/cib/testdata/lab.xml"), "http://cloud:5000/v3", authURL))
 	write("mon.xml", read("testdata/mon.xml"))
-	write("history.xml", read("../../test/recorded/2.1.5/history-none.xml"))
+	write("history.xml", read("../../test/support/recorded/2.1.5/history-none.xml"))
 	t.Setenv("PATH", dir+string(os.PathListSeparator)+os.Getenv("PATH"))
 	return func() []string {
 		defer write("calls", "")
@@ -69,7 +69,7 @@ func countTools(t *testing.T, authURL string) (calls func() []string) {
 }
 
 // withoutNetwork is a cluster whose hosts answer no probe.
-type withoutNetwork struct{ silence.Cluster }
+type withoutNetwork struct{ sparing.Cluster }
 
 func (withoutNetwork) Probe(context.Context, string) cluster.ProbeResult { return cluster.Unreachable }
 
@@ -87,7 +87,7 @@ func TestAFencingAfterAPowerCutStartsAtMostTwentyTools(t *testing.T) {
 		agent.Run(ctx, nil, strings.NewReader("action=off\nnodename=compute-1\nsilence_timeout=50\n"))
 	}
 	hook := func(ctx context.Context, stderr io.Writer) {
-		agent := newHook(ctx, agents.Hook)
+		agent := newHook(ctx, ocf.Hook)
 		agent.Stderr, agent.Recorded = stderr, nil
 		agent.Run(ctx, nil, strings.NewReader("action=off\nnodename=compute-1\nauth_url="+cloud.URL+"/v3\n"+
 			"username=admin\npassword=secret\ntenant_name=admin\n"))

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/gate"
+	"github.com/nova-evac/nova-evac/pkg/agent/gate"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 // restartPollInterval is the time between two polls of a host that has a record, and whose nova-compute runs.

@@ -16,13 +16,13 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/daemon"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -298,7 +298,7 @@ func announceShell(ctx context.Context, members supervisor.Membership,
 
 // follower shows the progress of some hosts until they are settled.
 type follower struct {
-	records cib.Records
+	records store.Records
 	live    func(context.Context) []status.Host // the owner's own view, if it runs on this machine
 	isLocal bool                                // this process does the work
 	order   []string

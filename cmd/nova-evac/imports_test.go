@@ -3,53 +3,45 @@ package main
 import (
 	"os"
 	"os/exec"
-	"regexp"
+	"path"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// documentedLayers returns the layer of each package, from CONTRIBUTING.md. The top layer is 1.
-func documentedLayers(t *testing.T) map[string]int {
+// layers are the folders of pkg, from the top.
+var layers = []string{
+	"command", "agent", "supervisor", "status", "recovery", "config", "openstack", "pacemaker", "record", "util",
+}
+
+// forbidden has further packages on which a package must not depend, also by way of others.
+var forbidden = map[string]string{
+	"command/check": "supervisor", "recovery/lifecycle": "util/loop", "recovery/permit": "recovery/lifecycle",
+	"recovery/hostname": "pacemaker/store", "status": "recovery/evacuate",
+}
+
+// No package imports one of a higher folder. The supervisor's loops do not import the supervisor.
+func TestImports(t *testing.T) {
+	const prefix = "github.com/nova-evac/nova-evac/pkg/"
+	out, err := exec.Command("go", "list", "-f", `{{.ImportPath}}:{{join .Deps " "}}`, prefix+"...").Output()
+	if err != nil {
+		t.Fatalf("list the packages: %v", err)
+	}
 	page, err := os.ReadFile("../../CONTRIBUTING.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	layers := map[string]int{}
-	for layer, rows := range strings.Split(string(page), "\n| **") {
-		for _, row := range regexp.MustCompile("(?m)^\\| `pkg/(\\w+)`").FindAllStringSubmatch(rows, -1) {
-			layers[row[1]] = layer
-		}
-	}
-	return layers
-}
-
-// No package imports one of a higher layer. Those that were split from the supervisor stay independent of it.
-func TestImports(t *testing.T) {
-	const prefix = "github.com/nova-evac/nova-evac/pkg/"
-	out, err := exec.Command("go", "list", "-f", `{{.Name}}:{{join .Imports " "}}:{{join .Deps " "}}`, prefix+"...").Output()
-	if err != nil {
-		t.Fatalf("list the packages: %v", err)
-	}
-	layers := documentedLayers(t)
-	forbidden := map[string]string{"config": "supervisor", "check": "supervisor", "lifecycle": "loop", "permit": "lifecycle",
-		"cib": "nova", "hostname": "cib", "settings": "evacuate", "status": "evacuate"}
+	layerOf := func(pkg string) int { return slices.Index(layers, strings.Split(pkg, "/")[0]) }
 	for line := range strings.Lines(string(out)) {
-		fields := strings.Split(line, ":")
-		pkg, imports, dependencies := fields[0], strings.Fields(fields[1]), strings.Fields(fields[2])
-		switch layers[pkg] {
-		case 0:
-			t.Errorf("CONTRIBUTING.md has pkg/%s in no layer", pkg)
-		case layers["supervisor"]:
-			forbidden[pkg] = "supervisor"
+		pkg, dependencies, _ := strings.Cut(strings.TrimPrefix(line, prefix), ":")
+		if layerOf(pkg) < 0 || !strings.Contains(string(page), "| `pkg/"+pkg+"` |") {
+			t.Errorf("pkg/%s is in no layer, or has no row in CONTRIBUTING.md", pkg)
 		}
-		if slices.Contains(dependencies, prefix+forbidden[pkg]) {
-			t.Errorf("%s depends on %s", pkg, forbidden[pkg])
-		}
-		for _, path := range imports {
-			other, isOurs := strings.CutPrefix(path, prefix)
-			if isOurs && layers[other] < layers[pkg] {
-				t.Errorf("%s imports %s, which is in a higher layer", pkg, other)
+		for _, dependency := range strings.Fields(dependencies) {
+			other, isOurs := strings.CutPrefix(dependency, prefix)
+			isOwnSupervisor := other == "supervisor" && path.Dir(pkg) == other
+			if isOurs && (layerOf(other) < layerOf(pkg) || other == forbidden[pkg] || isOwnSupervisor) {
+				t.Errorf("%s depends on %s", pkg, other)
 			}
 		}
 	}

@@ -10,11 +10,11 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/daemon"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 func instanceMonitorCommand() *cli.Command {
@@ -62,9 +62,9 @@ func runInstanceMonitor(c *cli.Context) error {
 }
 
 // monitorAsker returns the value of supervisor.Options.AskMonitor. It keeps a name's addresses while the name servers fail.
-func (conn connections) monitorAsker() func(context.Context, losthosts.HostState) (instancemonitor.Report, error) {
+func (conn connections) monitorAsker() func(context.Context, hostmonitor.HostState) (instancemonitor.Report, error) {
 	client, resolver := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}, cluster.NewResolver(time.Now)
-	return func(ctx context.Context, h losthosts.HostState) (report instancemonitor.Report, err error) {
+	return func(ctx context.Context, h hostmonitor.HostState) (report instancemonitor.Report, err error) {
 		var hypervisor nova.Hypervisor
 		if h.Address == "" && h.Service.Host != "" {
 			hypervisor, err = conn.nova.Hypervisor(ctx, h.Service.Host) // the client caches it

@@ -18,7 +18,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -127,39 +127,39 @@ func TestASignalEndsACommandInGoodOrder(t *testing.T) {
 			if ossignal.Ignored(signal) {
 				t.Skip("the tests were started by nohup, and so is the command")
 			}
-			store := cib.File{Path: filepath.Join(t.TempDir(), "r")}
-			if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
+			recordStore := store.File{Path: filepath.Join(t.TempDir(), "r")}
+			if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
 				t.Fatal(err)
 			}
-			stored := func() cib.Stored {
-				all, err := store.Query(t.Context())
+			stored := func() record.Stored {
+				all, err := recordStore.Query(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
-				s, _ := cib.Find(all, "compute-1")
+				s, _ := store.Find(all, "compute-1")
 				return s
 			}
 			was := stored()
 			question := func(r *running) bool { return strings.Contains(r.String(), "Continue?") }
-			code, printed := interrupted(t, server.URL, signal, question, "nova-evac", "admit", "--records", store.Path, "compute-1")
+			code, printed := interrupted(t, server.URL, signal, question, "nova-evac", "admit", "--records", recordStore.Path, "compute-1")
 			if code != exitNotYet || !strings.Contains(printed, "interrupted; the change was not made") || stored() != was {
 				t.Errorf("at the question: %d, %s", code, printed)
 			}
 			before := asked.Load()
 			hangs := func(*running) bool { return asked.Load() > before }
-			code, printed = interrupted(t, hanging.URL, signal, hangs, "nova-evac", "host", "--records", store.Path, "compute-2")
+			code, printed = interrupted(t, hanging.URL, signal, hangs, "nova-evac", "host", "--records", recordStore.Path, "compute-2")
 			if code != exitNotYet || !strings.Contains(printed, "interrupted") {
 				t.Errorf("while Nova hangs: %d, %s", code, printed)
 			}
 			sent := func(*running) bool { s := stored(); return s.Owner != "" && s.Total == 4 }
-			code, printed = interrupted(t, server.URL, signal, sent, "nova-evac", "host", "--records", store.Path, "compute-1")
+			code, printed = interrupted(t, server.URL, signal, sent, "nova-evac", "host", "--records", recordStore.Path, "compute-1")
 			if s := stored(); code != exitNotYet || s.Owner != "" {
 				t.Errorf("at work: %d, %s; the record is %s", code, printed, s.Encode())
 			}
 			if signal == syscall.SIGHUP {
 				return // a supervisor reloads at SIGHUP, and the hook does not handle it
 			}
-			code, printed = interrupted(t, server.URL, signal, (*running).reads, "nova-evac", "supervise", "--config-stdin", "--records", store.Path)
+			code, printed = interrupted(t, server.URL, signal, (*running).reads, "nova-evac", "supervise", "--config-stdin", "--records", recordStore.Path)
 			if code != exitNotYet || !strings.Contains(printed, "interrupted") {
 				t.Errorf("a supervisor that reads its configuration: %d, %s", code, printed)
 			}

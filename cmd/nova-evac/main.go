@@ -18,11 +18,11 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 )
 
 // The Makefile sets these. date is the time of the commit, in Unix seconds.
@@ -75,22 +75,22 @@ func run(ctx context.Context, args []string) int {
 		name, rest = agentCommands[rest[0]], rest[1:]
 	}
 	switch name {
-	case agents.Supervisor.Name:
-		return runOCF(ctx, agents.Supervisor, rest)
-	case agents.Gate.Name:
+	case ocf.Supervisor.Name:
+		return runOCF(ctx, ocf.Supervisor, rest)
+	case ocf.Gate.Name:
 		return runGateAgent(ctx, rest)
-	case agents.Hook.Name:
-		return runFence(ctx, agents.Hook, rest)
-	case agents.Patience.Name:
+	case ocf.Hook.Name:
+		return runFence(ctx, ocf.Hook, rest)
+	case ocf.Patience.Name:
 		return runPatience(ctx, rest)
-	case agents.Rejoin.Name:
+	case ocf.Rejoin.Name:
 		return runRejoin(ctx, rest)
-	case agents.NovaEvacuate.Name:
-		return runOCF(ctx, agents.NovaEvacuate, rest)
-	case agents.FenceCompute.Name:
-		return runFence(ctx, agents.FenceCompute, rest)
-	case agents.FenceEvacuate.Name:
-		return runFence(ctx, agents.FenceEvacuate, rest)
+	case ocf.NovaEvacuate.Name:
+		return runOCF(ctx, ocf.NovaEvacuate, rest)
+	case ocf.FenceCompute.Name:
+		return runFence(ctx, ocf.FenceCompute, rest)
+	case ocf.FenceEvacuate.Name:
+		return runFence(ctx, ocf.FenceEvacuate, rest)
 	}
 	if len(args) == 1 && os.Getenv("CRM_alert_kind") != "" { // see Pacemaker Explained, "Alerts"
 		return runAlert(ctx)
@@ -101,7 +101,7 @@ func run(ctx context.Context, args []string) int {
 // agentCommands are the commands that run an agent. Agents parse their arguments themselves, as their protocols
 // require.
 var agentCommands = map[string]string{
-	"ocf": agents.Supervisor.Name, "gate-agent": agents.Gate.Name, "fence": agents.Hook.Name,
+	"ocf": ocf.Supervisor.Name, "gate-agent": ocf.Gate.Name, "fence": ocf.Hook.Name,
 }
 
 // runCLI runs a command of the command line, and returns its exit code.
@@ -143,7 +143,7 @@ func runCLI(ctx context.Context, args []string) int {
 	if err != nil && err.Error() != "" {
 		fmt.Fprintf(app.ErrWriter, "nova-evac: %v\n", err)
 	}
-	if pacemaker.Away(err) {
+	if tools.Away(err) {
 		fmt.Fprintln(app.ErrWriter, "nova-evac: Pacemaker is unreachable from here: run this as root on a controller")
 	}
 	return exitCode(err)
@@ -210,7 +210,7 @@ func exitCode(err error) int {
 		return exitDone
 	case errors.As(err, &exitErr):
 		return exitErr.code
-	case errors.Is(err, cib.ErrUnavailable), errors.Is(err, cluster.ErrUnavailable), errors.Is(err, cib.ErrConflict):
+	case errors.Is(err, store.ErrUnavailable), errors.Is(err, cluster.ErrUnavailable), errors.Is(err, store.ErrConflict):
 		return exitNoRecord
 	case errors.Is(err, nova.ErrNotSent), errors.Is(err, nova.ErrAnswered), errors.Is(err, nova.ErrUnknownOutcome):
 		return exitNoNova

@@ -19,9 +19,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -70,7 +70,7 @@ func TestScripts(t *testing.T) {
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("HOME", env.WorkDir)
 			env.Setenv("OCF_RESKEY_CRM_meta_timeout", "180000") // a busy machine may take longer than the default to start a supervisor
-			return os.WriteFile(filepath.Join(env.WorkDir, "ocf.xml"), []byte(agents.Supervisor.Metadata()), 0o600)
+			return os.WriteFile(filepath.Join(env.WorkDir, "ocf.xml"), []byte(ocf.Supervisor.Metadata()), 0o600)
 		},
 		Cmds: map[string]func(ts *testscript.TestScript, neg bool, args []string){
 			"cloud": startCloud, "power": power, "unharmed": unharmed, "exits": exits, "wait_for": waitFor,
@@ -259,7 +259,7 @@ func hangup(ts *testscript.TestScript, _ bool, args []string) {
 func startCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	tools := ts.MkAbs("tools")
 	ts.Check(os.Mkdir(tools, 0o755))
-	for file, recorded := range map[string]string{"cib.xml": "../../pkg/cibconfig/testdata/lab.xml", "mon.xml": "testdata/mon.xml"} {
+	for file, recorded := range map[string]string{"cib.xml": "../../pkg/pacemaker/cib/testdata/lab.xml", "mon.xml": "testdata/mon.xml"} {
 		text, err := os.ReadFile(recorded)
 		ts.Check(err)
 		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(strings.ReplaceAll(string(text), "http://cloud:5000/v3", ts.Getenv("AUTH"))), 0o600))

@@ -11,14 +11,14 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 func maintenanceCommand() *cli.Command {
@@ -50,14 +50,14 @@ func maintenanceCommand() *cli.Command {
 				return err
 			}
 			m := parking.Maintenance{
-				Cluster: cluster.Parking{}, Disarmings: cib.Pacemaker{}, Records: cib.Pacemaker{},
+				Cluster: cluster.Parking{}, Disarmings: store.Pacemaker{}, Records: store.Pacemaker{},
 				View: cluster.Pacemaker{}.View, Coverage: cluster.Pacemaker{}.Coverage,
 				BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
 				Probe:         cluster.NewPower(time.Now).Probe, Now: time.Now,
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
 			}
 			if c.IsSet("records") { // without a cluster there are only drains
-				m.Disarmings = &cib.Memory{}
+				m.Disarmings = &store.Memory{}
 				m.Coverage = func(context.Context) (cluster.Coverage, error) { return cluster.Coverage{}, nil }
 			}
 			if c.Bool("migrate") {

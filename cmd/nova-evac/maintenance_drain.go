@@ -9,12 +9,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/drain"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/parking"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/command/drain"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 // This file is 'nova-evac maintenance --migrate'.
@@ -178,7 +178,7 @@ func (conn connections) monitors(ctx context.Context, m parking.Maintenance) (ma
 	monitors, ask, cloud := map[string]drain.Monitor{}, conn.monitorAsker(), m.Directory(services)
 	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
 		for node, cover := range covers {
-			h := losthosts.HostState{Node: node, Address: cover.Address, Service: cloud.Named(cover.Plug).Service}
+			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: cloud.Named(cover.Plug).Service}
 			if h.Service.Host != "" && (h.Service.Up || view.Nodes[node].Live()) {
 				monitors[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) { return ask(ctx, h) }
 			}

@@ -6,9 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/parking"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // This file words what 'nova-evac maintenance' has found in Nova.

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/drain"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/command/drain"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // progressInterval is after how long without a line a pipe gets the progress of a drain.

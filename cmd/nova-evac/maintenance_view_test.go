@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/drain"
+	"github.com/nova-evac/nova-evac/pkg/command/drain"
 )
 
 func TestAPipeGetsTimesAndProgress(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/suggest"
+	"github.com/nova-evac/nova-evac/pkg/util/suggest"
 )
 
 // synonyms maps the words that other tools have for a command or an option to ours. They are suggested, never accepted.

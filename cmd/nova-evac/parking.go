@@ -12,10 +12,10 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
-	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file has the commands that systemd runs for parking.
@@ -36,7 +36,7 @@ func departCommand() *cli.Command {
 			if c.Args().Present() {
 				return misuse("depart: unexpected argument %q: it parks only this host", c.Args().First())
 			}
-			jobs, _, _ := pacemaker.Run(c.Context, 0, "systemctl", "list-jobs", "--no-legend") // without it, no reboot is announced
+			jobs, _, _ := tools.Run(c.Context, 0, "systemctl", "list-jobs", "--no-legend") // without it, no reboot is announced
 			host := struct {
 				cluster.Pacemaker
 				cluster.Parking
@@ -64,7 +64,7 @@ func departCommand() *cli.Command {
 // shutdownAge returns the time since this machine's shutdown began, or zero if that is unknown. systemd counts its
 // limit for a shutdown from then, and stops multi-user.target first.
 func shutdownAge(ctx context.Context) time.Duration {
-	out, _, _ := pacemaker.Run(ctx, 0, "systemctl", "show", "--value", "--property", "ActiveExitTimestampMonotonic",
+	out, _, _ := tools.Run(ctx, 0, "systemctl", "show", "--value", "--property", "ActiveExitTimestampMonotonic",
 		"multi-user.target")
 	began, _ := strconv.ParseInt(strings.TrimSpace(string(out)), 10, 64)
 	var now unix.Timespec
@@ -93,7 +93,7 @@ func keepParkedCommand() *cli.Command {
 				if settled {
 					break
 				}
-				if err != nil && !pacemaker.Away(err) && !reported && c.Context.Err() == nil {
+				if err != nil && !tools.Away(err) && !reported && c.Context.Err() == nil {
 					fmt.Fprintf(c.App.ErrWriter, "nova-evac keep-parked: %v; retrying\n", err)
 					reported = true
 				}

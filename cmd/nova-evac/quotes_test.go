@@ -11,7 +11,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 // inTerminal is a program that runs a command on a terminal, and prints the command's output. The terminal is as wide

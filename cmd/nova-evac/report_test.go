@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -79,19 +79,19 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
-	store := cib.File{Path: filepath.Join(dir, "r")}
+	recordStore := store.File{Path: filepath.Join(dir, "r")}
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin"}
 	args := []string{"--max-in-flight", "4", "--api-timeout", "3"}
-	ctl1 := startSupervisor(t, env, store, filepath.Join(dir, "ctl1"), "ctl1", args...)
+	ctl1 := startSupervisor(t, env, recordStore, filepath.Join(dir, "ctl1"), "ctl1", args...)
 
 	if err := cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now(), By: machine()})); err != nil {
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now(), By: machine()})); err != nil {
 		t.Fatal(err)
 	}
-	awaitRecord(t, store, func(r record.Record) bool { return r.Owner == "ctl1" })
-	startSupervisor(t, env, store, filepath.Join(dir, "ctl2"), "ctl2", args...)
+	awaitRecord(t, recordStore, func(r record.Record) bool { return r.Owner == "ctl1" })
+	startSupervisor(t, env, recordStore, filepath.Join(dir, "ctl2"), "ctl2", args...)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
 	if r, reached := cloud.Wait(ctx, func(r novasim.Report) bool { return r.Evacuated >= 5 }); !reached {
@@ -100,7 +100,7 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 	if err := ctl1.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	awaitRecord(t, store, func(r record.Record) bool { return r.Phase == record.Evacuated })
+	awaitRecord(t, recordStore, func(r record.Record) bool { return r.Phase == record.Evacuated })
 
 	truth := map[string]time.Duration{}
 	for _, i := range cloud.State().Instances {
@@ -108,7 +108,7 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 	}
 	for name, stateDir := range map[string]string{"with the journal of the one that has taken it over": "ctl2", "with no journal": "none"} {
 		t.Run(name, func(t *testing.T) {
-			code, out := reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, stateDir), "--output", "json", "compute-1")
+			code, out := reportOf(t, env, "--records", recordStore.Path, "--state-dir", filepath.Join(dir, stateDir), "--output", "json", "compute-1")
 			var r told
 			if err := json.Unmarshal(out, &r); err != nil || code != exitDone {
 				t.Fatalf("%d, %v: %s", code, err, out)
@@ -142,15 +142,15 @@ func TestTheReportAgreesWithTheTruthAfterATakeover(t *testing.T) {
 		})
 	}
 
-	code, out := reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "compute-1")
+	code, out := reportOf(t, env, "--records", recordStore.Path, "--state-dir", filepath.Join(dir, "ctl2"), "compute-1")
 	if code != exitDone || !strings.Contains(string(out), "ctl2 took over from ctl1") || !strings.Contains(string(out), "failed on compute-2: "+fault) {
 		t.Errorf("%d, %s", code, out)
 	}
-	code, out = reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--output", "html", "--gen", "1", "compute-1")
+	code, out = reportOf(t, env, "--records", recordStore.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--output", "html", "--gen", "1", "compute-1")
 	if code != exitDone || strings.Count(string(out), `<div class="row">`) != 16 {
 		t.Errorf("%d, %s", code, out)
 	}
-	code, out = reportOf(t, env, "--records", store.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--gen", "2", "compute-1")
+	code, out = reportOf(t, env, "--records", recordStore.Path, "--state-dir", filepath.Join(dir, "ctl2"), "--gen", "2", "compute-1")
 	if code != exitFailed || !strings.Contains(string(out), "generation 2 is unknown here; known generations: 1") {
 		t.Errorf("%d, %s", code, out)
 	}

@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 )
 
 // noteLocalDisks ends a run with the hosts that stay unprotected until somebody chooses about their local disks.

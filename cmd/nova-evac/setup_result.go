@@ -1,6 +1,6 @@
 package main
 
-import "github.com/nova-evac/nova-evac/pkg/setup"
+import "github.com/nova-evac/nova-evac/pkg/command/setup"
 
 var setupFormats = formats{"text", "json"}
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/agent"
-	"github.com/nova-evac/nova-evac/pkg/check"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/agent/resource"
+	"github.com/nova-evac/nova-evac/pkg/command/check"
+	"github.com/nova-evac/nova-evac/pkg/command/setup"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/setup"
 )
 
 // This file reads and validates setup's option --set.
@@ -48,8 +48,8 @@ func assignments(c *cli.Context) (config.Assignments, error) {
 
 // validateAssignments has the agent validate the parameters that the supervisors would get. A value that it rejects
 // would stop the resource on every controller. resource has the cluster's parameters, with the assignments.
-func (s *clusterSetup) validateAssignments(in setup.Input, resource config.Resource) error {
-	isNew := len(in.Cluster.OfType(agents.Supervisor.Name)) == 0
+func (s *clusterSetup) validateAssignments(in setup.Input, primitive config.Resource) error {
+	isNew := len(in.Cluster.OfType(ocf.Supervisor.Name)) == 0
 	switch {
 	case len(in.Assigned) == 0, isNew && in.ParametersErr != nil: // without a login, setup writes nothing
 		return nil
@@ -58,13 +58,13 @@ func (s *clusterSetup) validateAssignments(in setup.Input, resource config.Resou
 		for _, p := range in.Parameters {
 			login[p.Name] = p.Value
 		}
-		resource = config.Resource{Parameters: config.Canonicalize(login)}.With(in.Assigned)
+		primitive = config.Resource{Parameters: config.Canonicalize(login)}.With(in.Assigned)
 	}
-	if unreadable := slices.Sorted(maps.Keys(resource.Unreadable)); len(unreadable) > 0 {
-		return refused("setup: --set cannot be validated: %w", resource.Unreadable[unreadable[0]])
+	if unreadable := slices.Sorted(maps.Keys(primitive.Unreadable)); len(unreadable) > 0 {
+		return refused("setup: --set cannot be validated: %w", primitive.Unreadable[unreadable[0]])
 	}
 	var warnings strings.Builder
-	supervisor := agent.ResourceAgent{As: agents.Supervisor, Parameters: resource.Parameters, Stderr: &warnings}
+	supervisor := resource.ResourceAgent{As: ocf.Supervisor, Parameters: primitive.Parameters, Stderr: &warnings}
 	if err := supervisor.Validate(); err != nil {
 		return misuse("setup: --set: nova-evacuate would not start: %w", err)
 	}
@@ -72,7 +72,7 @@ func (s *clusterSetup) validateAssignments(in setup.Input, resource config.Resou
 		s.note("%s", strings.TrimSpace(line))
 	}
 	if slices.ContainsFunc(slices.Collect(maps.Keys(in.Assigned)), config.IsSharedWithHook) {
-		return s.tryLogin(resource)
+		return s.tryLogin(primitive)
 	}
 	return nil
 }

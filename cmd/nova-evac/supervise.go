@@ -8,12 +8,12 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/daemon"
-	"github.com/nova-evac/nova-evac/pkg/metrics"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status/metrics"
 )
 
 func superviseCommand() *cli.Command {
@@ -57,7 +57,7 @@ func superviseConfig(c *cli.Context) (config.Config, error) {
 	if err != nil {
 		return config.Config{}, &exitError{exitMisuse, err}
 	}
-	for _, unknown := range agents.UnknownParameters(src.Given) {
+	for _, unknown := range ocf.UnknownParameters(src.Given) {
 		fmt.Fprintf(c.App.ErrWriter, "nova-evac: %s\n", unknown)
 	}
 	return loadFrom(src, c.App.ErrWriter)

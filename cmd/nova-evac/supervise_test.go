@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -33,9 +33,9 @@ func TestASupervisorShowsMetricsWhereItIsAskedTo(t *testing.T) {
 	free.Close()
 
 	dir := t.TempDir()
-	store := cib.File{Path: filepath.Join(dir, "r")}
+	recordStore := store.File{Path: filepath.Join(dir, "r")}
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin"}
-	startSupervisor(t, env, store, filepath.Join(dir, "ctl1"), "ctl1", "--storm-share", "100", "--metrics", address)
+	startSupervisor(t, env, recordStore, filepath.Join(dir, "ctl1"), "ctl1", "--storm-share", "100", "--metrics", address)
 	shown := func(lines ...string) {
 		t.Helper()
 		var last string
@@ -52,7 +52,7 @@ func TestASupervisorShowsMetricsWhereItIsAskedTo(t *testing.T) {
 		t.Fatalf("there is no %q in\n%s", lines, last)
 	}
 	shown(`nova_evac_hosts{phase="evacuated"} 0`, `nova_evac_healthy 1`, `nova_evac_api_request_seconds_count{code="201",method="POST"} 1`)
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
 		t.Fatal(err)
 	}
 	shown(`nova_evac_hosts{phase="evacuated"} 1`, `nova_evac_host_instances{host="compute-1",outcome="done"} 4`,

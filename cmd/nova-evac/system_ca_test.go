@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -40,10 +40,10 @@ func TestANewCAReachesARunningSupervisor(t *testing.T) {
 	defer server.Close()
 
 	dir := t.TempDir()
-	store, bundle := cib.File{Path: filepath.Join(dir, "r")}, filepath.Join(dir, "bundle.pem")
+	recordStore, bundle := store.File{Path: filepath.Join(dir, "r")}, filepath.Join(dir, "bundle.pem")
 	env := []string{"OS_AUTH_URL=" + server.URL + "/v3", "OS_USERNAME=admin", "OS_PASSWORD=secret", "OS_PROJECT_NAME=admin",
 		"SSL_CERT_FILE=" + bundle, "SSL_CERT_DIR=" + t.TempDir()}
-	startSupervisor(t, env, store, filepath.Join(dir, "ctl1"), "ctl1", "--storm-share", "100")
+	startSupervisor(t, env, recordStore, filepath.Join(dir, "ctl1"), "ctl1", "--storm-share", "100")
 	select {
 	case <-distrusted:
 	case <-time.After(time.Minute):
@@ -54,8 +54,8 @@ func TestANewCAReachesARunningSupervisor(t *testing.T) {
 	if err := os.WriteFile(bundle, ca, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
+	if _, err := recordStore.Create(t.Context(), record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()})); err != nil {
 		t.Fatal(err)
 	}
-	awaitRecord(t, store, func(r record.Record) bool { return r.Phase == record.Evacuated })
+	awaitRecord(t, recordStore, func(r record.Record) bool { return r.Phase == record.Evacuated })
 }

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/screen"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/daemon"
 )
 
 // webhookParameters describe the receiver of events.

@@ -15,8 +15,8 @@ import (
 
 	"go.yaml.in/yaml/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/safefile"
-	"github.com/nova-evac/nova-evac/pkg/suggest"
+	"github.com/nova-evac/nova-evac/pkg/util/safefile"
+	"github.com/nova-evac/nova-evac/pkg/util/suggest"
 )
 
 // cloudEntry is one cloud in clouds.yaml, secure.yaml or clouds-public.yaml. Dashes in its keys are normalized to

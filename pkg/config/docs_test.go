@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 func TestTheReferenceHasTheParameters(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 )
 
 func TestParametersKnowsTheFieldsNames(t *testing.T) {
@@ -122,7 +122,7 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			}
 			want := map[Kind]any{Text: new(string), Password: new(nova.Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Address: new(string),
-				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(pacemaker.Line),
+				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(tools.Line),
 				Attributes: new([]string), Restarts: new(rules.Restarts)}[p.Kind]
 			if reflect.TypeOf(p.dest) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.dest, want)

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"path/filepath"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
 // CheckCommands returns an error if this machine cannot run before_evacuation or after_evacuation. No host is
@@ -55,7 +55,7 @@ func (c Config) FileWarnings() (warnings []string) {
 		}
 	}
 	if filepath.IsAbs(c.Records) { // a relative path depends on the supervisor's working directory
-		if _, err := (cib.File{Path: c.Records}).Query(context.Background()); err != nil {
+		if _, err := (store.File{Path: c.Records}).Query(context.Background()); err != nil {
 			warnings = append(warnings, "records: "+err.Error())
 		}
 	}

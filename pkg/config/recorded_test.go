@@ -3,7 +3,7 @@ package config
 import (
 	"testing"
 
-	"github.com/nova-evac/nova-evac/test/recorded"
+	"github.com/nova-evac/nova-evac/test/support/recorded"
 )
 
 func TestEveryPacemakerGivesTheResourcesParameters(t *testing.T) {

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 )
 
 // SecretsDir is where cibsecret keeps the values of secret parameters.
-const SecretsDir = pacemaker.SecretsDir
+const SecretsDir = tools.SecretsDir
 
 // Resource holds the parameters of the cluster's own nova-evacuate resource, under their canonical names. It is zero if
 // the cluster has no such resource.
@@ -33,7 +33,7 @@ func UnreadableResource(cause error) Resource {
 // FromResource reads the cluster's own nova-evacuate resource, or else an older NovaEvacuate. If there are several, the
 // parameters in which they differ count as unreadable, because choosing one would be a guess. secretsDir is SecretsDir,
 // except in tests.
-func FromResource(c cibconfig.Config, secretsDir string) Resource {
+func FromResource(c cib.Config, secretsDir string) Resource {
 	for _, kind := range []string{"nova-evacuate", "NovaEvacuate"} {
 		resources := c.OfType(kind)
 		if len(resources) == 0 {
@@ -46,7 +46,7 @@ func FromResource(c cibconfig.Config, secretsDir string) Resource {
 				if other.Parameters[p.Name] != r.Parameters[p.Name] || other.Unreadable[p.Name] != nil {
 					delete(r.Parameters, p.Name)
 					r.Unreadable[p.Name] = fmt.Errorf("the cluster has several %s resources (%s), which differ",
-						kind, strings.Join(cibconfig.IDs(resources), ", "))
+						kind, strings.Join(cib.IDs(resources), ", "))
 				}
 			}
 		}
@@ -55,15 +55,15 @@ func FromResource(c cibconfig.Config, secretsDir string) Resource {
 	return Resource{}
 }
 
-func readResource(primitive cibconfig.Primitive, secretsDir string) Resource {
+func readResource(primitive cib.Primitive, secretsDir string) Resource {
 	values, unreadable := maps.Clone(primitive.Parameters), map[string]error{}
 	for spelling, value := range values {
 		name, known := canonicalNames[strings.ReplaceAll(spelling, "-", "_")]
-		if !known || value != pacemaker.SecretPlaceholder {
+		if !known || value != tools.SecretPlaceholder {
 			continue
 		}
 		var err error
-		values[spelling], err = pacemaker.ReadSecret(secretsDir, primitive.ID, spelling)
+		values[spelling], err = tools.ReadSecret(secretsDir, primitive.ID, spelling)
 		if err != nil {
 			unreadable[name] = err
 		}
@@ -109,11 +109,11 @@ func (r Resource) settings(given map[string]string) Resource {
 }
 
 // ResolveSecrets returns the parameters of a resource, with its CIB secrets read from secretsDir.
-func ResolveSecrets(resource cibconfig.Primitive, secretsDir string) (map[string]string, error) {
+func ResolveSecrets(resource cib.Primitive, secretsDir string) (map[string]string, error) {
 	resolved := map[string]string{}
 	for name, value := range resource.Parameters {
-		if value == pacemaker.SecretPlaceholder {
-			secret, err := pacemaker.ReadSecret(secretsDir, resource.ID, name)
+		if value == tools.SecretPlaceholder {
+			secret, err := tools.ReadSecret(secretsDir, resource.ID, name)
 			if err != nil {
 				return nil, err
 			}

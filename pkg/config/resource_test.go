@@ -11,13 +11,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
 
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
 // configuration is that of a cluster with some resources.
-func configuration(t *testing.T, resources string) cibconfig.Config {
+func configuration(t *testing.T, resources string) cib.Config {
 	t.Helper()
-	c, err := cibconfig.Parse([]byte("<cib><configuration><resources>" + resources + "</resources></configuration></cib>"))
+	c, err := cib.Parse([]byte("<cib><configuration><resources>" + resources + "</resources></configuration></cib>"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,7 +3,7 @@ package record_test
 import (
 	"testing"
 
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 func TestTheReferenceHasTheReasons(t *testing.T) {

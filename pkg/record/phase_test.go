@@ -12,12 +12,14 @@ import (
 // An evacuated host that is on is returning. Code that sets a phase without Record.WithPhase forgets that.
 func TestPhaseIsChangedOnlyByWithPhase(t *testing.T) {
 	files, err := filepath.Glob("../*/*.go")
+	nested, _ := filepath.Glob("../*/*/*.go")
+	files = append(files, nested...)
 	if err != nil || len(files) == 0 {
 		t.Fatal(err, len(files))
 	}
 	for _, file := range files {
-		// The report's phase is a text, and the entries of losthosts have no record.
-		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "../report/") || file == "../losthosts/messages.go" {
+		// The report's phase is a text, and the entries of hostmonitor have no record.
+		if strings.HasSuffix(file, "_test.go") || strings.HasPrefix(file, "../command/report/") || file == "../supervisor/hostmonitor/messages.go" {
 			continue
 		}
 		set := token.NewFileSet()

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/pkg/verify"
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Census accounts for the compute hosts of the cluster that have no entry of their own.

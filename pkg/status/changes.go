@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // Changes returns one line for each host of which there is news between two polls, for append-only output.

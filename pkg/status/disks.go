@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // ReplacedDisk is an evacuated instance whose local disk may have been replaced. Like a Finding, it may lack its ID.

@@ -6,7 +6,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -159,6 +159,18 @@ type Guest struct {
 	On    string `json:"on"`
 	Cause Cause  `json:"cause"`
 	Why   string `json:"why,omitempty"`
+}
+
+// Crash identifies the crash of a guest.
+type Crash struct {
+	// Host is the name in Nova, and Node that in the cluster.
+	Host, Node string
+	// Instance is the instance's ID, and Name its name.
+	Instance, Name string
+	// Run tells the instance's crashes apart. It is the same on all controllers.
+	Run string
+	// Preexisting is true if the guest had crashed before this supervisor first heard from its host.
+	Preexisting bool
 }
 
 // OfRecord returns the status of a host according to its record. malformed is the record's parse error, if any.

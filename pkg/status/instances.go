@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // WithInstances returns the host with its instances. removal says whether their leftover guests may be removed.

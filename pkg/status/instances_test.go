@@ -4,10 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 var troubled = []Instance{
@@ -37,7 +36,7 @@ func TestInstanceListSaysWhetherGuestsMayBeRemoved(t *testing.T) {
 func TestNewestKeepsTheInstancesOfAnotherOwner(t *testing.T) {
 	r := record.Record{Host: "compute-1", Gen: 1, Phase: record.Evacuating, Owner: "ctl2"}
 	known := Host{Host: "compute-1", Gen: 1, Phase: Held}.WithInstances(troubled, record.RemovalSafe)
-	h := Newest([]cib.Stored{{Record: r}}, []Host{known})[0]
+	h := Newest([]record.Stored{{Record: r}}, []Host{known})[0]
 	if len(h.Instances) != 3 || h.Instances[2].Removable || h.GuestRemoval != "" {
 		t.Errorf("got %+v, want the 3 instances, and no leave to remove a guest", h)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // Live is the state of a continuously updated view of hosts. The zero value is ready to use.

@@ -3,8 +3,8 @@ package status
 import (
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
 )
 
 // Pace measures evacuation rates over successive polls. The zero Pace has no samples.

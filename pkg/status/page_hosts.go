@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // hostGroup lists the hosts that are in one state.

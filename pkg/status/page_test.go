@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 func render(t *testing.T, p Page) string {

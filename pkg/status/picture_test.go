@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/pkg/verify"
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 var picture = flag.String("picture", "", "have chromium draw the status page into this PNG file")

@@ -3,8 +3,8 @@ package status
 import (
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/hostname"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Protection says which hosts would be evacuated if they failed now, provided that a supervisor runs.

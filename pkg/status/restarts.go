@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 // withRestarts adds the findings about the guests that nova-evac has started on a host to the host's Arrivals, unless

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
-	"github.com/nova-evac/nova-evac/test/golden"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
+	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
 var now = time.Date(2026, 3, 1, 3, 2, 24, 0, time.UTC)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // Viewer holds the settings and circumstances with which a status is rendered.

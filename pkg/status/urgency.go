@@ -3,7 +3,7 @@ package status
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 

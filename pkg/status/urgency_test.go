@@ -6,9 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 func TestHeadline(t *testing.T) {
@@ -54,7 +53,7 @@ func TestUrgencyFromAnEarlierSupervisor(t *testing.T) {
 		t.Fatal(err)
 	}
 	answer := []Host{{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 1}, Updated: r.Updated, WaitingFor: "2 sent"}}
-	if h := Newest([]cib.Stored{{Record: r}}, answer)[0]; h.NeedsOperator(now) || h.Done != 1 || !h.NeedsOperator(now.Add(time.Hour)) {
+	if h := Newest([]record.Stored{{Record: r}}, answer)[0]; h.NeedsOperator(now) || h.Done != 1 || !h.NeedsOperator(now.Add(time.Hour)) {
 		t.Errorf("%+v", h)
 	}
 }
@@ -64,7 +63,7 @@ func TestRecordsTextIsNotShownBesideNewerCounts(t *testing.T) {
 		Status: record.Join(record.NoActionNeeded(record.ReasonInProgress, "4 are starting.", ""))}
 	for done, isShown := range map[int]bool{3: true, 4: true, 8: false} {
 		live := Host{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: done}}
-		if h := Newest([]cib.Stored{{Record: r}}, []Host{live})[0]; strings.Contains(h.WaitingFor, "4 are") != isShown {
+		if h := Newest([]record.Stored{{Record: r}}, []Host{live})[0]; strings.Contains(h.WaitingFor, "4 are") != isShown {
 			t.Errorf("%d done: %q", done, h.WaitingFor)
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -34,7 +34,7 @@ func afterPowerLoss(t *testing.T, n int, test func(w *world, hosts []string)) {
 		w.start("ctl1")
 		w.start("ctl2")
 		time.Sleep(5 * time.Minute)
-		if all := w.allRecords(); len(all) != n || slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Hold != record.HeldByGuard }) {
+		if all := w.allRecords(); len(all) != n || slices.ContainsFunc(all, func(r record.Stored) bool { return r.Hold != record.HeldByGuard }) {
 			w.Fatalf("not all hosts are held: %v", all)
 		}
 		test(w, hosts)
@@ -91,7 +91,7 @@ func TestNoRequestIsStoredIfOneHostIsRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "cmopute-3") || !strings.Contains(err.Error(), "Nothing was changed") {
 			w.Error(err)
 		}
-		if all := w.allRecords(); slices.ContainsFunc(all, func(r cib.Stored) bool { return r.Request != "" }) {
+		if all := w.allRecords(); slices.ContainsFunc(all, func(r record.Stored) bool { return r.Request != "" }) {
 			w.Error(all)
 		}
 	})
@@ -99,13 +99,13 @@ func TestNoRequestIsStoredIfOneHostIsRefused(t *testing.T) {
 
 // interruptingRecords cancels a command at its first write, and fails from then on as the CIB's tools do.
 type interruptingRecords struct {
-	cib.Records
+	store.Records
 	cancel func()
 }
 
-func (i interruptingRecords) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+func (i interruptingRecords) Replace(ctx context.Context, old record.Stored, r record.Record) (record.Stored, error) {
 	if err := ctx.Err(); err != nil {
-		return cib.Stored{}, err
+		return record.Stored{}, err
 	}
 	defer i.cancel()
 	return i.Records.Replace(ctx, old, r)

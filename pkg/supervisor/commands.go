@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // Commands are operator-defined commands that a supervisor runs before and after the evacuation of a host. Each is
@@ -32,7 +32,7 @@ type CommandHost struct {
 }
 
 // Program returns a Command that runs an operator's command line with the timeout limit, or nil if line is empty.
-func Program(line pacemaker.Line, limit time.Duration) Command {
+func Program(line tools.Line, limit time.Duration) Command {
 	if len(line) == 0 {
 		return nil
 	}

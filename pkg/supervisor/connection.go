@@ -6,16 +6,15 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // reconnect bans the remote nodes that are off, and unbans them as soon as their pacemaker_remote accepts connections.
 // It also records which hosts are powered on. It is idempotent and runs on every supervisor, so it survives the death
 // of one.
-func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
+func (w *watch) reconnect(ctx context.Context, records []record.Stored) error {
 	banned, nodes := w.configuration.banned, map[string]string{}
 	for _, node := range banned {
 		nodes[node] = ""
@@ -24,7 +23,7 @@ func (w *watch) reconnect(ctx context.Context, records []cib.Stored) error {
 		nodes[r.NodeName()] = ""
 		delete(w.configuration.unrecorded, r.NodeName())
 	}
-	off := slices.DeleteFunc(slices.Clone(records), func(r cib.Stored) bool {
+	off := slices.DeleteFunc(slices.Clone(records), func(r record.Stored) bool {
 		return r.Err != nil || r.Power != record.PowerOff
 	})
 	results, err := w.s.probeAll(ctx, nodes)
@@ -92,8 +91,8 @@ func (w *watch) mayBeFencedManually(node string) bool {
 }
 
 // mayBeRefenced reports whether a node will or may be fenced again; see record.Record.Refencing.
-func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
-	return w.s.Refence && slices.ContainsFunc(records, func(r cib.Stored) bool {
+func (w *watch) mayBeRefenced(records []record.Stored, node string) bool {
+	return w.s.Refence && slices.ContainsFunc(records, func(r record.Stored) bool {
 		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.fencedBy(r.Record)) < timing.MinBoot
 		return r.Err == nil && r.NodeName() == node && r.Unfinished() && (booting || r.Refenced == r.Gen)
 	})
@@ -101,7 +100,7 @@ func (w *watch) mayBeRefenced(records []cib.Stored, node string) bool {
 
 // connection handles a host that is off according to its record. If the machine is reachable, it corrects the record.
 // Otherwise it bans the node, unless that is banned already.
-func (w *watch) connection(ctx context.Context, r cib.Stored, outcome cluster.ProbeResult, banned bool) error {
+func (w *watch) connection(ctx context.Context, r record.Stored, outcome cluster.ProbeResult, banned bool) error {
 	switch {
 	case outcome.On() && w.s.tooEarlyToBoot(r.Record):
 	case outcome.On() && r.Owner == "":

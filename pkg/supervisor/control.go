@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 )
 
 // stuckAfter is the age of the main loop's last heartbeat at which monitor fails. A round is limited by the timeouts of

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 func TestWhichNodeIsALostController(t *testing.T) {

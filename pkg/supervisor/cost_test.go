@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -14,7 +14,7 @@ func TestTheCIBWritesOfAnEvacuation(t *testing.T) {
 	const instances = 60
 	for rebuild, most := range map[time.Duration]int{5 * time.Second: 8, time.Minute: 24} {
 		simulate(t, instances, func(w *world) {
-			w.slots = evacuate.DefaultPolicy.MaxInFlight
+			w.slots = settings.DefaultPolicy.MaxInFlight
 			w.options = func(o *fakes) { o.VerifyTimeout = 3 * time.Minute }
 			for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 				w.start(node)

@@ -7,15 +7,14 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file tells an evacuation what the cluster knows about other compute hosts, and Nova does not.
@@ -39,7 +38,7 @@ func (s *Supervisor) watchDestinations(ctx context.Context) {
 		}
 		_, _ = s.view(ctx, s.cluster.affordable(destinationViewMaxAge))
 		s.observeGates(ctx)
-		unseen := slices.DeleteFunc(slices.Clone(s.cache.all()), func(r cib.Stored) bool {
+		unseen := slices.DeleteFunc(slices.Clone(s.cache.all()), func(r record.Stored) bool {
 			off := s.powerWasCut(r) || s.Broker != nil && r.Err == nil && r.Power == record.PowerOff
 			return !off || s.probes.wasOff(r.Record) || s.claims.of(r.Host) != nil
 		})
@@ -115,11 +114,11 @@ func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
 // queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
 func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
-	return cloud.HostsWhereAll(s.cache.all(), func(r cib.Stored) bool { return s.isKeptByPower(r) || s.isKeptByGate(r) })
+	return cloud.HostsWhereAll(s.cache.all(), func(r record.Stored) bool { return s.isKeptByPower(r) || s.isKeptByGate(r) })
 }
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.
-func (s *Supervisor) isKeptByPower(r cib.Stored) bool {
+func (s *Supervisor) isKeptByPower(r record.Stored) bool {
 	return !mayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.Record) &&
 		s.probes.justOff(r.Record, s.Now()) && s.probes.isOff(r.NodeName(), s.Now())
 }
@@ -129,7 +128,7 @@ func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinishe
 
 // powerWasCut reports whether a fence device has cut the power of a record's host, which has been off since. A host that
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.
-func (s *Supervisor) powerWasCut(r cib.Stored) bool {
+func (s *Supervisor) powerWasCut(r record.Stored) bool {
 	cut, known := s.account().PowerCuts[r.NodeName()]
 	window := record.RepeatedFencingWindow
 	if cut.NeedsRecord || cut.MayRun { // the hook writes before its fencing ends, and an operator after a sparing

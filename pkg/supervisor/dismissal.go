@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // dismissGuests stops, in Nova, the instances whose guests a boot has left off on a host that is to be forgotten. The

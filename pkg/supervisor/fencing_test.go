@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -20,7 +20,7 @@ func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
 		w.start("ctl1")
 		w.start("ctl2")
 		time.Sleep(time.Minute)
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		r := w.awaitHeldBySource()
 		if !strings.Contains(r.Status.String(), "switched off the wrong machine, or none") {
@@ -39,7 +39,7 @@ func TestAHostThatAnswersSinceItWasFencedIsLeftAlone(t *testing.T) {
 func TestAHostThatIsGoingOffIsEvacuatedWhenItIsSilent(t *testing.T) {
 	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.start("ctl1")
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		time.Sleep(8 * time.Second)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // requestForgetUnchecked writes the request as the command of release 0.8.0 does.
 func (w *world) requestForgetUnchecked() {
-	_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+	_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 		return r.WithRequest(record.RequestForget, time.Now()), true
 	})
 	w.must(err)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -63,8 +63,8 @@ func TestWhenAHostThatIsOnPages(t *testing.T) {
 					on, accepted := time.Now(), w.accepted()
 					if c.runs {
 						w.awaitRecord("on", func(r record.Record) bool { return r.Power == record.PowerOn })
-						_, _, err := cib.Modify(w.Context(), w.records, "compute-1",
-							func(r cib.Stored, _ bool) (record.Record, bool) { return r.WithPowerSeen(record.ComputeRunning, on) })
+						_, _, err := store.Modify(w.Context(), w.records, "compute-1",
+							func(r record.Stored, _ bool) (record.Record, bool) { return r.WithPowerSeen(record.ComputeRunning, on) })
 						w.must(err)
 					}
 					r := w.awaitRecord("an alarm", isAlarm)

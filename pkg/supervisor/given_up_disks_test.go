@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/verify"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -57,8 +57,8 @@ func TestGivenUpDisksAreEvacuated(t *testing.T) {
 		},
 		"if an owner had the record, as for a power-on that fails": func(w *world) {
 			w.awaitRecord("evacuated", record.Record.InstancesWait)
-			onlyTheKey := func(r cib.Stored, _ bool) (record.Record, bool) { return r.GivingUpDisks(), true }
-			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", onlyTheKey)
+			onlyTheKey := func(r record.Stored, _ bool) (record.Record, bool) { return r.GivingUpDisks(), true }
+			_, _, err := store.Modify(w.Context(), w.records, "compute-1", onlyTheKey)
 			w.must(err)
 		},
 	} {

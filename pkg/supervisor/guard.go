@@ -10,14 +10,13 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -144,9 +143,9 @@ func (s *Supervisor) guardWouldHold(ctx context.Context, host string) (bool, err
 
 // inStormCooldown reports whether too many hosts were down less than Guard.Cooldown ago. A supervisor that has seen no
 // storm but finds a host held by the guard assumes that there was one when it started.
-func (s *Supervisor) inStormCooldown(records []cib.Stored) bool {
+func (s *Supervisor) inStormCooldown(records []record.Stored) bool {
 	last := s.lastStorm.Load()
-	if last == 0 && slices.ContainsFunc(records, func(r cib.Stored) bool { return r.Hold == record.HeldByGuard }) {
+	if last == 0 && slices.ContainsFunc(records, func(r record.Stored) bool { return r.Hold == record.HeldByGuard }) {
 		last = s.began.UnixNano()
 	}
 	return last != 0 && s.Now().Sub(time.Unix(0, last)) < s.Guard.Cooldown
@@ -263,7 +262,7 @@ func (e *evacuator) hold(by record.Hold, cause blocker) error {
 }
 
 // aliveComputes returns the recorded hosts whose nova-compute is alive, by their names in Nova.
-func (w *watch) aliveComputes(records []cib.Stored, now snapshot) map[string]bool {
+func (w *watch) aliveComputes(records []record.Stored, now snapshot) map[string]bool {
 	alive := map[string]bool{}
 	for _, r := range records {
 		m := now.cloud.Of(r.Record)

@@ -5,13 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -27,14 +26,14 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 	}
 	forced := func(s *nova.Service) { s.Up, s.Enabled, s.ForcedDown, s.DisabledReason = false, false, true, ours }
 	withoutLibvirt := func(s *nova.Service) { s.Enabled, s.DisabledReason = false, "AUTO: Connection to libvirt lost" }
-	fenced := func(back record.PowerSeen) []cib.Stored {
-		return []cib.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}}
+	fenced := func(back record.PowerSeen) []record.Stored {
+		return []record.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}}
 	}
 	node := func(n cluster.Node) cluster.View { return cluster.View{Nodes: map[string]cluster.Node{"a": n}} }
 	for _, c := range []struct {
 		name    string
 		a       nova.Service
-		records []cib.Stored
+		records []record.Stored
 		view    cluster.View
 		awake   bool
 		down    int
@@ -81,13 +80,13 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 	silent := func(host string, since time.Duration) nova.Service {
 		return nova.Service{Host: host, Enabled: true, Updated: t0.Add(-since)}
 	}
-	fenced := []cib.Stored{{Record: record.Record{Host: "nova-1", Node: "node-1", Phase: record.Fenced, Gen: 1, Since: t0}}}
+	fenced := []record.Stored{{Record: record.Record{Host: "nova-1", Node: "node-1", Phase: record.Fenced, Gen: 1, Since: t0}}}
 	live, lost, controller := cluster.Node{Remote: true, Online: true}, cluster.Node{Remote: true, Unclean: true}, cluster.Node{Online: true}
 	three := []nova.Service{up("nova-1"), up("nova-2"), up("nova-3")}
 	for _, c := range []struct {
 		name      string
 		services  []nova.Service
-		records   []cib.Stored
+		records   []record.Stored
 		nodes     map[string]cluster.Node
 		down, all int
 	}{

@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/guests"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 // This file connects a supervisor to the guests.Watcher, which asks the hosts' instance monitors.
@@ -21,7 +21,7 @@ func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	})
 }
 
-func (st sharedState) Hosts() []losthosts.HostState {
+func (st sharedState) Hosts() []hostmonitor.HostState {
 	hosts := slices.Clone(st.s.account().Hosts)
 	for n, h := range hosts {
 		if st.s.installedGates.has(h.Node) {
@@ -31,7 +31,7 @@ func (st sharedState) Hosts() []losthosts.HostState {
 	return hosts
 }
 
-func (st sharedState) MayRestart(ctx context.Context, h losthosts.HostState) (bool, error) {
+func (st sharedState) MayRestart(ctx context.Context, h hostmonitor.HostState) (bool, error) {
 	s := st.s
 	view, err := s.viewNow(ctx)
 	if err != nil || !view.Quorum || st.Rank(view) > 0 {

@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/permit"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -25,7 +25,7 @@ func (s *site) withMonitors(frozen ...string) {
 		options(o)
 		o.InstanceMonitor, o.Nova = true, novasim.Direct{Cloud: s.cloud, By: o.Owner}
 		o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
-		o.AskMonitor = func(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+		o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
 			if slices.Contains(frozen, h.Node) {
 				return instancemonitor.Report{LibvirtError: "no answer"}, nil
 			}
@@ -164,7 +164,7 @@ func TestAHostThatNeverBootsHoldsUpNoRestart(t *testing.T) {
 						}
 						return map[string]string{dead: "0.5.0"}, nil
 					}
-					o.AskMonitor = func(_ context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+					o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
 						if h.Node == dead && hasFailed.Load() {
 							return instancemonitor.Report{}, instancemonitor.ErrSilent
 						}

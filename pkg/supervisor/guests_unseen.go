@@ -4,10 +4,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file finds the evacuated hosts that have never booted again, although their records say that they are powered on.

@@ -3,9 +3,9 @@ package supervisor
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 )
 
 // hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.

@@ -5,7 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -57,7 +58,7 @@ func (o outage) run(t *testing.T, maxInFlight int) (took time.Duration, mostOnOn
 func TestLargeHostLeavesInAWideWave(t *testing.T) {
 	for destinations, want := range map[int]float64{10: 0.2, 5: 0.35, 2: 0.8} {
 		o := outage{hosts: 1, instances: 100, destinations: destinations}
-		wide, _ := o.run(t, evacuate.DefaultPolicy.MaxInFlight)
+		wide, _ := o.run(t, settings.DefaultPolicy.MaxInFlight)
 		narrow, _ := o.run(t, 16)
 		if got := wide.Seconds() / narrow.Seconds(); got > want {
 			t.Errorf("%d destinations: %v, or %.2f of the time of 16 at once; want %.2f", destinations, wide, got, want)
@@ -69,7 +70,7 @@ func TestLargeHostLeavesInAWideWave(t *testing.T) {
 func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
 	for _, c := range []struct{ hosts, least, most int }{{1, 10 + 16, 10 + 16}, {3, 3*10 + 16, 3 * (10 + 6)}} {
 		o := outage{hosts: c.hosts, instances: 40, destinations: 8, others: 30 * c.hosts}
-		if _, got := o.run(t, evacuate.DefaultPolicy.MaxInFlight); got < c.least || got > c.most {
+		if _, got := o.run(t, settings.DefaultPolicy.MaxInFlight); got < c.least || got > c.most {
 			t.Errorf("%d hosts gave one destination %d rebuilds at once, want %d to %d", c.hosts, got, c.least, c.most)
 		}
 	}
@@ -77,8 +78,8 @@ func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
 
 // Each host of a rack has only two requests that are not begun, so its wave takes eight polls to build up.
 func TestRackLeavesInOneWave(t *testing.T) {
-	alone, _ := outage{hosts: 1, instances: 16, destinations: 30}.run(t, evacuate.DefaultPolicy.MaxInFlight)
-	rack, most := outage{hosts: 8, instances: 16, destinations: 30}.run(t, evacuate.DefaultPolicy.MaxInFlight)
+	alone, _ := outage{hosts: 1, instances: 16, destinations: 30}.run(t, settings.DefaultPolicy.MaxInFlight)
+	rack, most := outage{hosts: 8, instances: 16, destinations: 30}.run(t, settings.DefaultPolicy.MaxInFlight)
 	if rack.Seconds() > 1.3*alone.Seconds() || most > evacuate.Burst {
 		t.Errorf("eight hosts took %v, and one %v; one destination had %d rebuilds at once", rack, alone, most)
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 )
 
 // latency measures the steps of an evacuation up to its first request, and logs them once. Only the evacuation's

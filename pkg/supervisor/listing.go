@@ -6,13 +6,13 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 )
 
 // observeTimeout is the timeout for one look at Nova. Only a Nova that has answered within it is given the time that a
@@ -82,7 +82,7 @@ func (s *Supervisor) withInstances(
 // list takes its time, and somebody may have resumed the evacuation meanwhile.
 func (s *Supervisor) hasStayedPaused(ctx context.Context, before record.Record) bool {
 	all, err := s.Records.Query(ctx)
-	now, found := cib.Find(all, before.Host)
+	now, found := store.Find(all, before.Host)
 	return err == nil && found && now.Err == nil &&
 		now.IsPausedByOperator() && now.Claim == before.Claim && !now.Unconfirmed
 }

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -137,7 +137,7 @@ func TestProbesFromBeforeAFencingDoNotProveThatTheHostIsOff(t *testing.T) {
 		time.Sleep(time.Minute)
 		// Its network is back. The fence device reports success, and cuts nothing.
 		w.fakePower.set(func() { w.fakePower.probeResults = nil })
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.awaitRecord("on", func(r record.Record) bool { return r.Power != record.PowerOff })
 		if n := w.accepted(); n > 0 {

@@ -3,8 +3,8 @@ package supervisor
 import (
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 // This file keeps instances off the hosts in 'nova-evac maintenance'.

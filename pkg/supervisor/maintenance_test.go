@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -274,7 +274,7 @@ func TestAMaintenanceDoesNotHideAFencing(t *testing.T) {
 				s.setMaintenance("compute-1", disabledFirst)
 				s.supervise()
 				s.shutDown("compute-1") // and the hook does not reach Nova
-				_, _, err := cib.NoteFenced(s.Context(), s.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				_, _, err := store.NoteFenced(s.Context(), s.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
 				s.must(err)
 				time.Sleep(5 * time.Minute)
 				s.setMaintenance("compute-1", !disabledFirst)

@@ -10,8 +10,8 @@ import (
 	"time"
 	"weak"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -39,7 +39,7 @@ func (w *world) killHosts(hosts []string) {
 	w.Helper()
 	for _, host := range hosts {
 		w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "off"}))
-		_, _, err := cib.NoteFenced(w.Context(), w.records, host, "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, host, "", record.Stamp{At: time.Now()})
 		w.must(err)
 	}
 }
@@ -123,7 +123,7 @@ func TestAllHostsTogetherTakeNoMoreSlotsThanThereAre(t *testing.T) {
 			most = max(most, w.cloud.Report().InProgress)
 			all := w.allRecords()
 			is := func(host string) bool {
-				r, _ := cib.Find(all, host)
+				r, _ := store.Find(all, host)
 				return r.Phase == record.Evacuated
 			}
 			small = small || is("small")

@@ -8,13 +8,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -62,7 +62,7 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 // vanished are the records that this supervisor saw disappear. foreign holds, by host, the markers of other clusters
 // that were already logged.
 func (s *Supervisor) compareMarkers(
-	ctx context.Context, services []nova.Service, vanished []cib.Stored, foreign map[string]record.NovaMarker,
+	ctx context.Context, services []nova.Service, vanished []record.Stored, foreign map[string]record.NovaMarker,
 ) error {
 	cloud := s.cloud(services)
 	lastSeen := cloud.ByHost(vanished)
@@ -102,7 +102,7 @@ func (s *Supervisor) compareMarkers(
 		}
 		err = s.restore(ctx, lost, view, cloud.Clock)
 		switch {
-		case errors.Is(err, cib.ErrExists), errors.Is(err, cib.ErrConflict), errors.Is(err, errReturned):
+		case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrConflict), errors.Is(err, errReturned):
 			continue // another supervisor was faster, or the host returned to service
 		case err != nil:
 			return err
@@ -127,14 +127,14 @@ type lostRecord struct {
 	host    string // Nova's name
 	service nova.Service
 	marker  record.NovaMarker
-	stored  *cib.Stored // nil if the store has no record of the host
+	stored  *record.Stored // nil if the store has no record of the host
 	// lastSeen is the record before it vanished; nil if this supervisor did not see that, or the marker is more recent.
-	lastSeen *cib.Stored
+	lastSeen *record.Stored
 }
 
 // lostRecords returns the records that are gone, were rolled back, or lack only the host's node name. records are the
 // stored ones and vanished those that have disappeared, both by the hosts' names in Nova.
-func lostRecords(services []nova.Service, records, vanished map[string][]cib.Stored) []lostRecord {
+func lostRecords(services []nova.Service, records, vanished map[string][]record.Stored) []lostRecord {
 	var lost []lostRecord
 	for _, service := range services {
 		marker, fenced := service.FencingMarker()
@@ -152,7 +152,7 @@ func lostRecords(services []nova.Service, records, vanished map[string][]cib.Sto
 			continue
 		}
 		// Of a host's several records, the marker describes the one that was evacuated last.
-		r := hostRecords[max(0, slices.IndexFunc(hostRecords, func(r cib.Stored) bool { return r.ID == marker.ID }))]
+		r := hostRecords[max(0, slices.IndexFunc(hostRecords, func(r record.Stored) bool { return r.ID == marker.ID }))]
 		nameless := r.Node == "" && marker.Node != "" && marker.Node != r.Host && marker.SameFencing(r.NovaMarker())
 		if r.Err == nil && (nameless || laterInNova(marker, r.Record)) {
 			one.stored = &r

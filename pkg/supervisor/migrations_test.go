@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -158,8 +158,8 @@ func TestAUsersMessageIsFoundAlsoIfItsInstanceLeavesAfterTheFirstLook(t *testing
 		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })
 		w.awaitReason(record.ReasonPowerOn)
 		w.must(w.cloud.SetTags(id))
-		_, _, err := cib.Modify(w.Context(), w.records, "compute-1",
-			func(r cib.Stored, _ bool) (record.Record, bool) { return r.Reopened(time.Now()), true })
+		_, _, err := store.Modify(w.Context(), w.records, "compute-1",
+			func(r record.Stored, _ bool) (record.Record, bool) { return r.Reopened(time.Now()), true })
 		w.must(err)
 		w.awaitReason(record.ReasonQueuedRPC)
 	})
@@ -187,7 +187,7 @@ func TestAnAdmittedHostStaysOffWhileSomebodyEvacuatesAnInstanceFromIt(t *testing
 		w.must(w.cloud.SetService("compute-1", nova.Down("")))
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Hang: new(true)}))
 		w.must(w.cloud.Evacuate(w.cloud.State().Instances[0].ID, "compute-2", false, "req-somebody"))
-		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+		_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 			r.Phase, r.Request = record.Returning, record.RequestAdmit
 			return r.Record, true
 		})

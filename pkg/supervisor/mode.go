@@ -4,10 +4,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // A supervisor runs as a daemon or in an operator's shell, and either in a cluster or on a records file. wire chooses a
@@ -32,7 +31,7 @@ type role interface {
 	// bannedRemotes returns the nodes whose bans the watch has to check.
 	bannedRemotes(ctx context.Context) ([]string, error)
 	// tidyUp does the watch's work that concerns no single host, and returns the records.
-	tidyUp(ctx context.Context, w *watch) ([]cib.Stored, error)
+	tidyUp(ctx context.Context, w *watch) ([]record.Stored, error)
 	// finish is called after the last claim has ended.
 	finish(ctx context.Context)
 }
@@ -61,7 +60,7 @@ func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
 	return s.backend.bannedRemotes(ctx)
 }
 
-func (s daemon) tidyUp(ctx context.Context, w *watch) ([]cib.Stored, error) {
+func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 	w.maintenanceErrors.Observe(w.endMaintenance(ctx), s.Log, "end expired maintenance windows")
 	recorded := s.cache.all()
 	if err := s.deleteReappeared(ctx); err != nil {
@@ -79,15 +78,15 @@ func (s daemon) tidyUp(ctx context.Context, w *watch) ([]cib.Stored, error) {
 // shell is part of an operator's command. It handles only that command's hosts, and ends with it.
 type shell struct{ *Supervisor }
 
-func (s shell) handles(r record.Record) bool                         { return s.Only(r) }
-func (s shell) returnsToService(r record.Record) bool                { return r.Request != "" && s.Only(r) }
-func (shell) takesTurns() bool                                       { return false }
-func (shell) outlastsBoots() bool                                    { return false }
-func (shell) disarmed(context.Context) ([]record.Disarmed, error)    { return nil, nil }
-func (shell) tasks() []task                                          { return nil }
-func (shell) bannedRemotes(context.Context) ([]string, error)        { return nil, nil }
-func (s shell) tidyUp(context.Context, *watch) ([]cib.Stored, error) { return s.cache.all(), nil }
-func (s shell) finish(ctx context.Context)                           { s.markLastReleases(ctx) }
+func (s shell) handles(r record.Record) bool                            { return s.Only(r) }
+func (s shell) returnsToService(r record.Record) bool                   { return r.Request != "" && s.Only(r) }
+func (shell) takesTurns() bool                                          { return false }
+func (shell) outlastsBoots() bool                                       { return false }
+func (shell) disarmed(context.Context) ([]record.Disarmed, error)       { return nil, nil }
+func (shell) tasks() []task                                             { return nil }
+func (shell) bannedRemotes(context.Context) ([]string, error)           { return nil, nil }
+func (s shell) tidyUp(context.Context, *watch) ([]record.Stored, error) { return s.cache.all(), nil }
+func (s shell) finish(ctx context.Context)                              { s.markLastReleases(ctx) }
 
 // backend is what differs between a cluster and a records file. Only a cluster knows the machines, and switches them.
 type backend interface {

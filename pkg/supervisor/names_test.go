@@ -7,11 +7,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -20,7 +20,7 @@ func simulateWithNames(t *testing.T, n int, hosts string, test func(w *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		names := strings.Fields(hosts)
-		w := &world{T: t, records: &cib.Memory{}, running: map[string]*process{}, members: &members{view: cluster.View{
+		w := &world{T: t, records: &store.Memory{}, running: map[string]*process{}, members: &members{view: cluster.View{
 			Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}}}
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.members.view.Nodes[node] = cluster.Node{Online: true}
@@ -46,7 +46,7 @@ func (w *world) cutPower(host string) {
 // runHook records the fencing of a host under a plug, as the fence hook does.
 func (w *world) runHook(plug, node string) {
 	w.Helper()
-	_, _, err := cib.NoteFenced(w.Context(), w.records, plug, node, record.Stamp{At: time.Now()})
+	_, _, err := store.NoteFenced(w.Context(), w.records, plug, node, record.Stamp{At: time.Now()})
 	w.must(err)
 }
 
@@ -63,11 +63,11 @@ func (w *world) markInNova(host string, r record.Record) {
 	}
 }
 
-func (w *world) recordManually(host string) (cib.Stored, error) {
+func (w *world) recordManually(host string) (record.Stored, error) {
 	return operator.ManualEvacuation{Nova: novasim.Direct{Cloud: w.cloud}, Records: w.records, Now: time.Now, PoweredOff: true}.Record(w.Context(), host)
 }
 
-func (w *world) allRecords() []cib.Stored {
+func (w *world) allRecords() []record.Stored {
 	w.Helper()
 	all, err := w.records.Query(w.Context())
 	w.must(err)
@@ -94,7 +94,7 @@ func (w *world) awaitOnlyRecord(what string, is func(record.Record) bool) record
 func (w *world) awaitAllEvacuated() {
 	w.Helper()
 	for range 10 * 60 {
-		if !slices.ContainsFunc(w.allRecords(), func(r cib.Stored) bool { return !isEvacuated(r.Record) }) {
+		if !slices.ContainsFunc(w.allRecords(), func(r record.Stored) bool { return !isEvacuated(r.Record) }) {
 			return
 		}
 		time.Sleep(time.Second)
@@ -184,7 +184,7 @@ func TestAHostThatIsRecordedTwiceIsEvacuatedOnce(t *testing.T) {
 				time.Sleep(c.pause)
 				w.runOlderHook("compute-1", "")
 				if c.told {
-					r, _ := cib.Find(w.allRecords(), "compute-1")
+					r, _ := store.Find(w.allRecords(), "compute-1")
 					w.markInNova("compute-1.x.org", r.Record)
 				}
 				writes := w.records.Writes()
@@ -260,13 +260,13 @@ func TestTheDoubtThatAnOlderVersionMergesIntoARecordCounts(t *testing.T) {
 			w.must(err)
 			w.runHook("compute-1", "")
 			w.start("ctl1")
-			mine, _ := cib.Find(w.allRecords(), "compute-1")
+			mine, _ := store.Find(w.allRecords(), "compute-1")
 			for mine.Owner == "" {
 				time.Sleep(time.Millisecond)
-				mine, _ = cib.Find(w.allRecords(), "compute-1")
+				mine, _ = store.Find(w.allRecords(), "compute-1")
 			}
 			time.Sleep(after)
-			_, _, err = cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+			_, _, err = store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 				next := r.NextGeneration("", record.Stamp{At: time.Now()})
 				next.Unconfirmed = true
 				return next, true
@@ -582,7 +582,7 @@ func TestARecordOfAnUnknownHostStopsNoOther(t *testing.T) {
 		w.runHook("compute-1", "node-1")
 		time.Sleep(5 * time.Minute)
 		w.requireOneEvacuationEach(20)
-		if r, _ := cib.Find(w.allRecords(), "compute-1"); r.Hold != record.HeldByName {
+		if r, _ := store.Find(w.allRecords(), "compute-1"); r.Hold != record.HeldByName {
 			w.Error(r.Encode())
 		}
 		_, err = w.recordManually("compute-1.a.org") // the operator says that both records are about this host
@@ -624,7 +624,7 @@ func TestTwoNodesAreTwoHostsWhateverTheirNamesAre(t *testing.T) {
 		w.cutPower("compute-1.a.org")
 		w.runHook("compute-1.a.org", "node-a")
 		for range 600 {
-			if r, _ := cib.Find(w.allRecords(), "compute-1.a.org"); isEvacuated(r.Record) {
+			if r, _ := store.Find(w.allRecords(), "compute-1.a.org"); isEvacuated(r.Record) {
 				w.requireOneEvacuationEach(5)
 				return
 			}

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -84,7 +83,7 @@ func (s *Supervisor) repairMarker(ctx context.Context, host string) error {
 }
 
 // rereadHost returns a host's records and its service, which is read last, and is zero if it was deleted.
-func (s *Supervisor) rereadHost(ctx context.Context, host string) (nova.Service, []cib.Stored, error) {
+func (s *Supervisor) rereadHost(ctx context.Context, host string) (nova.Service, []record.Stored, error) {
 	all, err := s.Records.Query(ctx)
 	if err != nil {
 		return nova.Service{}, nil, err

@@ -1,10 +1,9 @@
 package supervisor
 
 import (
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 )
 
 // This file decides ownership: whether a supervisor may claim a record, and whether its claim is still valid.
@@ -54,7 +53,7 @@ type claimSnapshot struct {
 
 // compare checks the claim against the stored record. lost is true if the store has lost a write, so that the record
 // must be restored. ended is why the claim is no longer valid, or nil if it is.
-func (m claimSnapshot) compare(r cib.Stored, found bool) (lost bool, ended error) {
+func (m claimSnapshot) compare(r record.Stored, found bool) (lost bool, ended error) {
 	switch now := r.NovaMarker(); {
 	case !found:
 		return !m.deleting, nil
@@ -91,7 +90,7 @@ const (
 // mayWrite reports whether the holder of the claim may still change the record. The owner's name is not enough: a store
 // that has rolled back may hold the claim of a crashed supervisor on this controller. Releasing that claim would
 // declare its requests answered.
-func (m claimSnapshot) mayWrite(r cib.Stored, found bool, which generation) bool {
+func (m claimSnapshot) mayWrite(r record.Stored, found bool, which generation) bool {
 	if !found || r.Err != nil || r.Owner != m.owner || r.Claim != m.claimed.Claim {
 		return false
 	}

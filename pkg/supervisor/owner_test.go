@@ -5,10 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 )
 
 // marker is Nova's marker of a generation under a claim. Generations are a minute apart.
@@ -24,7 +23,7 @@ func otherRecordMarker(n int, claim string) record.NovaMarker {
 }
 
 // inStore is a record of a generation as it stands in the store. It is evacuating, unless is names another phase.
-func inStore(w record.NovaMarker, owner string, is ...any) cib.Stored {
+func inStore(w record.NovaMarker, owner string, is ...any) record.Stored {
 	r := record.Record{Host: "compute-1", Phase: evacuating, Gen: w.Gen, ID: w.ID, Since: w.Since}
 	r.Claim, r.Owner = w.Claim, owner
 	for _, what := range is {
@@ -35,7 +34,7 @@ func inStore(w record.NovaMarker, owner string, is ...any) cib.Stored {
 			r.Hold = what
 		}
 	}
-	return cib.Stored{Record: r}
+	return record.Stored{Record: r}
 }
 
 const (
@@ -43,7 +42,7 @@ const (
 	byGuard, byHuman, bySource    = record.HeldByGuard, record.HeldByOperator, record.HeldBySource
 )
 
-var malformed = cib.Stored{Err: record.ErrMalformed}
+var malformed = record.Stored{Err: record.ErrMalformed}
 
 // ctl1 has the claim ctl1/b of generation 2.
 func TestAClaimAndTheRecordInTheStore(t *testing.T) {
@@ -53,14 +52,14 @@ func TestAClaimAndTheRecordInTheStore(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		mine   claimSnapshot
-		stored cib.Stored // without a host: there is none
+		stored record.Stored // without a host: there is none
 		lost   bool
 		ended  error
 	}{
 		{"it stands as it was claimed", ours, inStore(marker(2, "ctl1/b"), "ctl1"), false, nil},
 		{"it is no record", ours, malformed, false, nil},
-		{"it is gone", ours, cib.Stored{}, true, nil},
-		{"it is gone, and was to be", deleting, cib.Stored{}, false, nil},
+		{"it is gone", ours, record.Stored{}, true, nil},
+		{"it is gone, and was to be", deleting, record.Stored{}, false, nil},
 		{"it went back a generation", ours, inStore(marker(1, "ctl1/a"), "ctl1"), true, nil},
 		{"it went back a generation, of another owner", ours, inStore(marker(1, "ctl2/a"), "ctl2"), true, nil},
 		{"it went back a generation, which was evacuated", ours, inStore(marker(1, "ctl2/a"), "", evacuated), true, nil},
@@ -97,7 +96,7 @@ func TestTheLastWordIsTheOwners(t *testing.T) {
 	ours := claimSnapshot{owner: "ctl1", claimed: marker(2, "ctl1/b")}
 	for _, c := range []struct {
 		name   string
-		stored cib.Stored
+		stored record.Stored
 		which  generation
 		may    bool
 	}{
@@ -109,7 +108,7 @@ func TestTheLastWordIsTheOwners(t *testing.T) {
 		{"fenced again, and that is known", inStore(marker(3, "ctl1/b"), "ctl1", fenced), anyGeneration, true},
 		{"another owner", inStore(marker(2, "ctl2/c"), "ctl2"), anyGeneration, false},
 		{"no owner", inStore(marker(2, "ctl1/b"), ""), anyGeneration, false},
-		{"gone", cib.Stored{}, anyGeneration, false},
+		{"gone", record.Stored{}, anyGeneration, false},
 		{"no record", malformed, anyGeneration, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -190,7 +189,7 @@ func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
 func TestWhetherNovaKnowsBetterThanARecord(t *testing.T) {
 	for _, c := range []struct {
 		name    string
-		stored  cib.Stored
+		stored  record.Stored
 		witness record.NovaMarker
 		later   bool
 	}{

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -78,7 +78,7 @@ func (h *fakePower) on(ctx context.Context, node string, p *process) error {
 	}
 	h.set(func() { h.ons = append(h.ons, node) })
 	h.pressButton(node)
-	_, _, err := cib.NotePowerOn(context.Background(), h.w.records, node, "", time.Now())
+	_, _, err := store.NotePowerOn(context.Background(), h.w.records, node, "", time.Now())
 	return err
 }
 
@@ -122,7 +122,7 @@ func (h *fakePower) fenceFor(node string, requested bool) error {
 		cause = h.whyFenced(node, requested)
 	}
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "off"}))
-	if _, _, err := cib.NoteFencedFor(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}, cause); err != nil {
+	if _, _, err := store.NoteFencedFor(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}, cause); err != nil {
 		return err
 	}
 	return h.BanRemote(context.Background(), node)
@@ -256,7 +256,7 @@ func simulateWithPower(t *testing.T, n int, test func(w *world, h *fakePower), c
 func (w *world) powerOnManually() {
 	w.Helper()
 	w.fakePower.pressButton("compute-1")
-	_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+	_, _, err := store.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 	w.must(err)
 }
 
@@ -342,7 +342,7 @@ func TestABurstOfLostProbesDoesNotProveThatAHostIsOff(t *testing.T) {
 		w.start("ctl1")
 		h.set(func() { h.burst = 80 * time.Millisecond })
 		// The fence device has reported success, and cut nothing.
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.awaitRecord("on", func(r record.Record) bool { return r.Power != record.PowerOff })
 		for _, i := range w.cloud.State().Instances {
@@ -480,7 +480,7 @@ func TestAHostIsPoweredOnWhenWhatWasSentToItHasLeft(t *testing.T) {
 		other := func() record.Record {
 			all, err := w.records.Query(w.Context())
 			w.must(err)
-			r, _ := cib.Find(all, "compute-2")
+			r, _ := store.Find(all, "compute-2")
 			return r.Record
 		}
 		time.Sleep(10 * time.Minute)
@@ -512,7 +512,7 @@ func TestAHostIsPoweredOnWhenWhatAnotherClusterSentToItHasLeft(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		all, err := w.records.Query(w.Context())
 		w.must(err)
-		r, _ := cib.Find(all, "compute-2")
+		r, _ := store.Find(all, "compute-2")
 		if ons, _, _ := h.calls(); len(ons) != 0 || r.Phase != record.Evacuated ||
 			r.Status.Reason != record.ReasonInboundInstance {
 			w.Errorf("%s; powered on: %v", r.Encode(), ons)
@@ -1119,7 +1119,7 @@ func TestWithoutQuorumNothingIsChangedOfAHostsPower(t *testing.T) {
 		w.must(h.fenceHost("compute-1"))
 		w.must(h.BanRemote(w.Context(), "compute-2")) // the cluster could connect to this host
 		w.must(w.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-3", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-3", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.members.set(func(v *cluster.View) { v.Quorum = false })
 		_, _, before := h.calls()
@@ -1226,13 +1226,13 @@ func TestAnInterruptedReturnCallsNoOperator(t *testing.T) {
 
 // contestedRecords fails the first claim of a host that is recorded as on, as if another supervisor had just written.
 type contestedRecords struct {
-	cib.Store
+	store.Store
 	contested atomic.Bool
 }
 
-func (c *contestedRecords) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+func (c *contestedRecords) Replace(ctx context.Context, old record.Stored, r record.Record) (record.Stored, error) {
 	if old.Owner == "" && r.Owner != "" && r.Power == record.PowerOn && c.contested.CompareAndSwap(false, true) {
-		return cib.Stored{}, cib.ErrConflict
+		return record.Stored{}, store.ErrConflict
 	}
 	return c.Store.Replace(ctx, old, r)
 }
@@ -1245,7 +1245,7 @@ func TestAFailedClaimDoesNotUseUpTheSecondPowerOn(t *testing.T) {
 		w.must(h.fenceHost("compute-1"))
 		w.awaitReason(record.ReasonPowerOn)
 		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true} })
-		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+		_, _, err := store.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 		w.must(err)
 		h.set(func() { h.switchErr = nil })
 		w.awaitRecord("powered on again", func(record.Record) bool { ons, _, _ := h.calls(); return len(ons) > 0 })

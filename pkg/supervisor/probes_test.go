@@ -4,11 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
@@ -93,7 +92,7 @@ func TestProbesOfAReturnedHostAreForgotten(t *testing.T) {
 	gone, other := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}), record.NewlyFenced("compute-2", "", record.Stamp{At: t0})
 	m.observeFenced(gone, false, true, false, t0)
 	m.observeFenced(other, false, true, false, t0)
-	if m.forget([]cib.Stored{{Record: gone}}); m.wasOff(gone) || !m.wasOff(other) {
+	if m.forget([]record.Stored{{Record: gone}}); m.wasOff(gone) || !m.wasOff(other) {
 		t.Errorf("%v", m.off)
 	}
 }

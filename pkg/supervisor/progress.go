@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // Every write of a record makes Pacemaker's scheduler wait a second and start over (do_pe_invoke_callback in
@@ -44,7 +44,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 		}
 		written, changed = e.s.Now(), time.Time{}
 		// After a conflict, the next round of the main loop determines whether the record is still ours.
-		if err := e.replace(ctx, old, next); !errors.Is(err, cib.ErrConflict) && ctx.Err() == nil {
+		if err := e.replace(ctx, old, next); !errors.Is(err, store.ErrConflict) && ctx.Err() == nil {
 			writeErrors.Observe(err, e.log, "the progress could not be written")
 		}
 	}
@@ -57,20 +57,20 @@ func (e *evacuator) storeProgress(ctx context.Context) {
 		if next == old.Record || !old.Status.Pages() || e.s.CheckQuorum() != nil {
 			return
 		}
-		if err := e.replace(ctx, old, next); !errors.Is(err, cib.ErrConflict) {
+		if err := e.replace(ctx, old, next); !errors.Is(err, store.ErrConflict) {
 			return // writeProgress retries, and logs the error
 		}
 	}
 }
 
 // pendingProgress returns the stored record, and the same with the latest progress.
-func (e *evacuator) pendingProgress() (old cib.Stored, next record.Record) {
+func (e *evacuator) pendingProgress() (old record.Stored, next record.Record) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.record, e.withProgress(e.record.Record)
 }
 
-func (e *evacuator) replace(ctx context.Context, old cib.Stored, next record.Record) error {
+func (e *evacuator) replace(ctx context.Context, old record.Stored, next record.Record) error {
 	next.Updated = e.s.Now()
 	stored, err := e.s.Records.Replace(ctx, old, next)
 	if err == nil {

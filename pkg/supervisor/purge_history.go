@@ -7,11 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 const (
@@ -145,7 +144,7 @@ func (h *purgeHistory) observe(r record.Record, began time.Time, c broker.Confir
 }
 
 // keepOnly forgets the fencings that have none of the records.
-func (h *purgeHistory) keepOnly(records []cib.Stored) {
+func (h *purgeHistory) keepOnly(records []record.Stored) {
 	current := map[fencing]bool{}
 	for _, r := range records {
 		current[fencingOf(r.Record)] = true

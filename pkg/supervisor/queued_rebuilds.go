@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // This file finds the rebuild requests that other hosts' evacuations have left in a fenced host's RPC queue. The host

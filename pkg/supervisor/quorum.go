@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -104,28 +104,28 @@ func (s *Supervisor) renewLease(ctx context.Context) {
 // quorateRecords wraps the store for this supervisor. It writes only with a valid lease, because Pacemaker also accepts
 // writes without quorum. Concurrent callers of Query share one query.
 type quorateRecords struct {
-	cib.Store
+	store.Store
 	s       *Supervisor
-	queries *sharedQuery[[]cib.Stored]
+	queries *sharedQuery[[]record.Stored]
 }
 
-func (p quorateRecords) Create(ctx context.Context, r record.Record) (cib.Stored, error) {
+func (p quorateRecords) Create(ctx context.Context, r record.Record) (record.Stored, error) {
 	if err := p.s.ensureQuorum(ctx); err != nil {
-		return cib.Stored{}, err
+		return record.Stored{}, err
 	}
 	created, err := p.Store.Create(ctx, r)
 	return created, p.outdated(err)
 }
 
-func (p quorateRecords) Replace(ctx context.Context, old cib.Stored, r record.Record) (cib.Stored, error) {
+func (p quorateRecords) Replace(ctx context.Context, old record.Stored, r record.Record) (record.Stored, error) {
 	if err := p.s.ensureQuorum(ctx); err != nil {
-		return cib.Stored{}, err
+		return record.Stored{}, err
 	}
 	replaced, err := p.Store.Replace(ctx, old, r)
 	return replaced, p.outdated(err)
 }
 
-func (p quorateRecords) Delete(ctx context.Context, old cib.Stored) error {
+func (p quorateRecords) Delete(ctx context.Context, old record.Stored) error {
 	if err := p.s.ensureQuorum(ctx); err != nil {
 		return err
 	}
@@ -134,16 +134,16 @@ func (p quorateRecords) Delete(ctx context.Context, old cib.Stored) error {
 
 // outdated returns err, and triggers a read of the records if err shows that they have changed.
 func (p quorateRecords) outdated(err error) error {
-	if errors.Is(err, cib.ErrConflict) || errors.Is(err, cib.ErrExists) {
+	if errors.Is(err, store.ErrConflict) || errors.Is(err, store.ErrExists) {
 		p.s.reread()
 	}
 	return err
 }
 
-func (p quorateRecords) Query(ctx context.Context) ([]cib.Stored, error) {
+func (p quorateRecords) Query(ctx context.Context) ([]record.Stored, error) {
 	records, err := p.queries.get(ctx)
 	if err != nil && ctx.Err() != nil {
-		return nil, fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+		return nil, fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
 	return slices.Clone(records), err
 }

@@ -8,18 +8,18 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // recordCache holds the records as last read, and tracks their appearance and disappearance. It is safe for concurrent
 // use.
 type recordCache struct {
 	mu      sync.Mutex
-	records []cib.Stored
+	records []record.Stored
 	// read is when the records were last read, and reads is the number of reads.
 	read  time.Time
 	reads int
@@ -32,10 +32,10 @@ type recordCache struct {
 	// returned holds the last marker of each record whose host has returned to service. The CIB may roll back and show
 	// the record again, although the host is alive.
 	returned   map[outageID]record.NovaMarker
-	reappeared []cib.Stored // records that such a rollback has brought back
+	reappeared []record.Stored // records that such a rollback has brought back
 	// vanished holds the last seen value of each record that has disappeared from the CIB, until it has been compared
 	// with Nova. onVanish is signalled for each.
-	vanished map[string]cib.Stored
+	vanished map[string]record.Stored
 	onVanish loop.Wakeup
 	// changedAt is when a record was last seen to change, or was about to; see reserveWrite.
 	changedAt time.Time
@@ -43,7 +43,7 @@ type recordCache struct {
 
 func newRecordCache() *recordCache {
 	return &recordCache{appeared: map[fencing]history.FirstSeen{}, returned: map[outageID]record.NovaMarker{},
-		vanished: map[string]cib.Stored{}, onVanish: make(loop.Wakeup, 1)}
+		vanished: map[string]record.Stored{}, onVanish: make(loop.Wakeup, 1)}
 }
 
 // outageID identifies an outage: the time from a host's first fencing until its return to service. One record covers
@@ -64,11 +64,11 @@ func fencingOf(r record.Record) fencing { return fencing{outageOf(r), r.Gen, r.S
 // update stores freshly read records, and remembers those that have disappeared. queriedAt is when the query started,
 // and now is when it returned. The result omits reappeared records of hosts that have returned to service; see
 // deleteReappeared.
-func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []cib.Stored {
+func (k *recordCache) update(records []record.Stored, queriedAt, now time.Time) []record.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.reads++
-	if !slices.EqualFunc(records, k.records, func(a, b cib.Stored) bool { return a.Record == b.Record }) {
+	if !slices.EqualFunc(records, k.records, func(a, b record.Stored) bool { return a.Record == b.Record }) {
 		k.changedAt = now
 	}
 	if k.unchanged.After(k.read) {
@@ -84,7 +84,7 @@ func (k *recordCache) update(records []cib.Stored, queriedAt, now time.Time) []c
 	k.read = queriedAt
 	for _, r := range k.records {
 		// Between two reads, a host may return to service and get the record of its next outage.
-		next, found := cib.Find(records, r.Host)
+		next, found := store.Find(records, r.Host)
 		if r.Err != nil || found && (next.Err != nil || next.ID == r.ID) {
 			continue
 		}
@@ -119,7 +119,7 @@ func (k *recordCache) onNotification(changed bool, now time.Time) {
 }
 
 // all returns the records as last read. The caller must not modify them.
-func (k *recordCache) all() []cib.Stored {
+func (k *recordCache) all() []record.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.records
@@ -133,7 +133,7 @@ func (k *recordCache) lastRead() (at time.Time, reads int) {
 }
 
 // reappearedRecords returns the records that are in the CIB again although their hosts have returned to service.
-func (k *recordCache) reappearedRecords() []cib.Stored {
+func (k *recordCache) reappearedRecords() []record.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.reappeared
@@ -151,14 +151,14 @@ func (k *recordCache) reserveWrite(now time.Time) bool {
 }
 
 // vanishedRecords returns the records that have disappeared and were not compared with Nova yet, ordered by host.
-func (k *recordCache) vanishedRecords() []cib.Stored {
+func (k *recordCache) vanishedRecords() []record.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return slices.SortedFunc(maps.Values(k.vanished), func(a, b cib.Stored) int { return cmp.Compare(a.Host, b.Host) })
+	return slices.SortedFunc(maps.Values(k.vanished), func(a, b record.Stored) int { return cmp.Compare(a.Host, b.Host) })
 }
 
 // dropVanished forgets vanished records that have been restored, or were deleted on purpose.
-func (k *recordCache) dropVanished(records []cib.Stored) {
+func (k *recordCache) dropVanished(records []record.Stored) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range records {

@@ -4,14 +4,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // cacheAt returns an empty cache, and a function that has it read a single record and reports whether that counts.
 func cacheAt(now time.Time) (k *recordCache, counts func(record.Record) bool) {
 	k = newRecordCache()
-	return k, func(r record.Record) bool { return len(k.update([]cib.Stored{{Record: r}}, now, now)) == 1 }
+	return k, func(r record.Record) bool { return len(k.update([]record.Stored{{Record: r}}, now, now)) == 1 }
 }
 
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 )
 
 // This file lets the nova-compute of an evacuated host start, once package lifecycle has decided that it may.

@@ -5,12 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file adds a host's release to its Nova marker, for a gate that reaches only Nova. That gate runs
@@ -72,8 +71,8 @@ func (s *Supervisor) markLastReleases(ctx context.Context) {
 }
 
 // released returns the records of this supervisor's hosts that are released. A rebooted host was never held.
-func (s *Supervisor) released(all []cib.Stored) []cib.Stored {
-	return slices.DeleteFunc(slices.Clone(all), func(r cib.Stored) bool {
+func (s *Supervisor) released(all []record.Stored) []record.Stored {
+	return slices.DeleteFunc(slices.Clone(all), func(r record.Stored) bool {
 		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !s.role.handles(r.Record)
 	})
 }
@@ -128,7 +127,7 @@ func (s *Supervisor) isStillReleased(ctx context.Context, r record.Record, servi
 	cloud := s.cloud(services)
 	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
-	busy := slices.ContainsFunc(records, func(r cib.Stored) bool {
+	busy := slices.ContainsFunc(records, func(r record.Stored) bool {
 		return r.Err != nil || r.HoldsGate() || r.Owner != ""
 	})
 	return unchanged && len(records) > 0 && !busy, nil

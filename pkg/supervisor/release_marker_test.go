@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/gate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/agent/gate"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -48,7 +48,7 @@ func (w *world) purgeAfterEvacuation() {
 func (w *world) novaGateOpens(limit time.Duration) bool {
 	ctx, cancel := context.WithTimeout(w.Context(), limit)
 	defer cancel()
-	g := gate.Gate{Host: "compute-1", Records: &cib.Memory{}, Members: &members{err: exec.ErrNotFound},
+	g := gate.Gate{Host: "compute-1", Records: &store.Memory{}, Members: &members{err: exec.ErrNotFound},
 		Nova: novasim.Direct{Cloud: w.cloud}, PollInterval: 2 * time.Second, Notify: func(string) {}}
 	return g.Wait(ctx) == nil
 }
@@ -182,7 +182,7 @@ func TestANewClaimWithdrawsTheRelease(t *testing.T) {
 		first.stop()
 		<-first.ended
 		w.commands.After, w.keepOff = nil, true
-		_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+		_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 			return r.Reopened(time.Now()), true
 		})
 		w.must(err)

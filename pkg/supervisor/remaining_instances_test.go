@@ -8,10 +8,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -326,7 +326,7 @@ func TestAPausedInstanceStaysNamedWhateverTheClocksShow(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 		behind := record.Stamp{At: time.Now().Add(-5 * time.Minute), By: "ctl2"}
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", behind)
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", behind)
 		w.must(err)
 		w.evacuateAndBoot()
 		w.awaitDownInstanceText("was paused")

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -98,7 +98,7 @@ func (s *Supervisor) keepReserve(ctx context.Context) {
 // disableIdleReserve disables the enabled reserved hosts that have no instances. It disables none while a host is
 // fenced, or is still being evacuated although an operator has run forget for it.
 func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
-	if slices.ContainsFunc(s.cache.all(), func(r cib.Stored) bool { return r.Err != nil || r.Unfinished() }) {
+	if slices.ContainsFunc(s.cache.all(), func(r record.Stored) bool { return r.Err != nil || r.Unfinished() }) {
 		return nil
 	}
 	services, err := s.Nova.Services(ctx)

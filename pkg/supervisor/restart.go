@@ -6,12 +6,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/remaining"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -23,8 +23,8 @@ const (
 )
 
 // inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
-func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remaining.Inspection {
-	return remaining.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
+func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remedy.Inspection {
+	return remedy.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
 		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{},
 		GuestReports: s.guestReports}
 }
@@ -35,7 +35,7 @@ func (s *Supervisor) novaNow() history.Time { return history.ClockOf(s.Nova.Skew
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. An instance gets another request only after Nova has put it in error: a second reboot could hit a
 // guest that is booting.
-func (c *claim) restart(host string, fencing history.FencingTime) (down []remaining.Instance, err error) {
+func (c *claim) restart(host string, fencing history.FencingTime) (down []remedy.Instance, err error) {
 	c.s.awaitMonitors(c.ctx)
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
@@ -49,7 +49,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 		}
 		in.StartsFirst = false
 		if request == record.RequestForget {
-			return remaining.ByUrgency(down), nil
+			return remedy.ByUrgency(down), nil
 		}
 		if order.noteFirstGuest(down, results) && slices.ContainsFunc(down, hasFailed) {
 			// The cause of the failures may be gone, and these instances may belong to an earlier tier.
@@ -89,17 +89,17 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remain
 		if order.paced && (delayed || len(results) > requests) {
 			end = c.s.Now().Add(restartWait)
 		}
-		pending := func(i remaining.Instance) bool { return i.Remedy.Automatic() || i.Remedy == remaining.ByWaiting }
+		pending := func(i remedy.Instance) bool { return i.Remedy.Automatic() || i.Remedy == remedy.ByWaiting }
 		if !slices.ContainsFunc(down, pending) || givesUp || c.s.Now().After(end) {
-			return remaining.ByUrgency(down), nil
+			return remedy.ByUrgency(down), nil
 		}
 	}
 	return nil, context.Cause(c.ctx)
 }
 
-func hasFailed(i remaining.Instance) bool { return i.FailedStarts > 0 }
+func hasFailed(i remedy.Instance) bool { return i.FailedStarts > 0 }
 
-func isHeldByMonitors(i remaining.Instance) bool { return i.IsHeldByMonitors }
+func isHeldByMonitors(i remedy.Instance) bool { return i.IsHeldByMonitors }
 
 // errGuestRuns means that an instance in error needs no start.
 var errGuestRuns = errors.New("its guest runs")
@@ -108,7 +108,7 @@ var errGuestRuns = errors.New("its guest runs")
 var errChanged = errors.New("it has changed")
 
 // checkUnchanged reads an instance anew. A sweep takes a while, and Nova has no reset that depends on the current state.
-func (c *claim) checkUnchanged(ctx context.Context, i remaining.Instance) error {
+func (c *claim) checkUnchanged(ctx context.Context, i remedy.Instance) error {
 	now, err := c.s.Nova.Server(ctx, i.ID)
 	if err == nil && !now.IsUnchangedSince(i.Server) {
 		return errChanged
@@ -119,7 +119,7 @@ func (c *claim) checkUnchanged(ctx context.Context, i remaining.Instance) error 
 // apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
 // instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
 // it fails.
-func (c *claim) apply(i remaining.Instance) error {
+func (c *claim) apply(i remedy.Instance) error {
 	ctx := context.WithoutCancel(c.ctx)
 	if hasFailed(i) {
 		runs, err := c.s.Nova.IsGuestRunning(ctx, i.ID)
@@ -137,9 +137,9 @@ func (c *claim) apply(i remaining.Instance) error {
 		}
 		log.Warn(i.Why.Problem + " " + i.Why.Next)
 	}
-	if i.TaskState != "" || i.Remedy == remaining.ByReset {
+	if i.TaskState != "" || i.Remedy == remedy.ByReset {
 		state := "error" // if this process dies now, the next inspection reports the instance
-		if i.Remedy == remaining.ByReset {
+		if i.Remedy == remedy.ByReset {
 			state = "active"
 		}
 		if err := c.s.Nova.Reset(ctx, i.ID, state); err != nil {
@@ -149,28 +149,28 @@ func (c *claim) apply(i remaining.Instance) error {
 	if i.TaskState != "" {
 		log.Infof("its task '%s' would never have ended, and is reset", i.TaskState)
 	}
-	if i.Remedy == remaining.ByReset {
+	if i.Remedy == remedy.ByReset {
 		return nil
 	}
 	request, became := c.s.Nova.Reboot, "is being started on "+i.Host
-	if i.Remedy == remaining.ByStop {
+	if i.Remedy == remedy.ByStop {
 		request, became = c.s.Nova.Stop, "is stopped, as its user wants"
 	}
 	err := request(ctx, i.ID)
 	if err == nil {
 		log.Info("it " + became)
 	}
-	if i.Remedy != remaining.ByStop && (err == nil || errors.Is(err, nova.ErrUnknownOutcome)) {
+	if i.Remedy != remedy.ByStop && (err == nil || errors.Is(err, nova.ErrUnknownOutcome)) {
 		c.s.verifyStart(i.Host, i.ID)
 	}
 	return err
 }
 
 // stillDown returns the instances that are down on a host which is in service again. It changes nothing. settled is as
-// in remaining.Inspection.
+// in remedy.Inspection.
 func (s *Supervisor) stillDown(
 	ctx context.Context, r record.Record, service nova.Service, settled map[string]bool,
-) ([]remaining.Instance, error) {
+) ([]remedy.Instance, error) {
 	in := s.inspect(r, service.Host, s.serviceFencingTime(r, service), false)
 	in.Settled = settled
 	return in.Down(ctx, map[string]bool{})
@@ -192,7 +192,7 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 		return lifecycle.Result{}, err
 	}
 	startable, now := "", w.s.novaNow()
-	pauses := slices.ContainsFunc(down, func(i remaining.Instance) bool { return i.HasJustFailed(now) })
+	pauses := slices.ContainsFunc(down, func(i remedy.Instance) bool { return i.HasJustFailed(now) })
 	for _, i := range down {
 		if i.Remedy.Automatic() && !pauses {
 			startable += i.ID + i.Updated.String()
@@ -202,7 +202,7 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 		m.triedKey = "" // the last claim may have found that guest, and Nova does not change when it ends
 	}
 	m.down = lifecycle.Result{
-		Blocker: remaining.Summary(h.Host, down),
+		Blocker: remedy.Summary(h.Host, down),
 		OK:      startable != m.triedKey && startable != "",
 		Count:   len(down),
 	}

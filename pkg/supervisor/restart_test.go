@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -70,7 +70,7 @@ func TestHostThatFailsRightAfterABootLeavesNoGuestOff(t *testing.T) {
 		time.Sleep(time.Second)
 		// A record with its controller's name dates the fencing exactly.
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: "ctl1"})
 		w.must(err)
 		w.awaitReturn()
 		w.requireRunningOnSource(stays)

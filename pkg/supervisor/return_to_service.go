@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/remaining"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // serviceUpdateTimeout is how long Nova may take to show a host as up or enabled after the update.
@@ -73,7 +73,7 @@ func (c *claim) returnToService() error {
 		return c.update(sameGeneration, func(r *record.Record) {
 			*r = r.Returned("", c.s.Now())
 			r.Unreleased = false
-			r.Failed, r.Status = len(down), record.Join(remaining.Summary(r.Host, down))
+			r.Failed, r.Status = len(down), record.Join(remedy.Summary(r.Host, down))
 			if r.Request == record.RequestAdmit { // the next claim carries out a forget
 				r.Request = ""
 			}

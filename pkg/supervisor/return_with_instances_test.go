@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -112,7 +112,7 @@ func TestAdmitWithdrawnBeforeTheEvacuationEnds(t *testing.T) {
 	simulateWithPower(t, 3, func(w *world, h *fakePower) {
 		w.must(h.fenceHost("compute-1"))
 		wish := func(wish record.OperatorRequest) {
-			_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+			_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 				return r.WithRequest(wish, time.Now()), true
 			})
 			w.must(err)

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -572,7 +572,7 @@ func TestAHostReturnsAlthoughTheEvacuationOfAnotherOneStillPointsToIt(t *testing
 		w.must(novasim.Direct{Cloud: w.cloud}.Evacuate(w.Context(), others[0], "compute-1"))
 		time.Sleep(time.Second)
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Queue: "purge"}))
-		_, _, err = cib.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now()})
+		_, _, err = store.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.must(w.operator().Hold(w.Context(), "compute-2", ""))
 		w.start("ctl1")

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -30,7 +30,7 @@ func (s *site) restartSupervisors(meanwhile func()) {
 	s.options = func(o *fakes) {
 		options(o)
 		ask, answersAt := o.AskMonitor, time.Now().Add(40*time.Second)
-		o.AskMonitor = func(ctx context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+		o.AskMonitor = func(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
 			loop.Sleep(ctx, time.Until(answersAt))
 			return ask(ctx, h)
 		}

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -26,7 +26,7 @@ func TestWritesOfTheRecordDoNotDecideTheSecondPowerOn(t *testing.T) {
 				w.start("ctl1")
 				w.must(h.fenceHost("compute-1"))
 				w.awaitReason(record.ReasonPowerOn)
-				_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+				_, _, err := store.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 				w.must(err)
 				h.set(func() { h.switchErr = nil })
 				if c.responds {
@@ -36,7 +36,7 @@ func TestWritesOfTheRecordDoNotDecideTheSecondPowerOn(t *testing.T) {
 				}
 				for range 12 * time.Minute / c.every {
 					time.Sleep(c.every)
-					_, _, err := cib.Modify(w.Context(), w.records, "compute-1", func(r cib.Stored, found bool) (record.Record, bool) {
+					_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, found bool) (record.Record, bool) {
 						r.Updated = time.Now()
 						return r.Record, found
 					})

@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 // shareBMC gives the nodes one BMC.
@@ -13,7 +13,7 @@ func (s *recoveringSite) shareBMC(nodes ...string) {
 	s.site.mu.Lock()
 	defer s.site.mu.Unlock()
 	for n, node := range nodes {
-		shared := cibconfig.SharedPower{Node: node, Device: "bmc", OtherNode: nodes[(n+1)%len(nodes)], OtherDevice: "bmc"}
+		shared := cib.SharedPower{Node: node, Device: "bmc", OtherNode: nodes[(n+1)%len(nodes)], OtherDevice: "bmc"}
 		if cover, isCompute := s.config.Nodes[node]; isCompute {
 			cover.SharedPower = shared
 			s.config.Nodes[node] = cover

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // sharedQuery deduplicates concurrent calls of one query: when a hundred hosts die, a hundred evacuations need the same

@@ -3,7 +3,8 @@ package supervisor
 import (
 	"sync"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 )
 
 // share returns how many evacuations from host may be in flight now, in a cloud with the given number of destinations,
@@ -41,7 +42,7 @@ type ledgers struct {
 }
 
 // take returns the ledger of a host, or nil if another evacuation uses it.
-func (l *ledgers) take(host string, p evacuate.Policy) *evacuate.Ledger {
+func (l *ledgers) take(host string, p settings.Policy) *evacuate.Ledger {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.taken[host] {

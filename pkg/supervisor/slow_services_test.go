@@ -6,8 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -23,7 +24,7 @@ func simulateLargeHosts(t *testing.T, cfg novasim.Config, sizes []int, test func
 		for n := range 20 {
 			cfg.Hosts = append(cfg.Hosts, fmt.Sprint("destination-", n))
 		}
-		w.cloud, w.slots = novasim.New(cfg), evacuate.DefaultPolicy.MaxInFlight
+		w.cloud, w.slots = novasim.New(cfg), settings.DefaultPolicy.MaxInFlight
 		w.start("ctl1")
 		test(w)
 	})

@@ -3,9 +3,9 @@ package supervisor
 import (
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // This file finds the evacuations that are in progress anywhere in the cloud, whoever has requested them.

@@ -10,12 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/event"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/silence"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -52,7 +52,7 @@ func newSparingSite(t *testing.T, test func(s *sparingSite)) {
 }
 
 func (s *sparingSite) attribute(_ context.Context, name string) (values map[string]string, _ error) {
-	if name == string(silence.VerdictAttribute) {
+	if name == string(sparing.VerdictAttribute) {
 		s.set(func() { values = maps.Clone(s.verdicts) })
 	}
 	return values, nil
@@ -68,24 +68,24 @@ func (s *sparingSite) cutOff(hosts ...string) {
 	for _, host := range hosts {
 		s.fakePower.set(func() { s.fakePower.probeResults[host] = cluster.Unreachable })
 		s.changeHost(host, novasim.HostChange{Compute: "kill"})
-		s.judge(host, silence.SparedSilent)
+		s.judge(host, sparing.SparedSilent)
 	}
 }
 
 // judge has a fencing of a remote node succeed with a verdict. Pacemaker then tries to connect. As on a cluster, the
 // verdict and the history come before the node's state.
-func (s *sparingSite) judge(host string, outcome silence.Outcome) {
+func (s *sparingSite) judge(host string, outcome sparing.Outcome) {
 	s.complete(cluster.Fencing{Target: host, MayRun: true, NeedsRecord: true}, outcome)
 	s.setConnection(host, cluster.Node{Remote: true, Online: true}, func(c *cluster.Connection) {
 		c.State, c.Fenced = cluster.Connecting, true
 	})
 }
 
-func (s *sparingSite) complete(f cluster.Fencing, outcome silence.Outcome) {
+func (s *sparingSite) complete(f cluster.Fencing, outcome sparing.Outcome) {
 	synctest.Wait() // a poll of this instant must not see a part of the fencing, or else the scheduler decides the test
 	defer synctest.Wait()
 	f.Completed = time.Now()
-	v := silence.Verdict{Outcome: outcome, Power: cluster.ReportedOn, Since: f.Completed.Add(-5 * time.Second), At: f.Completed}
+	v := sparing.Verdict{Outcome: outcome, Power: cluster.ReportedOn, Since: f.Completed.Add(-5 * time.Second), At: f.Completed}
 	s.set(func() { s.verdicts[cluster.KeyOf(f.Target)] = v.String() })
 	s.world.history.set(append([]cluster.Fencing{f}, s.world.history.orElse(nil)...)...)
 	s.running["ctl2"].OnClusterEvent(true)
@@ -110,7 +110,7 @@ func (s *sparingSite) bringBack(hosts ...string) {
 // within the next minute.
 func (s *sparingSite) expectFencedAfter(wait time.Duration) {
 	s.Helper()
-	time.Sleep(wait + silence.DefaultTimeout - time.Second)
+	time.Sleep(wait + sparing.DefaultTimeout - time.Second)
 	s.expectPower(nil, nil)
 	time.Sleep(time.Minute)
 	if _, offs, _ := s.fakePower.calls(); !slices.Equal(offs, []string{"compute-1"}) {
@@ -199,7 +199,7 @@ func TestSparedHostIsLeftAlone(t *testing.T) {
 		}, "unfenced no_hook"},
 		"a level without the hook cuts its power": {func(s *sparingSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Gap = true })
-			s.judge("compute-1", silence.Cut)
+			s.judge("compute-1", sparing.Cut)
 		}, "unfenced no_hook"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -273,7 +273,7 @@ func TestSparedHostThatHasRebootedGetsItsGuestsStarted(t *testing.T) {
 func TestSparedInAnEarlierOutageAndShutDownNow(t *testing.T) {
 	for name, earlier := range map[string]func(s *sparingSite){
 		"by the agent":    func(s *sparingSite) { s.cutOff("compute-1") },
-		"by a silent BMC": func(s *sparingSite) { s.complete(cluster.Fencing{Target: "compute-1", Failed: true}, silence.Cut) },
+		"by a silent BMC": func(s *sparingSite) { s.complete(cluster.Fencing{Target: "compute-1", Failed: true}, sparing.Cut) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newSparingSite(t, func(s *sparingSite) {
@@ -302,9 +302,9 @@ func TestSparedWithinTheWaitIsOneEventAndNoPage(t *testing.T) {
 				time.Sleep(55 * time.Second)
 				s.answer("compute-1")
 				if isMember {
-					s.complete(cluster.Fencing{Target: "compute-1", Failed: true}, silence.SparedBack)
+					s.complete(cluster.Fencing{Target: "compute-1", Failed: true}, sparing.SparedBack)
 				} else {
-					s.judge("compute-1", silence.SparedBack)
+					s.judge("compute-1", sparing.SparedBack)
 				}
 				time.Sleep(15 * time.Second)
 				s.setConnection("compute-1", cluster.Node{Remote: !isMember, Online: true}, func(c *cluster.Connection) {
@@ -328,14 +328,14 @@ func TestSparedMemberHasNoFailedFencingAtItsNextLoss(t *testing.T) {
 		failure := cluster.Fencing{Target: "compute-1", Failed: true}
 		s.configure("compute-1", func(c *cluster.Cover) { c.Member = true })
 		s.setNode("compute-1", cluster.Node{Online: true})
-		s.complete(failure, silence.SparedBack)
+		s.complete(failure, sparing.SparedBack)
 		time.Sleep(5 * time.Minute)
 
 		s.setProbeResult("compute-1", cluster.Unreachable)
 		s.changeHost("compute-1", novasim.HostChange{Compute: "kill"})
 		s.setNode("compute-1", cluster.Node{Unclean: true})
 		s.restartSupervisor()
-		time.Sleep(silence.DefaultTimeout)
+		time.Sleep(sparing.DefaultTimeout)
 		s.expectEvents(event.Spared)
 
 		failure.Completed = time.Now() // the agent has published no new verdict
@@ -350,7 +350,7 @@ func TestSparedLateAHostKeepsPaging(t *testing.T) {
 		s.changeHost("compute-1", novasim.HostChange{Power: "off"})
 		time.Sleep(3 * time.Minute)
 		s.expectListed("compute-1 unfenced lost")
-		s.judge("compute-1", silence.SparedSilent)
+		s.judge("compute-1", sparing.SparedSilent)
 		time.Sleep(time.Second)
 		s.expectListed("compute-1 unfenced silent")
 	})
@@ -359,7 +359,7 @@ func TestSparedLateAHostKeepsPaging(t *testing.T) {
 func TestSparedAgainAndAgainIsOneEvent(t *testing.T) {
 	newSparingSite(t, func(s *sparingSite) {
 		for range 3 { // it answers, but has the wrong key
-			s.judge("compute-1", silence.SparedBack)
+			s.judge("compute-1", sparing.SparedBack)
 			time.Sleep(140 * time.Second)
 		}
 		s.expectEvents(event.Spared, event.Unfenced)
@@ -370,7 +370,7 @@ func TestSparedDestinationPausesNoLaterEvacuation(t *testing.T) {
 	newSparingSite(t, func(s *sparingSite) {
 		s.guard.Share = 100
 		s.restartSupervisor()
-		s.judge("compute-2", silence.SparedSilent) // its heartbeats have another network
+		s.judge("compute-2", sparing.SparedSilent) // its heartbeats have another network
 		time.Sleep(3 * time.Minute)
 		s.setNode("compute-2", cluster.Node{Remote: true, Unclean: true}) // another attempt to connect has failed
 		time.Sleep(time.Second)
@@ -395,14 +395,14 @@ func TestSparedDestinationIsKeptOffOnlyByTheHook(t *testing.T) {
 				s.awaitRecord("queued", func(record.Record) bool { return s.sentTo("compute-2") > 0 })
 				s.changeHost("compute-2", novasim.HostChange{Power: "off"})
 				time.Sleep(40 * time.Second)
-				s.judge("compute-2", silence.SparedSilent)
+				s.judge("compute-2", sparing.SparedSilent)
 				time.Sleep(600 * time.Millisecond)
 				s.configure("compute-2", func(cover *cluster.Cover) { cover.SparesSilent = !c.ruleOff })
 				// So soon after the sparing, the times cannot tell whose record it is.
-				_, _, err := cib.NoteFenced(s.Context(), s.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				_, _, err := store.NoteFenced(s.Context(), s.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
 				s.must(err)
 				if c.hook {
-					s.judge("compute-2", silence.Cut)
+					s.judge("compute-2", sparing.Cut)
 				}
 				time.Sleep(90 * time.Second)
 				if repeated := len(s.cloud.Migrations("compute-1")) > 6; repeated != c.hook {
@@ -417,7 +417,7 @@ func TestSparedDestinationIsKeptOffOnlyByTheHook(t *testing.T) {
 func TestSparedHostWithHeartbeatsDelaysNoEvacuation(t *testing.T) {
 	newSparingSite(t, func(s *sparingSite) {
 		s.setProbeResult("compute-2", cluster.Unreachable)
-		s.judge("compute-2", silence.SparedAlive)
+		s.judge("compute-2", sparing.SparedAlive)
 		time.Sleep(20 * time.Second)
 		s.setNode("compute-2", cluster.Node{Remote: true, Unclean: true})
 		s.must(s.fakePower.fenceHost("compute-1"))
@@ -434,7 +434,7 @@ func TestSparedHostWithASlowBMCIsFenced(t *testing.T) {
 		extra  time.Duration
 	}{
 		"each query is slow":                {[]time.Duration{slow}, 2 * slow},
-		"the BMC is away during the second": {[]time.Duration{0, slow, 0}, slow + silence.DefaultTimeout},
+		"the BMC is away during the second": {[]time.Duration{0, slow, 0}, slow + sparing.DefaultTimeout},
 	} {
 		t.Run(name, func(t *testing.T) {
 			newSparingSite(t, func(s *sparingSite) {
@@ -461,7 +461,7 @@ func TestSparedHostsSlowBMCDelaysNoReport(t *testing.T) {
 func (s *sparingSite) onlyHear(hosts ...string) {
 	for _, host := range hosts {
 		s.fakePower.set(func() { s.fakePower.probeResults[host] = cluster.Unreachable })
-		s.judge(host, silence.SparedAlive)
+		s.judge(host, sparing.SparedAlive)
 	}
 }
 

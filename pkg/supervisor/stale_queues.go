@@ -5,13 +5,13 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file decides whether a host's RPC queue is stale, and whether it is empty enough for nova-compute to start. A

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/remaining"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 )
 
 // This file paces the start of the guests of a host that has kept all its instances. After a blackout every host starts
@@ -35,20 +35,20 @@ func (s *Supervisor) newStartOrder(r record.Record) *startOrder {
 }
 
 // noteFirstGuest reports whether the first guest has started since the last call. requested is as in next.
-func (o *startOrder) noteFirstGuest(down []remaining.Instance, requested map[string]error) bool {
+func (o *startOrder) noteFirstGuest(down []remedy.Instance, requested map[string]error) bool {
 	if o.oneRuns {
 		return false
 	}
 	for id := range o.trials {
 		err, tried := requested[id]
-		isDown := slices.ContainsFunc(down, func(i remaining.Instance) bool { return i.ID == id })
+		isDown := slices.ContainsFunc(down, func(i remedy.Instance) bool { return i.ID == id })
 		o.oneRuns = o.oneRuns || tried && err == nil && !isDown
 	}
 	return o.oneRuns
 }
 
 // givesUp reports whether so many guests have failed to start that the others are left for later.
-func (o *startOrder) givesUp(down []remaining.Instance, requested map[string]error) bool {
+func (o *startOrder) givesUp(down []remedy.Instance, requested map[string]error) bool {
 	failed := 0
 	for _, i := range down {
 		if err, tried := requested[i.ID]; tried && err == nil && hasFailed(i) {
@@ -60,14 +60,14 @@ func (o *startOrder) givesUp(down []remaining.Instance, requested map[string]err
 
 // next returns the IDs of the instances whose remedy may be applied now. requested has those that had a request.
 // delayed is true if others wait for tier_delay.
-func (o *startOrder) next(down []remaining.Instance, requested map[string]error) (ids []string, delayed bool) {
-	var waiting []remaining.Instance
+func (o *startOrder) next(down []remedy.Instance, requested map[string]error) (ids []string, delayed bool) {
+	var waiting []remedy.Instance
 	starting := 0
 	for _, i := range down {
 		switch err, tried := requested[i.ID]; {
 		case !tried && i.Remedy.Automatic():
 			waiting = append(waiting, i)
-		case tried && err == nil && i.Remedy == remaining.ByWaiting:
+		case tried && err == nil && i.Remedy == remedy.ByWaiting:
 			starting++
 		}
 	}
@@ -86,10 +86,10 @@ func (o *startOrder) next(down []remaining.Instance, requested map[string]error)
 
 // trial returns the instances that need no start and, unless wait is true, the one guest to try next. That is the one
 // that has failed least often, so that guests with a fault of their own hold up no others.
-func (o *startOrder) trial(waiting []remaining.Instance, wait bool) (next []remaining.Instance) {
-	var guests []remaining.Instance
+func (o *startOrder) trial(waiting []remedy.Instance, wait bool) (next []remedy.Instance) {
+	var guests []remedy.Instance
 	for _, i := range waiting {
-		if i.Remedy == remaining.ByReboot {
+		if i.Remedy == remedy.ByReboot {
 			guests = append(guests, i)
 		} else {
 			next = append(next, i)
@@ -99,7 +99,7 @@ func (o *startOrder) trial(waiting []remaining.Instance, wait bool) (next []rema
 	if wait || len(guests) == 0 {
 		return next
 	}
-	first := slices.MinFunc(guests, func(a, b remaining.Instance) int {
+	first := slices.MinFunc(guests, func(a, b remedy.Instance) int {
 		return cmp.Or(cmp.Compare(o.trials[a.ID], o.trials[b.ID]), cmp.Compare(a.FailedStarts, b.FailedStarts),
 			cmp.Compare(o.tierOf(a), o.tierOf(b)))
 	})
@@ -108,12 +108,12 @@ func (o *startOrder) trial(waiting []remaining.Instance, wait bool) (next []rema
 	return append(next, first)
 }
 
-func (o *startOrder) tierOf(i remaining.Instance) int { return o.s.Policy.Rules.Tiers.Of(i.Server) }
+func (o *startOrder) tierOf(i remedy.Instance) int { return o.s.Policy.Rules.Tiers.Of(i.Server) }
 
 // pace returns the instances of the lowest tier for which there are slots, once the previous tier runs.
-func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []remaining.Instance, delayed bool) {
+func (o *startOrder) pace(waiting []remedy.Instance, starting int) (next []remedy.Instance, delayed bool) {
 	policy, now := o.s.Policy, o.s.Now()
-	lowest := o.tierOf(slices.MinFunc(waiting, func(a, b remaining.Instance) int {
+	lowest := o.tierOf(slices.MinFunc(waiting, func(a, b remedy.Instance) int {
 		return cmp.Compare(o.tierOf(a), o.tierOf(b))
 	}))
 	if starting > 0 {
@@ -123,7 +123,7 @@ func (o *startOrder) pace(waiting []remaining.Instance, starting int) (next []re
 		return nil, starting == 0
 	}
 	o.tier, o.busyAt = lowest, now
-	next = slices.DeleteFunc(waiting, func(i remaining.Instance) bool { return o.tierOf(i) != lowest })
+	next = slices.DeleteFunc(waiting, func(i remedy.Instance) bool { return o.tierOf(i) != lowest })
 	return next[:min(len(next), max(o.slots()-starting, 0))], false
 }
 

@@ -15,16 +15,15 @@ import (
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -32,7 +31,7 @@ import (
 type world struct {
 	*testing.T
 	cloud   *novasim.Cloud
-	records *cib.Memory
+	records *store.Memory
 	members *members
 	running map[string]*process
 
@@ -239,7 +238,7 @@ func (n mortalNova) ForceUp(ctx context.Context, s nova.Service) error {
 }
 
 type mortalRecords struct {
-	cib.Store
+	store.Store
 	p               *process
 	noNotifications bool
 }
@@ -257,7 +256,7 @@ func (r mortalRecords) Subscribe(ctx context.Context, told func(changed bool)) {
 	}
 }
 
-func (r mortalRecords) Query(ctx context.Context) ([]cib.Stored, error) {
+func (r mortalRecords) Query(ctx context.Context) ([]record.Stored, error) {
 	r.p.mu.Lock()
 	r.p.recordQueries++
 	late := r.p.readDelay
@@ -269,23 +268,23 @@ func (r mortalRecords) Query(ctx context.Context) ([]cib.Stored, error) {
 	return r.Store.Query(ctx)
 }
 
-func (r mortalRecords) Create(ctx context.Context, rec record.Record) (cib.Stored, error) {
+func (r mortalRecords) Create(ctx context.Context, rec record.Record) (record.Stored, error) {
 	if err := r.p.alive(); err != nil {
-		return cib.Stored{}, err
+		return record.Stored{}, err
 	}
 	return r.Store.Create(ctx, rec)
 }
 
-func (r mortalRecords) Delete(ctx context.Context, old cib.Stored) error {
+func (r mortalRecords) Delete(ctx context.Context, old record.Stored) error {
 	if err := r.p.alive(); err != nil {
 		return err
 	}
 	return r.Store.Delete(ctx, old)
 }
 
-func (r mortalRecords) Replace(ctx context.Context, old cib.Stored, rec record.Record) (cib.Stored, error) {
+func (r mortalRecords) Replace(ctx context.Context, old record.Stored, rec record.Record) (record.Stored, error) {
 	if err := r.p.alive(); err != nil {
-		return cib.Stored{}, err
+		return record.Stored{}, err
 	}
 	s, err := r.Store.Replace(ctx, old, rec)
 	r.p.mu.Lock()
@@ -299,7 +298,7 @@ func (r mortalRecords) Replace(ctx context.Context, old cib.Stored, rec record.R
 func simulate(t *testing.T, n int, test func(w *world), configure ...func(*novasim.Config)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{T: t, records: &cib.Memory{}, running: map[string]*process{}, members: &members{view: cluster.View{
+		w := &world{T: t, records: &store.Memory{}, running: map[string]*process{}, members: &members{view: cluster.View{
 			Quorum: true, Nodes: map[string]cluster.Node{}, Supervisors: map[string]bool{}}}}
 		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
 			w.members.view.Nodes[node] = cluster.Node{Online: true}
@@ -333,7 +332,7 @@ func (w *world) start(node string) *process {
 	var logger *logrus.Logger
 	logger, w.log = logtest.NewNullLogger()
 	p := &process{ended: make(chan struct{}), onForceDown: w.onForceDown, refusedID: w.refusedID}
-	policy := evacuate.DefaultPolicy
+	policy := settings.DefaultPolicy
 	policy.MaxInFlight, policy.Rules, policy.LeaveError = max(w.slots, 4), w.rules, w.leaveError
 	policy.Total, policy.Reserve = cmp.Or(w.totalSlots, policy.Total), w.reserve
 	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manualReturn,
@@ -377,7 +376,7 @@ func (w *world) fenceAndKillOwner() {
 func (w *world) fence() {
 	w.Helper()
 	w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-	_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
+	_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now()})
 	w.must(err)
 }
 
@@ -385,7 +384,7 @@ func (w *world) record() record.Record {
 	w.Helper()
 	all, err := w.records.Query(w.Context())
 	w.must(err)
-	r, _ := cib.Find(all, "compute-1")
+	r, _ := store.Find(all, "compute-1")
 	return r.Record
 }
 
@@ -483,7 +482,7 @@ func TestASupervisorThatStartsAndClaimsAfterAViewKeepsItsClaim(t *testing.T) {
 		w.awaitRecord("left alone", func(r record.Record) bool { return r.OnHold() && r.Owner == "" })
 		claimedBy := func(node string) {
 			w.members.set(func(v *cluster.View) { v.Supervisors[node] = true })
-			_, _, err := cib.Modify(context.Background(), w.records, "compute-1", func(r cib.Stored, _ bool) (record.Record, bool) {
+			_, _, err := store.Modify(context.Background(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
 				return r.Held(record.Resumed, record.Status{}, time.Now()).Claimed(node, false, time.Now()), true
 			})
 			w.must(err)
@@ -606,7 +605,7 @@ func TestTheMarkerOfOneRecordDoesNotReplaceAnother(t *testing.T) {
 			before := w.allRecords()
 			w.start("ctl1")
 			time.Sleep(10 * time.Minute)
-			sameID := func(a, b cib.Stored) bool { return a.ID == b.ID }
+			sameID := func(a, b record.Stored) bool { return a.ID == b.ID }
 			if after := w.allRecords(); !slices.EqualFunc(before, after, sameID) {
 				w.Errorf("%v have become %v", before, after)
 			}
@@ -655,7 +654,7 @@ func TestAHostThatIsFencedAgainStartsOver(t *testing.T) {
 		w.fence()
 		w.awaitOwner()
 		// It was powered on, with its nova-compute held, and has died again.
-		_, _, err := cib.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
+		_, _, err := store.NotePowerOn(w.Context(), w.records, "compute-1", "", time.Now())
 		w.must(err)
 		w.fence()
 		r := w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
@@ -677,7 +676,7 @@ func TestARecordWhoseClaimEndsDuringARoundIsClaimedAgain(t *testing.T) {
 			return r.Host == "compute-1"
 		}
 		w.fence()
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now()})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now()})
 		w.must(err)
 		w.start("ctl1")
 		w.awaitOwner()
@@ -834,7 +833,7 @@ func TestAFencingThatLiesInTheFutureIsCarriedAtOnceAndNamed(t *testing.T) {
 		w.guard = settings.Guard{Share: 50}
 		w.start("ctl1")
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-		_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now().Add(30 * time.Minute), By: "ctl9"})
+		_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now().Add(30 * time.Minute), By: "ctl9"})
 		w.must(err)
 		began := time.Now()
 		r := w.awaitEvacuated(5)

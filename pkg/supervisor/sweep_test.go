@@ -11,10 +11,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -331,7 +331,7 @@ func TestSweepEndsAResizeThatTheOutageHasCutOff(t *testing.T) {
 				w.must(w.cloud.Migrate(id, "compute-1", "req-user"))
 				w.awaitInstance(id, func(i novasim.InstanceState) bool { return i.TaskState == "resize_finish" })
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
-				_, _, err = cib.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: stampedBy})
+				_, _, err = store.NoteFenced(w.Context(), w.records, "compute-1", "", record.Stamp{At: time.Now(), By: stampedBy})
 				w.must(err)
 				w.awaitRecord("evacuated", func(r record.Record) bool { return r.Phase == record.Evacuated })
 				w.bootHost()

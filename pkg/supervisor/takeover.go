@@ -11,11 +11,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -43,14 +43,14 @@ type takeover struct {
 // freeRecord is a record that this supervisor may claim, and the step that the claim is for. since is when this
 // supervisor first found the record free.
 type freeRecord struct {
-	record cib.Stored
+	record record.Stored
 	step   lifecycle.Step
 	since  time.Time
 }
 
 // consider claims the records that have no live owner. It returns the delay until the next round, which an event may
 // cut short.
-func (t *takeover) consider(ctx context.Context, records []cib.Stored) time.Duration {
+func (t *takeover) consider(ctx context.Context, records []record.Stored) time.Duration {
 	t.viewFresh = false
 	delay, free := idlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
@@ -159,7 +159,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 }
 
 // compareClocks warns if the clock that stamped a fencing differs from this machine's.
-func (t *takeover) compareClocks(r cib.Stored) {
+func (t *takeover) compareClocks(r record.Stored) {
 	ahead := t.s.cache.firstSeen(r.Record).Ahead(r.Since)
 	if ahead == 0 || r.StampedBy == "" || r.StampedBy == t.s.Machine {
 		return
@@ -175,7 +175,7 @@ func (t *takeover) compareClocks(r cib.Stored) {
 
 // judge decides whether a record may be claimed. The cached cluster view may be older than the record: a supervisor
 // that has started since may have claimed the host. So the cluster is queried again before an owner counts as dead.
-func (t *takeover) judge(ctx context.Context, r cib.Stored) (lifecycle.Ownership, error) {
+func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Ownership, error) {
 	o := t.s.ownership(r.Record, cluster.View{})
 	if r.Owner == "" || o.State == lifecycle.Claimable || o.State == lifecycle.Orphaned {
 		return o, nil // the result does not depend on the cluster
@@ -199,7 +199,7 @@ func (t *takeover) judge(ctx context.Context, r cib.Stored) (lifecycle.Ownership
 }
 
 // note reports once, in the log and in the record, why a record whose owner may be dead is not taken over.
-func (t *takeover) note(ctx context.Context, r cib.Stored, o lifecycle.Ownership) {
+func (t *takeover) note(ctx context.Context, r record.Stored, o lifecycle.Ownership) {
 	if o.Owner.Runs() {
 		delete(t.noted, r.Host)
 		return
@@ -220,9 +220,9 @@ func (t *takeover) note(ctx context.Context, r cib.Stored, o lifecycle.Ownership
 
 // claim replaces r by next, which has this supervisor as its owner. It returns nil if the record has changed meanwhile,
 // or if quorum is lost.
-func (s *Supervisor) claim(ctx context.Context, r cib.Stored, next record.Record) (*claim, error) {
+func (s *Supervisor) claim(ctx context.Context, r record.Stored, next record.Record) (*claim, error) {
 	claimed, err := s.Records.Replace(ctx, r, next)
-	if errors.Is(err, cib.ErrConflict) {
+	if errors.Is(err, store.ErrConflict) {
 		return nil, nil
 	}
 	if err != nil {
@@ -243,8 +243,8 @@ func (s *Supervisor) claim(ctx context.Context, r cib.Stored, next record.Record
 
 // change replaces r by next without a claim. If the record has changed meanwhile, change does nothing: the next round
 // sees it.
-func (s *Supervisor) change(ctx context.Context, r cib.Stored, next record.Record) error {
-	if _, err := s.Records.Replace(ctx, r, next); err != nil && !errors.Is(err, cib.ErrConflict) {
+func (s *Supervisor) change(ctx context.Context, r record.Stored, next record.Record) error {
+	if _, err := s.Records.Replace(ctx, r, next); err != nil && !errors.Is(err, store.ErrConflict) {
 		return err
 	}
 	return nil

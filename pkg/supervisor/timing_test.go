@@ -3,10 +3,10 @@ package supervisor
 import (
 	"testing"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
-	"github.com/nova-evac/nova-evac/pkg/timing"
-	"github.com/nova-evac/nova-evac/test/inequality"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
+	"github.com/nova-evac/nova-evac/test/support/inequality"
 )
 
 func TestTiming(t *testing.T) {
@@ -20,7 +20,7 @@ func TestTiming(t *testing.T) {
 		"one slow query of quorum would stop all evacuations")
 	inequality.Less(t, 2*destinationPollInterval, gateEvidenceMaxAge,
 		"a closed gate would count as open between two polls")
-	inequality.Less(t, 2*pacemaker.Timeout, stuckAfter,
+	inequality.Less(t, 2*tools.Timeout, stuckAfter,
 		"Pacemaker would restart a supervisor that only waits for its tools")
 	inequality.Less(t, beatTick, stuckAfter,
 		"Pacemaker would restart an idle supervisor")

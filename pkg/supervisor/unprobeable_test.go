@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -76,7 +76,7 @@ func TestTheQueueOfAnUnprobeableHostIsNotPurgedOnceItRuns(t *testing.T) {
 				broker := w.withBroker()
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 				stamp := record.Stamp{At: time.Now(), By: "ctl1"}
-				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-1", "", stamp)
+				_, _, err := store.NoteFenced(w.Context(), w.records, "compute-1", "", stamp)
 				w.must(err)
 				w.start("ctl1").OnClusterEvent(true)
 				time.Sleep(10 * time.Minute)
@@ -105,7 +105,7 @@ func TestARebuildOnAnUnprobeableDestinationIsRetriedOnceThatIsSilent(t *testing.
 				if power == "off" {
 					w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
 				}
-				_, _, err := cib.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
+				_, _, err := store.NoteFenced(w.Context(), w.records, "compute-2", "", record.Stamp{At: time.Now(), By: "ctl1"})
 				w.must(err)
 				time.Sleep(3 * time.Minute)
 				if w.requireNoViolations(); w.accepted() != wantRequests {

@@ -3,9 +3,9 @@ package supervisor
 import (
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
-	"github.com/nova-evac/nova-evac/pkg/permit"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
 
 // This file gathers the operators' vetoes. Package permit says what each prevents.

@@ -8,21 +8,21 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 )
 
 func TestForeignEvacuationCountsAsFollowedOnlyOnceTheRecordIsReopened(t *testing.T) {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	store, ctx := &cib.Memory{}, context.Background()
-	w := watch{s: &Supervisor{Options: Options{Records: store, Log: logrus.NewEntry(log)}}, memories: map[string]*hostMemory{}}
-	outdated, err := store.Create(ctx, record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(t0))
+	recordStore, ctx := &store.Memory{}, context.Background()
+	w := watch{s: &Supervisor{Options: Options{Records: recordStore, Log: logrus.NewEntry(log)}}, memories: map[string]*hostMemory{}}
+	outdated, err := recordStore.Create(ctx, record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(t0))
 	if err != nil {
 		t.Fatal(err)
 	}
-	current, err := store.Replace(ctx, outdated, outdated.Finished(t0.Add(time.Second)))
+	current, err := recordStore.Replace(ctx, outdated, outdated.Finished(t0.Add(time.Second)))
 	if err != nil {
 		t.Fatal(err)
 	}

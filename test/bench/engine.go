@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -75,7 +75,7 @@ func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Durat
 		return r, err
 	}
 	defer stop()
-	cloud, records := api.Client{URL: url}, cib.File{Path: filepath.Join(dir, "records")}
+	cloud, records := api.Client{URL: url}, store.File{Path: filepath.Join(dir, "records")}
 	for _, host := range dead {
 		if err := cloud.ChangeHost(ctx, host, novasim.HostChange{Power: "off"}); err != nil {
 			return r, err
@@ -88,7 +88,7 @@ func evacuateHosts(ctx context.Context, hosts, instances int, rebuild time.Durat
 	defer stop()
 	began := time.Now()
 	for _, host := range dead {
-		if _, _, err := cib.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()}); err != nil {
+		if _, _, err := store.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()}); err != nil {
 			return r, err
 		}
 	}

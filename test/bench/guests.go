@@ -17,10 +17,10 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/nova-evac/nova-evac/pkg/guests"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 const guestsPerHost = 200
@@ -44,13 +44,13 @@ func watchGuests(ctx context.Context) error {
 type monitoredCloud struct {
 	guests.Nova
 	guests.State
-	hosts    []losthosts.HostState
+	hosts    []hostmonitor.HostState
 	ids      map[string][]string
 	requests atomic.Int64
 }
 
-func (c *monitoredCloud) Hosts() []losthosts.HostState { return c.hosts }
-func (c *monitoredCloud) Skew() nova.Skew              { return nova.Skew{} }
+func (c *monitoredCloud) Hosts() []hostmonitor.HostState { return c.hosts }
+func (c *monitoredCloud) Skew() nova.Skew                { return nova.Skew{} }
 
 func (c *monitoredCloud) InstanceIDsOn(_ context.Context, host string) ([]string, error) {
 	c.requests.Add(1)
@@ -72,7 +72,7 @@ func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Ser
 		c.ids[name] = append(c.ids[name], id)
 	}
 	c.hosts = append(c.hosts,
-		losthosts.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name}, Connected: true})
+		hostmonitor.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name}, Connected: true})
 	server.Domains = func(context.Context) ([]instancemonitor.Domain, error) { return domains, nil }
 	running.Go(func() { _ = server.Serve(ctx, listener) }) // a monitor that fails shows as a failed request
 	return nil
@@ -91,7 +91,7 @@ func watchHosts(ctx context.Context, key string, hosts int) error {
 	}
 	client := &instancemonitor.Client{KeyFile: key}
 	var failures atomic.Int64
-	ask := func(ctx context.Context, h losthosts.HostState) (instancemonitor.Report, error) {
+	ask := func(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
 		report, err := client.Ask(ctx, h.Address)
 		if err != nil || len(report.Domains) != guestsPerHost {
 			failures.Add(1)

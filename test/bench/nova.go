@@ -13,12 +13,13 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/history"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -47,7 +48,7 @@ type novaBench struct {
 // senders are the ways to empty novaHost.
 type senders struct {
 	client *nova.Client
-	policy evacuate.Policy
+	policy settings.Policy
 }
 
 // sender empties the dead host. It returns when it has nothing more to ask of Nova.
@@ -94,7 +95,7 @@ func newNovaBench(ctx context.Context, l *lab.Lab, destinations int) (novaBench,
 	if err != nil {
 		return novaBench{}, err
 	}
-	b := novaBench{senders{client, evacuate.DefaultPolicy}, l, destinationNames(destinations)}
+	b := novaBench{senders{client, settings.DefaultPolicy}, l, destinationNames(destinations)}
 	if err := b.setRebuildTime(novaSpawn); err != nil {
 		return b, err
 	}

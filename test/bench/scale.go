@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/verify"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 // scale measures what grows with an outage: a rehearsal's CPU time, and the findings in the CIB.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
-	"github.com/nova-evac/nova-evac/test/older"
+	"github.com/nova-evac/nova-evac/test/support/older"
 )
 
 // withoutWait is release 0.5.0, whose example cuts a silent host's power at once.

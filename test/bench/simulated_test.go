@@ -12,10 +12,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
@@ -34,7 +34,7 @@ const (
 type failedHost struct {
 	instances, destinations int
 	rebuild, boot           time.Duration
-	policy                  evacuate.Policy
+	policy                  settings.Policy
 	// fromImage is true if the instances have no volumes.
 	fromImage bool
 	slow      novasim.SlowServices
@@ -147,7 +147,7 @@ func TestNovasAddedWorkStaysWithinItsGoals(t *testing.T) {
 		"the benchmark's host": {failedHost{instances: novaServers, rebuild: novaSpawn}, 90, 12},
 		"a small host":         {failedHost{instances: 16, rebuild: largeRebuild, boot: 20 * time.Second}, 140, 50},
 	} {
-		c.host.destinations, c.host.policy = 3, evacuate.DefaultPolicy
+		c.host.destinations, c.host.policy = 3, settings.DefaultPolicy
 		loop, ours := c.host.empty(t, senders.plainLoop), c.host.empty(t, senders.novaEvac)
 		added := 100 * (ours.work - loop.work) / (100*float64(c.host.instances) + loop.work)
 		t.Logf("%s: %.1f%% more work than with a plain loop, for %s", name, added, countByKind(ours.requests))

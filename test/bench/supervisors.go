@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/control"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -112,7 +112,7 @@ func supervisors(ctx context.Context) error {
 		return err
 	}
 	defer stop()
-	cloud, records := api.Client{URL: url}, cib.File{Path: filepath.Join(dir, "records")}
+	cloud, records := api.Client{URL: url}, store.File{Path: filepath.Join(dir, "records")}
 	// Without a cluster nobody can tell whether another host is dying, and the guard would wait.
 	pids, stop, err := controllers(ctx, dir, url, records.Path, "--storm-share", "100")
 	if err != nil {
@@ -135,7 +135,7 @@ func supervisors(ctx context.Context) error {
 		// The next host dies on an idle cluster.
 		if err := lab.Wait(ctx, time.Minute, host+" to be done with", func(ctx context.Context) error {
 			all, err := records.Query(ctx)
-			if r, _ := cib.Find(all, host); err == nil && (r.Unfinished() || r.Owner != "") {
+			if r, _ := store.Find(all, host); err == nil && (r.Unfinished() || r.Owner != "") {
 				return errors.New(r.Encode())
 			}
 			return err
@@ -184,7 +184,7 @@ func firstRequestOnSlowAPI(ctx context.Context, forcedDown bool) (time.Duration,
 		return 0, err
 	}
 	defer stop()
-	cloud, records := api.Client{URL: url}, cib.File{Path: filepath.Join(dir, "records")}
+	cloud, records := api.Client{URL: url}, store.File{Path: filepath.Join(dir, "records")}
 	if _, err := cloud.AddInstances(ctx, novasim.Batch{Host: host, Count: 1, FromImage: true}); err != nil {
 		return 0, err
 	}
@@ -340,11 +340,11 @@ func stepsOf(ctx context.Context, l *lab.Lab, host string) (string, error) {
 }
 
 // die has a host die and be recorded, and returns when it was recorded.
-func die(ctx context.Context, cloud api.Client, records cib.Records, host string) (time.Time, error) {
+func die(ctx context.Context, cloud api.Client, records store.Records, host string) (time.Time, error) {
 	if err := cloud.ChangeHost(ctx, host, novasim.HostChange{Power: "off"}); err != nil {
 		return time.Time{}, err
 	}
-	_, _, err := cib.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()})
+	_, _, err := store.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()})
 	return time.Now(), err
 }
 
@@ -368,7 +368,7 @@ func disaster(ctx context.Context) error {
 		return err
 	}
 	defer stop()
-	cloud, records := api.Client{URL: url}, cib.File{Path: filepath.Join(dir, "records")}
+	cloud, records := api.Client{URL: url}, store.File{Path: filepath.Join(dir, "records")}
 	pids, stop, err := controllers(ctx, dir, url, records.Path)
 	if err != nil {
 		return err
@@ -386,7 +386,7 @@ func disaster(ctx context.Context) error {
 	watch.Go(func() { monitors, failed = monitorAll(watching, pids) })
 	began := time.Now()
 	for _, host := range dead {
-		if _, _, err := cib.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()}); err != nil {
+		if _, _, err := store.NoteFenced(ctx, records, host, "", record.Stamp{At: time.Now()}); err != nil {
 			done()
 			return err
 		}

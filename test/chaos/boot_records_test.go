@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/gate"
+	"github.com/nova-evac/nova-evac/pkg/agent/gate"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 // ---- the gates' wait for the record of a boot, in the recommended configuration of TestChaos

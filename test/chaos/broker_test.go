@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 

@@ -1,7 +1,7 @@
 package chaos
 
 import (
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 

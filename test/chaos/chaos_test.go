@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -57,7 +57,7 @@ func TestMain(m *testing.M) {
 // run runs the schedule of a seed.
 func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, seed: seed, guards: g, began: time.Now(), records: &cib.Memory{}, nodes: map[string]*node{},
+		w := &world{t: t, seed: seed, guards: g, began: time.Now(), records: &store.Memory{}, nodes: map[string]*node{},
 			counter: map[string]int{}, fenced: map[string]time.Time{}, actedAt: map[string]time.Time{},
 			attended: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
 			names: map[string]names{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -17,7 +17,7 @@ import (
 type records struct{ p *process }
 
 // store returns the CIB of the process's node: a copy of its own while the node is isolated.
-func (r records) store() *cib.Memory {
+func (r records) store() *store.Memory {
 	r.p.w.mu.Lock()
 	defer r.p.w.mu.Unlock()
 	if r.p.node.isolatedCIB != nil {
@@ -26,12 +26,12 @@ func (r records) store() *cib.Memory {
 	return r.p.w.records
 }
 
-func (r records) access(kind, host string, do func(*cib.Memory) error) error {
+func (r records) access(kind, host string, do func(*store.Memory) error) error {
 	return r.accessWith(kind, host, "", do)
 }
 
 // accessWith is access for a write of value. The values decide the order of writes that begin at one moment.
-func (r records) accessWith(kind, host, value string, do func(*cib.Memory) error) error {
+func (r records) accessWith(kind, host, value string, do func(*store.Memory) error) error {
 	p := r.p
 	number := p.w.nth
 	if kind == "query" || value != "" { // goroutines that have shared a request go on at one moment
@@ -39,7 +39,7 @@ func (r records) accessWith(kind, host, value string, do func(*cib.Memory) error
 	}
 	id := number(p.id + " cib " + kind + " " + host)
 	if err := p.awaitRunnable(); err != nil {
-		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
 	if kind != "query" {
 		p.w.awaitMembership()
@@ -49,18 +49,18 @@ func (r records) accessWith(kind, host, value string, do func(*cib.Memory) error
 		p.w.pause(id+" "+value, time.Millisecond, 30*time.Millisecond)
 	}
 	if err := p.awaitRunnable(); err != nil {
-		return fmt.Errorf("%w: %w", cib.ErrUnavailable, err)
+		return fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
 	mode := p.w.currentFault("cib", id)
 	if mode == "fail" {
-		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
+		return fmt.Errorf("%w: cibadmin timed out", store.ErrUnavailable)
 	}
 	err := do(r.store())
 	if kind == "query" && p.w.hasLateAnswers() {
 		p.w.pause("answer "+id, time.Millisecond, 400*time.Millisecond)
 	}
 	if mode == "unacknowledged" {
-		return fmt.Errorf("%w: cibadmin timed out", cib.ErrUnavailable)
+		return fmt.Errorf("%w: cibadmin timed out", store.ErrUnavailable)
 	}
 	return err
 }
@@ -97,8 +97,8 @@ func (r records) logWrite(err error, format string, args ...any) {
 	}
 }
 
-func (r records) Query(ctx context.Context) (all []cib.Stored, err error) {
-	err = r.access("query", "", func(m *cib.Memory) (err error) { all, err = m.Query(ctx); return err })
+func (r records) Query(ctx context.Context) (all []record.Stored, err error) {
+	err = r.access("query", "", func(m *store.Memory) (err error) { all, err = m.Query(ctx); return err })
 	for n := range all {
 		all[n] = r.read(all[n])
 		if r.p.w.guards.noTakeover && all[n].Owner != r.p.node.name {
@@ -112,8 +112,8 @@ func (r records) Query(ctx context.Context) (all []cib.Stored, err error) {
 	}
 	if r.p.w.guards.noNames {
 		others := slices.Clone(all)
-		all = slices.DeleteFunc(all, func(s cib.Stored) bool {
-			return s.Owner != "" && s.Owner != r.p.node.name && slices.ContainsFunc(others, func(o cib.Stored) bool {
+		all = slices.DeleteFunc(all, func(s record.Stored) bool {
+			return s.Owner != "" && s.Owner != r.p.node.name && slices.ContainsFunc(others, func(o record.Stored) bool {
 				return o.Host != s.Host && r.p.w.novaName(o.Host) == r.p.w.novaName(s.Host)
 			})
 		})
@@ -121,18 +121,18 @@ func (r records) Query(ctx context.Context) (all []cib.Stored, err error) {
 	return all, err
 }
 
-func (r records) Create(ctx context.Context, rec record.Record) (s cib.Stored, err error) {
-	err = r.access("create", rec.Host, func(m *cib.Memory) (err error) {
-		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Create(ctx, rec) })
+func (r records) Create(ctx context.Context, rec record.Record) (s record.Stored, err error) {
+	err = r.access("create", rec.Host, func(m *store.Memory) (err error) {
+		s, err = r.write(m, rec, func(rec record.Record) (record.Stored, error) { return m.Create(ctx, rec) })
 		return err
 	})
 	r.logWrite(err, "creates %s %s: %v", rec.Host, rec.Encode(), err)
 	return s, err
 }
 
-func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record) (s cib.Stored, err error) {
-	err = r.accessWith("replace", rec.Host, rec.Encode(), func(m *cib.Memory) (err error) {
-		s, err = r.write(m, rec, func(rec record.Record) (cib.Stored, error) { return m.Replace(ctx, old, rec) })
+func (r records) Replace(ctx context.Context, old record.Stored, rec record.Record) (s record.Stored, err error) {
+	err = r.accessWith("replace", rec.Host, rec.Encode(), func(m *store.Memory) (err error) {
+		s, err = r.write(m, rec, func(rec record.Record) (record.Stored, error) { return m.Replace(ctx, old, rec) })
 		return err
 	})
 	if err == nil {
@@ -151,8 +151,8 @@ func (r records) Replace(ctx context.Context, old cib.Stored, rec record.Record)
 	return s, err
 }
 
-func (r records) Delete(ctx context.Context, old cib.Stored) error {
-	err := r.access("delete", old.Host, func(m *cib.Memory) error { return m.Delete(ctx, old) })
+func (r records) Delete(ctx context.Context, old record.Stored) error {
+	err := r.access("delete", old.Host, func(m *store.Memory) error { return m.Delete(ctx, old) })
 	if _, kept := r.p.w.recordOf(r.p.w.novaName(old.Host)); !kept { // the answer may be lost
 		r.p.w.noteLateForget(old.Record)
 	}
@@ -234,7 +234,7 @@ func (w *world) rollBack(about string, back int, restored bool) {
 	for host := range was {
 		// The host has returned, and Nova has no trace of its fencing. So nobody could
 		// tell the record that comes back from a true one.
-		if _, there := cib.Find(all, host); !restored && !there && known[w.novaName(host)].Gen == 0 {
+		if _, there := store.Find(all, host); !restored && !there && known[w.novaName(host)].Gen == 0 {
 			return
 		}
 	}

@@ -3,7 +3,7 @@ package chaos
 import (
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // ---- the queries to Cinder that explain a slow or failed rebuild. No fault strikes them, since safety depends on none.

@@ -3,7 +3,7 @@ package chaos
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // novaClock is the name of Nova's clock; a controller's is that of its node.

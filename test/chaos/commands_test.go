@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -92,7 +92,7 @@ func (p *process) hasClaimed(host string, is func(name string) bool) bool {
 // owns reports whether the record with a name has the process's node as its owner.
 func (p *process) owns(name string) bool {
 	all, _ := p.w.records.Query(context.Background())
-	r, found := cib.Find(all, name)
+	r, found := store.Find(all, name)
 	return found && r.Owner == p.node.name
 }
 
@@ -113,7 +113,7 @@ func (p *process) checkBeforeCommand(id string) {
 }
 
 // checkAfterCommand notes a violation if a record says that a host is evacuated before the operator's command has succeeded.
-func (p *process) checkAfterCommand(old cib.Stored, next record.Record) {
+func (p *process) checkAfterCommand(old record.Stored, next record.Record) {
 	if !p.w.hasCommands() || old.Phase != record.Evacuating || next.Unfinished() || old.Request != "" {
 		return
 	}

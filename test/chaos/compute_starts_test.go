@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/gate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/agent/gate"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -159,7 +159,7 @@ const lateClusterTime = 3 * time.Minute
 
 // lateCluster is a cluster that a gate reaches only from some time on.
 type lateCluster struct {
-	cib.Records
+	store.Records
 	w    *world
 	from time.Time
 }
@@ -173,9 +173,9 @@ func (c lateCluster) View(ctx context.Context) (cluster.View, error) {
 	return c.w.View(ctx)
 }
 
-func (c lateCluster) Query(ctx context.Context) ([]cib.Stored, error) {
+func (c lateCluster) Query(ctx context.Context) ([]record.Stored, error) {
 	if !c.responds() {
-		return nil, cib.ErrUnavailable
+		return nil, store.ErrUnavailable
 	}
 	return c.Records.Query(ctx)
 }
@@ -201,11 +201,11 @@ func (g gateNova) PendingActions(ctx context.Context, id, host string) ([]nova.P
 
 // gateRecords is the CIB as a gate reads it.
 type gateRecords struct {
-	*cib.Memory
+	*store.Memory
 	w *world
 }
 
-func (g gateRecords) Query(ctx context.Context) ([]cib.Stored, error) {
+func (g gateRecords) Query(ctx context.Context) ([]record.Stored, error) {
 	all, err := g.Memory.Query(ctx)
 	for n := range all {
 		all[n].Unreleased = all[n].Unreleased && !g.w.guards.noRelease

@@ -11,12 +11,11 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/remaining"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -27,11 +26,11 @@ type node struct {
 	name            string
 	process         *process // nil: none
 	power           bool
-	isolatedSince   time.Time   // since when the node runs without a connection to the others; zero: it has one
-	isolatedCIB     *cib.Memory // its CIB while it is isolated
-	poweredOffAt    time.Time   // when the node lost its power; zero: it has power
-	unclean         bool        // the cluster wants to fence the node
-	believedRunning bool        // Pacemaker believes that its supervisor runs
+	isolatedSince   time.Time     // since when the node runs without a connection to the others; zero: it has one
+	isolatedCIB     *store.Memory // its CIB while it is isolated
+	poweredOffAt    time.Time     // when the node lost its power; zero: it has power
+	unclean         bool          // the cluster wants to fence the node
+	believedRunning bool          // Pacemaker believes that its supervisor runs
 	pending         bool
 }
 
@@ -100,7 +99,7 @@ func (w *world) start(n *node) {
 	p.isNextVersion = w.isNextVersion(p.id)
 	w.mu.Unlock()
 	// Settings change from start to start.
-	policy := evacuate.Policy{MaxInFlight: 2 + int(w.chance("slots "+p.id)*5), APITimeout: apiTime, RetryMin: 5 * time.Second,
+	policy := settings.Policy{MaxInFlight: 2 + int(w.chance("slots "+p.id)*5), APITimeout: apiTime, RetryMin: 5 * time.Second,
 		RetryMax: time.Minute, Rules: w.disks.rules}
 	if w.chance("few slots") < 0.3 { // for all hosts together
 		policy.Total, policy.PerDestination = 1+int(w.chance("total "+p.id)*8), int(w.chance("each "+p.id)*4)
@@ -160,7 +159,7 @@ func (h traceHook) Fire(e *logrus.Entry) error {
 	h.p.w.mu.Unlock()
 	if !dead {
 		h.p.w.log("%s says: %s %v", h.p.id, e.Message, e.Data["host"])
-		if strings.Contains(e.Message, remaining.ShelvedInError) {
+		if strings.Contains(e.Message, remedy.ShelvedInError) {
 			h.p.w.env.ledger.update(func(l *ledger) { l.loggedAsShelved[fmt.Sprint(e.Data["instance"])] = true })
 		}
 	}
@@ -220,7 +219,7 @@ func (w *world) isolate(n *node) {
 	w.log("%s is isolated", n.name)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	n.isolatedSince, n.isolatedCIB, n.unclean = time.Now(), &cib.Memory{}, true
+	n.isolatedSince, n.isolatedCIB, n.unclean = time.Now(), &store.Memory{}, true
 	n.isolatedCIB.Restore(w.records.Copy())
 	n.isolatedCIB.RestoreVerifications(w.records.CopyVerifications())
 	windows, _ := w.records.Disarmed(context.Background())

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	parameters "github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
 )
 
 // ---- exactly the recommended configuration

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/hostname"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // ---- hosts that an operator has disarmed
@@ -117,7 +117,7 @@ func (w *world) checkNotDisarmed(by, source string) {
 type disarmings struct{ p *process }
 
 func (s disarmings) Disarmed(ctx context.Context) (all []record.Disarmed, err error) {
-	err = records(s).access("query", "disarmed", func(m *cib.Memory) (err error) { all, err = m.Disarmed(ctx); return err })
+	err = records(s).access("query", "disarmed", func(m *store.Memory) (err error) { all, err = m.Disarmed(ctx); return err })
 	if s.p.w.guards.noDisarmCheck {
 		return nil, err
 	}
@@ -129,7 +129,7 @@ func (s disarmings) Disarm(context.Context, record.Disarmed) error { panic("no s
 // Arm notes a violation if a supervisor arms a host before its time.
 func (s disarmings) Arm(_ context.Context, d record.Disarmed) error {
 	w := s.p.w
-	return records(s).access("arm", d.Host, func(m *cib.Memory) error {
+	return records(s).access("arm", d.Host, func(m *store.Memory) error {
 		w.mu.Lock()
 		lasted, private := time.Since(w.disarmedAt[d.Reason]), m != w.records
 		w.mu.Unlock()

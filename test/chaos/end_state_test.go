@@ -7,8 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -110,8 +109,8 @@ func (w *world) returnAllHosts() string {
 
 // awaitsHost reports whether an instance waits for its recorded host to return: by a rule, with its disk, or since
 // Nova cannot evacuate it.
-func (w *world) awaitsHost(i novasim.InstanceState, records []cib.Stored) bool {
-	recorded := slices.ContainsFunc(records, func(r cib.Stored) bool { return w.novaName(r.Host) == i.Host })
+func (w *world) awaitsHost(i novasim.InstanceState, records []record.Stored) bool {
+	recorded := slices.ContainsFunc(records, func(r record.Stored) bool { return w.novaName(r.Host) == i.Host })
 	if w.machines[i.Host] == nil && w.env.second != nil {
 		_, recorded = w.env.second.recordOf(i.Host)
 	}

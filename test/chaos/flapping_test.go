@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/settings"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -24,7 +24,7 @@ func (w *world) delayReturns(o *supervisor.Options) {
 }
 
 // admitFlapping has an operator admit a host that was fenced again and again.
-func (w *world) admitFlapping(r cib.Stored, host string, _ []string) {
+func (w *world) admitFlapping(r record.Stored, host string, _ []string) {
 	w.count("a host is fenced again and again")
 	err := w.shell(w.nth("flapping "+host)).Admit(context.Background(), r.Host)
 	w.log("an operator admits %s: %v", r.Host, err)

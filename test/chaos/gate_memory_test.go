@@ -4,10 +4,11 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/gate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/agent/gate"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -41,7 +42,7 @@ func (w *world) withClusterLoss(ctx context.Context, g gate.Gate, host string, o
 
 // lostCluster is a cluster that a gate does not reach for clusterLostFor.
 type lostCluster struct {
-	cib.Records
+	store.Records
 	w    *world
 	from time.Time
 }
@@ -58,9 +59,9 @@ func (c lostCluster) View(ctx context.Context) (cluster.View, error) {
 	return c.w.View(ctx)
 }
 
-func (c lostCluster) Query(ctx context.Context) ([]cib.Stored, error) {
+func (c lostCluster) Query(ctx context.Context) ([]record.Stored, error) {
 	if c.isLost() {
-		return nil, cib.ErrUnavailable
+		return nil, store.ErrUnavailable
 	}
 	return c.Records.Query(ctx)
 }

@@ -109,7 +109,7 @@ type ledger struct {
 	retried      map[string][]time.Time // when operators ran retry, by instance
 	forgot       map[string]time.Time   // when an operator last ran forget, by host
 	userRequests map[string][]string    // the requests of users, by instance
-	// loggedAsShelved are the instances for which a supervisor has logged remaining.ShelvedInError.
+	// loggedAsShelved are the instances for which a supervisor has logged remedy.ShelvedInError.
 	loggedAsShelved map[string]bool
 	operatorActions map[string]bool // what operators had to do
 }

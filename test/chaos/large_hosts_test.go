@@ -4,9 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -71,7 +72,7 @@ func (p *process) checkWave(id, host string, sent time.Time) {
 			}
 		}
 	}
-	if most >= evacuate.DefaultPolicy.PerDestination+evacuate.Burst {
+	if most >= settings.DefaultPolicy.PerDestination+evacuate.Burst {
 		w.violate("%s evacuates %s and may flood a destination, which rebuilds %d of %s", p.id, id[:8], most, host)
 	}
 	if inCinder >= evacuate.Burst {

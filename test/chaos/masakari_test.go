@@ -3,7 +3,7 @@ package chaos
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // masakariDisables has Masakari's host monitor find a fenced host, and overwrite its disabled_reason. What Masakari does

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
-	"github.com/nova-evac/nova-evac/pkg/operator"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -231,7 +231,7 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 // anyRecordContains reports whether any record of a host, by its name in Nova, contains text.
 func (w *world) anyRecordContains(host, text string) bool {
 	all, _ := w.records.Query(context.Background())
-	return slices.ContainsFunc(all, func(r cib.Stored) bool { // it may be recorded under two names
+	return slices.ContainsFunc(all, func(r record.Stored) bool { // it may be recorded under two names
 		return w.novaName(r.Host) == host && strings.Contains(r.TextForAdmit(host), text)
 	})
 }
@@ -289,7 +289,7 @@ func (w *world) repeatCommand(about, host, word string, say func(operator.Comman
 
 // endHold has an operator end a hold once more. Another record of the host, which was made at the
 // moment of the first command, may have taken the hold over.
-func (w *world) endHold(r cib.Stored, host string) {
+func (w *world) endHold(r record.Stored, host string) {
 	if r.Hold != record.HeldByOperator || time.Since(w.actedAt["hold "+host]) < time.Minute {
 		return
 	}
@@ -301,7 +301,7 @@ func (w *world) endHold(r cib.Stored, host string) {
 		// If the record's name may mean another host, it stays when this host is admitted. It also stays if the operator
 		// has fenced the host instead.
 		all, _ := w.records.Query(context.Background())
-		if left, found := cib.Find(all, r.Host); err == nil && found && left.Hold == record.HeldByOperator && w.computeRuns(host) {
+		if left, found := store.Find(all, r.Host); err == nil && found && left.Hold == record.HeldByOperator && w.computeRuns(host) {
 			w.log("an operator forgets %s: %v", r.Host, w.forgetRecord(o, r.Host))
 		}
 		return
@@ -321,14 +321,14 @@ func (w *world) resume(o operator.Commands, name string) error {
 }
 
 // recordOf returns the record of a host, by Nova's name of the host.
-func (w *world) recordOf(host string) (cib.Stored, bool) {
+func (w *world) recordOf(host string) (record.Stored, bool) {
 	all, _ := w.records.Query(context.Background())
 	for _, r := range all {
 		if w.novaName(r.Host) == host {
 			return r, true
 		}
 	}
-	return cib.Stored{}, false
+	return record.Stored{}, false
 }
 
 func (w *world) computeRuns(host string) bool { return w.cloud.Host(host).Compute == "running" }
@@ -359,7 +359,7 @@ func (w *world) recoverForgotten() {
 		}
 		if h.DisabledReason == nova.ReturnedReason && w.machines[h.Name] != nil { // check names it, and so does the reason
 			w.needsOperator("admit a host that a late request has disabled")
-			w.admitAsAsked(cib.Stored{}, h.Name, nil)
+			w.admitAsAsked(record.Stored{}, h.Name, nil)
 		}
 		// forget leaves the reason with which an operator had disabled the host.
 		disowned := h.DisabledReason == nova.DisownedReason || his && h.DisabledReason == operatorReason

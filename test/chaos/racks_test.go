@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 // ---- racks: hosts that die together

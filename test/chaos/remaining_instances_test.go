@@ -7,10 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/control"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -48,7 +47,7 @@ var advisedCommand = regexp.MustCompile(`openstack server (set --state active|re
 	`openstack port set --host (\S+) (\S+)|volume_attachment (refresh) (\S+)|On (\S+): virsh (?:destroy|domstate) ([0-9a-f-]{36})`)
 
 // repairInstances has an operator run the commands that a record names for an instance that is down, as soon as it asks for that.
-func (w *world) repairInstances(r cib.Stored) {
+func (w *world) repairInstances(r record.Stored) {
 	// The text may be a minute old, and Nova's state newer. So the operator gives it that long to change.
 	text, about := r.Status.String(), "read "+r.Host+r.Status.String()
 	if w.actedAt[about].IsZero() {
@@ -134,7 +133,7 @@ var peerDisabled = regexp.MustCompile(`(?:openstack compute service set --enable
 
 // admitPeer has an operator admit the first of those hosts that can return, if a record asked for that ten minutes ago
 // and does so now. It may have said something else in between.
-func (w *world) admitPeer(r cib.Stored) {
+func (w *world) admitPeer(r record.Stored) {
 	peers, about := peerWanted.FindAllStringSubmatch(r.Status.String(), -1), "peer "+r.Host
 	switch since := w.actedAt[about]; {
 	case peers == nil:
@@ -160,7 +159,7 @@ func (w *world) admitPeer(r cib.Stored) {
 // the CIB had lost the first one a moment before.
 func (w *world) noteSplitRecord(host string, made record.Record) {
 	all, _ := w.records.Query(context.Background())
-	another := slices.ContainsFunc(all, func(r cib.Stored) bool { return w.novaName(r.Host) == host && r.ID != made.ID })
+	another := slices.ContainsFunc(all, func(r record.Stored) bool { return w.novaName(r.Host) == host && r.ID != made.ID })
 	for _, h := range w.cloud.State().Hosts {
 		marker, _ := record.ParseMarker(h.DisabledReason)
 		another = another || h.Name == host && h.ForcedDown && made.Gen == 1 && marker.ID != made.ID

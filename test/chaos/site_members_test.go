@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 func gatedMember(s *site) { s.gated, s.packaged, s.computes[0].member = true, true, true }

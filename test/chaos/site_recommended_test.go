@@ -7,16 +7,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
-	"github.com/nova-evac/nova-evac/pkg/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/forecast"
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/losthosts"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -112,7 +112,7 @@ func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.For
 }
 
 // askMonitor reaches a monitor over the cluster's network.
-func (p *siteProcess) askMonitor(_ context.Context, host losthosts.HostState) (instancemonitor.Report, error) {
+func (p *siteProcess) askMonitor(_ context.Context, host hostmonitor.HostState) (instancemonitor.Report, error) {
 	answers := false
 	p.s.locked(func() { h := p.s.compute(host.Node); answers = h.daemonRuns() && !h.cut.cluster })
 	if !answers || p.dead.Load() {

@@ -11,28 +11,28 @@ import (
 	"testing"
 	"time"
 
-	agents "github.com/nova-evac/nova-evac/ocf"
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
-	"github.com/nova-evac/nova-evac/pkg/cluster"
+	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/agent/fence"
 	parameters "github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/fence"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // ---- a fence device that was copied with the address of the neighbour's BMC
 
 // sharedPower returns what the site's configuration shows of that. The caller has locked the site.
-func (s *site) sharedPower() map[string]cibconfig.SharedPower {
+func (s *site) sharedPower() map[string]cib.SharedPower {
 	if len(s.wrongBMCs) == 0 || s.noSharedPower {
 		return nil
 	}
-	var c cibconfig.Config
+	var c cib.Config
 	for _, h := range s.computes {
-		c.Nodes = append(c.Nodes, cibconfig.Node{Name: h.name})
-		c.Primitives = append(c.Primitives, cibconfig.Primitive{ID: "ipmi-" + h.name, Class: "stonith", Type: "fence_ipmilan",
+		c.Nodes = append(c.Nodes, cib.Node{Name: h.name})
+		c.Primitives = append(c.Primitives, cib.Primitive{ID: "ipmi-" + h.name, Class: "stonith", Type: "fence_ipmilan",
 			Parameters: map[string]string{"pcmk_host_list": h.name, "ip": "bmc-" + cmp.Or(s.wrongBMCs[h.name], h.name)}})
 	}
 	return c.SharedPower()
@@ -59,8 +59,8 @@ func (s *site) fenceThroughSharedBMC(name string, requested bool) {
 		coverage = s.coverage()
 	})
 	hook := fence.Hook{
-		Protocol:   fence.Protocol{As: agents.Hook, Stdout: io.Discard, Stderr: io.Discard},
-		Records:    func(string) (cib.Records, error) { return s.records, nil },
+		Protocol:   fence.Protocol{As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard},
+		Records:    func(string) (store.Records, error) { return s.records, nil },
 		Nova:       func(parameters.Config) (fence.Nova, error) { return nil, errors.New("the hook does not reach Nova") },
 		Connection: hookConnection{s},
 		Coverage:   func(context.Context) (cluster.Coverage, error) { return coverage, nil },

@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 

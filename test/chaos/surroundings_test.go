@@ -10,8 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -224,7 +223,7 @@ func (w *world) violateAs(c class, format string, args ...any) {
 }
 
 // checkEvacuated notes a violation if a record says that a host is evacuated while instances still wait on it.
-func (p *process) checkEvacuated(old, next cib.Stored) {
+func (p *process) checkEvacuated(old, next record.Stored) {
 	w := p.w
 	if !old.Unfinished() || next.Unfinished() || old.Gen != next.Gen || old.Owner == "" {
 		return
@@ -236,7 +235,7 @@ func (p *process) checkEvacuated(old, next cib.Stored) {
 		return
 	}
 	all, _ := w.records.Query(context.Background())
-	if next.Phase == record.Returning && slices.ContainsFunc(all, func(r cib.Stored) bool { return w.novaName(r.Host) == w.novaName(next.Host) && r.Unfinished() }) {
+	if next.Phase == record.Returning && slices.ContainsFunc(all, func(r record.Stored) bool { return w.novaName(r.Host) == w.novaName(next.Host) && r.Unfinished() }) {
 		return // that fencing has a record of its own, under another name
 	}
 	left := 0

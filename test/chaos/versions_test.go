@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -22,7 +22,7 @@ func (w *world) isNextVersion(id string) bool {
 }
 
 // read returns a record as the process reads it.
-func (r records) read(s cib.Stored) cib.Stored {
+func (r records) read(s record.Stored) record.Stored {
 	if r.p.w.guards.noUnknownKeys && !r.p.isNextVersion {
 		s.Extra = ""
 	}
@@ -31,9 +31,9 @@ func (r records) read(s cib.Stored) cib.Stored {
 
 // write writes a record in the place of the stored one, if there is one. It checks that the
 // record keeps all keys that the process does not know.
-func (r records) write(m *cib.Memory, next record.Record, write func(record.Record) (cib.Stored, error)) (cib.Stored, error) {
+func (r records) write(m *store.Memory, next record.Record, write func(record.Record) (record.Stored, error)) (record.Stored, error) {
 	all, _ := m.Query(context.Background())
-	old, found := cib.Find(all, next.Host)
+	old, found := store.Find(all, next.Host)
 	if r.p.isNextVersion {
 		next.Extra = withKey(next.Extra, "lanes", "of-"+strings.ReplaceAll(r.p.id, "/", "-"))
 	}
@@ -53,7 +53,7 @@ func (r records) write(m *cib.Memory, next record.Record, write func(record.Reco
 }
 
 // checkKeysKept notes a violation if a record has lost keys of the record that it replaces.
-func (r records) checkKeysKept(old cib.Stored, next record.Record) {
+func (r records) checkKeysKept(old record.Stored, next record.Record) {
 	for field := range strings.FieldsSeq(old.Extra) {
 		key, _, _ := strings.Cut(field, "=")
 		if !strings.Contains(" "+next.Extra, " "+key+"=") && !r.p.w.wasJustRolledBack() && !r.p.w.isRolledBack(old) {
@@ -72,7 +72,7 @@ func (w *world) wasJustRolledBack() bool {
 
 // isRolledBack reports whether a record is still as the CIB had it when it went back. The owner's write over it may
 // have failed for longer than a moment.
-func (w *world) isRolledBack(r cib.Stored) bool {
+func (w *world) isRolledBack(r record.Stored) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	then, err := record.Parse(r.Host, w.rolledBackTo[r.Host])

@@ -9,7 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/e2e/plane"
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 const (

@@ -15,9 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/nova-evac/nova-evac/pkg/cibconfig"
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/safefile"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
 // testExamples loads what is shipped for crmsh and pcs, each into a CIB of its own, on a node that has
@@ -113,9 +113,9 @@ func deprecations(c *cluster) (string, error) {
 }
 
 // checkedStatements returns what a CIB says, and checks that our own agents take their parameters in it.
-func checkedStatements(t *testing.T, cib string) map[string]bool {
+func checkedStatements(t *testing.T, cibXML string) map[string]bool {
 	t.Helper()
-	parsed, err := cibconfig.Parse([]byte(cib))
+	parsed, err := cib.Parse([]byte(cibXML))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,7 +127,7 @@ func checkedStatements(t *testing.T, cib string) map[string]bool {
 			}
 		}
 	}
-	said, err := statements(cib)
+	said, err := statements(cibXML)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
-	"github.com/nova-evac/nova-evac/test/older"
+	"github.com/nova-evac/nova-evac/test/support/older"
 )
 
 // TestGuestsOnTheDefaults has real guests on local disks, default timers, and a site that has chosen nothing. It has

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/nova-evac/nova-evac/test/conformance"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim/conformance"
 )
 
 // Real guests with their disks in files. The hosts begin with one shared directory.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 // startLabWithGuests brings a lab with real guests up, without the gate and without access to the broker.

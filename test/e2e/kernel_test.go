@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
-	"github.com/nova-evac/nova-evac/test/older"
+	"github.com/nova-evac/nova-evac/test/support/older"
 )
 
 var (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 // TestNetworkFailures has the network fail while no machine does. No compute host may lose its power.

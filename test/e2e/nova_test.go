@@ -19,8 +19,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/test/conformance"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim/conformance"
 )
 
 // computes are the compute hosts of the real Nova. compute-4 is no cluster node.

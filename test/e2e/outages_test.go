@@ -11,7 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/check"
-	"github.com/nova-evac/nova-evac/pkg/forecast"
+	"github.com/nova-evac/nova-evac/pkg/command/check"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 

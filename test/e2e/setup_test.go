@@ -18,7 +18,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/nova-evac/nova-evac/pkg/pacemaker"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -186,7 +186,7 @@ func compareRenderings(c *cluster) {
 
 func readFile(c *cluster, file string) string {
 	c.Helper()
-	text, err := os.ReadFile("../../pkg/setup/testdata/" + file)
+	text, err := os.ReadFile("../../pkg/command/setup/testdata/" + file)
 	c.must(err)
 	// pcs needs the metadata of each agent, and on Debian 13 the lab does not install fence_apc.
 	return strings.ReplaceAll(string(text), `"fence_apc"`, `"fence_lab"`)
@@ -212,7 +212,7 @@ func TestSetup(t *testing.T) {
 	c.must(err)
 	var exit *exec.ExitError
 	if _, err := c.Exec(t.Context(), "ctl1", "cibadmin", "--patch", "--xml-file", "/root/stale.xml"); !errors.As(err,
-		&exit) || exit.ExitCode() != pacemaker.ExitOld {
+		&exit) || exit.ExitCode() != tools.ExitOld {
 		t.Fatalf("a patch was taken that is older than the configuration: %v", err)
 	}
 	_, err = c.Exec(t.Context(), "ctl1", "crm_attribute", "--name", "somebody", "--delete")

@@ -1,9 +1,9 @@
 #!/bin/bash
-# record-files.sh DIR: add to DIR, a test/recorded/VERSION, what this Pacemaker's tools print about
+# record-files.sh DIR: add to DIR, a test/support/recorded/VERSION, what this Pacemaker's tools print about
 # a CIB in a file. It needs no cluster. record.sh runs it.
 set -euo pipefail
 to=$(realpath "${1:?usage: record-files.sh DIR}")
-cib=$(realpath "$(dirname "$0")/../../pkg/cibconfig/testdata/lab.xml")
+cib=$(realpath "$(dirname "$0")/../../pkg/pacemaker/cib/testdata/lab.xml")
 work=$(mktemp -d); trap 'rm -rf "$work"' EXIT
 cp "$cib" "$work/cib.xml"; cd "$work"
 # record FILE COMMAND...: it must succeed, and replaces an earlier recording

@@ -1,6 +1,6 @@
 #!/bin/bash
 # record.sh DIR: bring a lab up and write what this Pacemaker's tools print into DIR, a new
-# test/recorded/VERSION: each call of theirs that nova-evac makes, in each state of
+# test/support/recorded/VERSION: each call of theirs that nova-evac makes, in each state of
 # the cluster that it tells apart. It takes two minutes. record-files.sh adds the calls that need no cluster.
 . "$(dirname "$0")/cluster/lib.sh"
 to=$(realpath -m "${1:?usage: record.sh DIR}"); mkdir -p "$to" || exit 1

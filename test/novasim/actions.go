@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // Action is a row of an instance's os-instance-actions.

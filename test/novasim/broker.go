@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 )
 
 // BrokerNodes is the number of nodes of the cloud's only broker, which has quorum queues. Nova's services need a majority

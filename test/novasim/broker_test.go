@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/broker"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 )
 
 // A user starts an instance of a dead host. The instance is evacuated, and the host returns.

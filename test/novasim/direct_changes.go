@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // ServersChangedSince lists the instances of all hosts that were modified at since or later. It omits a dead cell.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // lifecycleDelay is how long nova-compute holds back the event that a domain has stopped (nova/virt/libvirt/host.py,

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // This file turns the English message of a failure into what Nova shows of it: a message in the host's language, and the

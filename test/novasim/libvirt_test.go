@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 func TestNovaComputeDisablesItselfWithoutLibvirt(t *testing.T) {

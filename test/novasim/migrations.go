@@ -3,7 +3,7 @@ package novasim
 import (
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // Kind is the migration_type of a record.

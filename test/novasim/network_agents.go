@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // agentDownTime is for how long Neutron has a dead agent as alive, if it has just reported.

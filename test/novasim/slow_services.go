@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // SlowServices is the work that a rebuild causes in the services that all rebuilds share. A zero field takes no time.

@@ -3,7 +3,7 @@ package novasim
 import (
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/timing"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // Threads is how many messages a nova-compute handles at once (oslo.messaging, executor_thread_pool_size). A rebuild

@@ -29,7 +29,7 @@ func (p part) command() []string {
 		pattern += "/^(" + strings.Join(quoted, "|") + ")"
 	}
 	if p.place == inDebian13 {
-		return append([]string{"test/lanes/run.sh", "trixie", "-test.run", pattern}, p.flags...)
+		return append([]string{"test/lab/lanes/run.sh", "trixie", "-test.run", pattern}, p.flags...)
 	}
 	return append([]string{"go", "test", "-vet=off", "-count=1", "-v", "-timeout=3h",
 		"-exec", "setpriv --pdeathsig TERM", // the test ends with go, and its lab with the test

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 type outcome int

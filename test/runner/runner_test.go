@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 func TestTheTableNamesWhatExists(t *testing.T) {

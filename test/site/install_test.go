@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
-	"github.com/nova-evac/nova-evac/test/older"
+	"github.com/nova-evac/nova-evac/test/support/older"
 )
 
 func startCloud(s *site) {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/silence"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -56,7 +56,7 @@ func TestNetworkUnderKolla(t *testing.T) {
 		{"a new container from an older image", loseAgent, nil},
 		{"power cut", func(s *site) {
 			s.recoverFromPowerCut("ctl2")
-			s.expectVerdict("ctl2", silence.Cut, false)
+			s.expectVerdict("ctl2", sparing.Cut, false)
 		}, []string{"ctl2"}},
 		{"uninstall", func(s *site) {
 			s.playbook("uninstall")
@@ -140,14 +140,14 @@ func (s *site) survive(outage func()) {
 }
 
 // expectVerdict checks how the last fencing of a node has ended, and whether it took the whole wait.
-func (s *site) expectVerdict(node string, want silence.Outcome, hasTimedOut bool) {
+func (s *site) expectVerdict(node string, want sparing.Outcome, hasTimedOut bool) {
 	s.Helper()
-	value := s.run(otherThan(node), "attrd_updater --query --all --name "+string(silence.VerdictAttribute)+
+	value := s.run(otherThan(node), "attrd_updater --query --all --name "+string(sparing.VerdictAttribute)+
 		` | grep -oP '`+node+`" value="\K[^"]*'`)
-	verdict := silence.ParseVerdicts(map[string]string{node: value})[node]
+	verdict := sparing.ParseVerdicts(map[string]string{node: value})[node]
 	waited := verdict.At.Sub(verdict.Since)
 	s.Logf("the verdict on %s is %q, after %v", node, verdict.Outcome, waited)
-	if verdict.Outcome != want || (waited >= silence.DefaultTimeout) != hasTimedOut {
+	if verdict.Outcome != want || (waited >= sparing.DefaultTimeout) != hasTimedOut {
 		s.Errorf("want %q; after the whole wait: %v", want, hasTimedOut)
 	}
 }
@@ -163,7 +163,7 @@ func (s *site) loseLink(host string) {
 	if strings.Contains(w.timeline, "YOU HAVE TO ACT") {
 		s.Error("status has called for an operator")
 	}
-	s.expectVerdict(host, silence.SparedBack, false)
+	s.expectVerdict(host, sparing.SparedBack, false)
 }
 
 // loseLinkAndBMC has the BMC return after the wait, and a little before its machine.
@@ -175,7 +175,7 @@ func loseLinkAndBMC(s *site) {
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, time.Hour))
 		s.cutOff(host)
 		s.awaitRecord(host, "to need a confirmation", func(h status.Host) bool { return h.Cause == status.FencingFailed })
-		s.expectVerdict(host, silence.SparedNoDevice, true)
+		s.expectVerdict(host, sparing.SparedNoDevice, true)
 		s.must(s.BreakIPMI(s.Context(), host, lab.Silent, 0))
 		w.observeFor(15 * time.Second)
 		s.reconnect(host)
@@ -220,7 +220,7 @@ func panicOfMember(s *site) {
 	s.recoverByFencing(host, func() {
 		s.runLocally("test/lab/systemd/panic.sh " + host)
 		s.awaitRecord(host, "to be fenced", isFenced)
-		s.expectVerdict(host, silence.Cut, true)
+		s.expectVerdict(host, sparing.Cut, true)
 	})
 }
 
@@ -238,7 +238,7 @@ func failStop(s *site) {
 	s.recoverByFencing(host, func() {
 		s.run("ctl1", "crm_resource --resource stubborn --meta --set-parameter target-role --parameter-value Stopped")
 		s.awaitRecord(host, "to be fenced", isFenced)
-		s.expectVerdict(host, silence.Cut, false)
+		s.expectVerdict(host, sparing.Cut, false)
 	})
 	s.run("ctl1", "crm configure delete stubborn")
 }
@@ -263,7 +263,7 @@ func fenceDuringWait(s *site) {
 		said := s.run(otherThan(host, waiting), withInput("y", "nova-evac host --fence --detach "+host))
 		s.Logf("after %v: %s", time.Since(asked).Round(time.Second), said)
 		s.expectOff(host)
-		s.expectVerdict(host, silence.Cut, false)
+		s.expectVerdict(host, sparing.Cut, false)
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
-	"github.com/nova-evac/nova-evac/test/promise"
+	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 // TestTutorial types the commands of docs/tutorial.md, with Ansible's default settings. Its log has the output and the

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/parking"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 // TestUnansweredShutdowns shuts down a host that is cut off. Maintenance mode keeps the cluster from fencing it.

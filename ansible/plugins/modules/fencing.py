@@ -71,7 +71,7 @@ notes: {description: What an operator should know., type: list, returned: with p
 
 # The manual's devices use this script, and so did the collection's before it had one for each.
 SHARED_SCRIPT = "/etc/nova-evac/ipmi-password"
-# On a device that another level follows, nova-evac setup replaces these values by 1 (pkg/cibconfig/retries.go).
+# On a device that another level follows, nova-evac setup replaces these values by 1 (pkg/pacemaker/cib/retries.go).
 LAST_LEVEL_RETRIES = {"pcmk_off_retries": "20", "pcmk_reboot_retries": "20"}
 # A controller's fencing is a reboot: five calls to its BMC, and the waits between them. So one call may take 8 of
 # Pacemaker's default 60 seconds.

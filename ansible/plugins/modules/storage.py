@@ -50,7 +50,7 @@ storage:
 """
 
 CONTAINER = "nova_compute"
-GATE_MOUNTS = "/etc/nova-evac/gate-mounts"  # as in pkg/cluster/mounts.go
+GATE_MOUNTS = "/etc/nova-evac/gate-mounts"  # as in pkg/pacemaker/cluster/mounts.go
 PROBE = ".nova-evac-probe-"
 SECONDS = 30
 # Prints the name and the text of each file that exists, and of each directory's files.
@@ -164,7 +164,7 @@ def writable_mounts(mountinfo: str) -> list[Mount]:
 
 
 def missing_mounts() -> list[str]:
-    """Returns the paths for which the gate would wait, as pkg/gate/mount.go reads its file."""
+    """Returns the paths for which the gate would wait, as pkg/agent/gate/mount.go reads its file."""
     if not os.path.isfile(GATE_MOUNTS):
         return []
     table = writable_mounts(Path("/proc/self/mountinfo").read_text(errors="replace"))

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Records that the gate has opened in this boot, as Stamp in pkg/agent does. Otherwise a host that the
+# Records that the gate has opened in this boot, as Stamp in pkg/agent/resource does. Otherwise a host that the
 # cluster is not connected to would wait behind the new gate, and so would the package manager that
 # restarts nova-compute. This runs before unpacking, because nova-compute may be configured first.
 set -e

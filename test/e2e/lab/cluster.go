@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/nova-evac/nova-evac/test/suite"
+	"github.com/nova-evac/nova-evac/test/support/suite"
 )
 
 // Controllers are the names of the full members of the cluster.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // Nova's API answers long before its messaging works. So Nova counts as recovered from the first of several probes in a

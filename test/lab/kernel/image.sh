@@ -1,8 +1,8 @@
 #!/bin/bash
 # image.sh - build the kernel, the initrd and the disk of the emulated machines, and print their directory.
 # It is kept in NOVA_EVAC_ROOTS, and rebuilt when a file in image/ changes. It has nothing of nova-evac.
-# shellcheck source=test/lanes/lib.sh
-. "$(dirname "$0")/../../lanes/lib.sh"
+# shellcheck source=test/lab/lanes/lib.sh
+. "$(dirname "$0")/../lanes/lib.sh"
 recipe=test/lab/kernel/image
 cd "$SOURCE"
 image=$ROOTS/bookworm-kernel-$(cat $recipe/* test/lab/systemd/image/nova-compute | sha256sum | cut -c1-12)

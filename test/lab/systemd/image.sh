@@ -2,8 +2,8 @@
 # image.sh SUITE [deploy] - build the Debian root that the machines of `up.sh --systemd` boot, and print its
 # directory. It is kept in NOVA_EVAC_ROOTS, and rebuilt when a file in image/ changes. With
 # `deploy` it is a second image on top of that one, with Ansible and Podman.
-# shellcheck source=test/lanes/lib.sh
-. "$(dirname "$0")/../../lanes/lib.sh"
+# shellcheck source=test/lab/lanes/lib.sh
+. "$(dirname "$0")/../lanes/lib.sh"
 suite=${1:?usage: image.sh SUITE [deploy]}
 recipe=test/lab/systemd/image
 image=$ROOTS/$suite-site-$(cat "$SOURCE/$recipe"/* | sha256sum | cut -c1-12)

@@ -3,7 +3,7 @@ package api
 import (
 	"strconv"
 
-	"github.com/nova-evac/nova-evac/pkg/nova"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 

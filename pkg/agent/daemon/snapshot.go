@@ -1,0 +1,105 @@
+package daemon
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
+)
+
+const (
+	// refreshInterval is how often the cluster is queried while something may be changing.
+	refreshInterval = 5 * time.Second
+	// idleRefreshInterval matters only if a notice of a change was lost.
+	idleRefreshInterval = 5 * time.Minute
+)
+
+// supervisorState is what a supervisor knows without a query.
+type supervisorState interface {
+	Status() []status.Host
+	Healthy() error
+	Degraded() string
+}
+
+// snapshots provides what `nova-evac status` shows to the webhook, the metrics and the status page. It adds to the
+// supervisor's state what `status` reads from the cluster itself. An idle cluster is hardly ever queried.
+type snapshots struct {
+	supervisorState
+	// census returns nil until the hosts have been checked, and always without a cluster.
+	census   func() *status.Census
+	disarmed func(context.Context) ([]record.Disarmed, error)
+	quorum   func(context.Context) (bool, error)
+	// asked returns the hosts in their grace period. It is nil without a cluster, where no query costs anything.
+	asked func(context.Context) []status.Host
+	// stale is set if the cluster or the records may have changed.
+	stale atomic.Bool
+
+	mu       sync.Mutex
+	others   status.Unrecorded
+	noQuorum bool
+}
+
+// Snapshot returns the current state. It does not block.
+func (s *snapshots) Snapshot() status.Snapshot {
+	s.mu.Lock()
+	others, noQuorum := s.others, s.noQuorum
+	s.mu.Unlock()
+	others.Known = s.Status()
+	hosts := slices.DeleteFunc(slices.Clone(others.Known), func(h status.Host) bool {
+		return !h.HasRecord() && h.Phase != status.Unfenced
+	})
+	others.Census = s.census()
+	if others.Census == nil && s.inCluster() {
+		others.Census = &status.Census{Starting: true}
+	}
+	return status.Snapshot{Hosts: others.AddTo(hosts), Census: others.Census, NoQuorum: noQuorum}
+}
+
+func (s *snapshots) inCluster() bool { return s.asked != nil }
+
+// run queries the cluster until ctx ends.
+func (s *snapshots) run(ctx context.Context) {
+	var refreshed time.Time
+	for range loop.Every(ctx, refreshInterval, loop.Immediately) {
+		if s.stale.Swap(false) || !s.inCluster() || time.Since(refreshed) >= idleRefreshInterval ||
+			changesWithoutNotice(s.Snapshot()) {
+			s.refresh(ctx)
+			refreshed = time.Now()
+		}
+	}
+}
+
+// changesWithoutNotice reports whether quorum may return, or a grace period begin or end, without an alert.
+func changesWithoutNotice(s status.Snapshot) bool {
+	lost := func(h status.Host) bool {
+		return h.Phase == status.Asked || h.Phase == status.Unfenced && h.Cause == status.Lost
+	}
+	return s.NoQuorum || s.Census != nil && len(s.Census.Pending) > 0 || slices.ContainsFunc(s.Hosts, lost)
+}
+
+// refresh queries the cluster. If a query fails, its last result stays, so that no condition seems to have ended.
+func (s *snapshots) refresh(ctx context.Context) {
+	disarmed, disarmedErr := s.disarmed(ctx)
+	quorum, quorumErr := s.quorum(ctx)
+	var asked []status.Host
+	if s.inCluster() {
+		asked = s.asked(ctx)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.others.Asked = asked
+	if disarmedErr == nil {
+		s.others.Disarmed = disarmed
+	}
+	if quorumErr == nil {
+		s.noQuorum = !quorum
+	}
+	if disarmedErr != nil || quorumErr != nil {
+		s.stale.Store(true)
+	}
+}

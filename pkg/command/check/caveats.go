@@ -1,0 +1,95 @@
+package check
+
+import (
+	"cmp"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+)
+
+// Caveats returns a sentence for each thing that a forecast or a rehearsal of the hosts cannot judge.
+func Caveats(f Facts, hosts ...string) (caveats []string) {
+	c := f.Cloud
+	factsOf, demandOf, local := c.HostFacts(), c.Demands(), c.Placement.Value.LocalDisks()
+	uncertain := byObstacle{}
+	var undeclared []string
+	for _, host := range hosts {
+		on := factsOf(host)
+		for _, i := range c.Instances[host].Value {
+			o := demandOf(host, i).Obstacle()
+			if i.Partial || o.Prevents() || evacuate.SkipReason(i, on, f.Supervisor.Policy) != evacuate.NoReason {
+				continue
+			}
+			name := cmp.Or(i.Name, i.ID)
+			if o != nil {
+				uncertain.add(o, name)
+			}
+			if hasUndeclaredDisk(i, on, local) {
+				undeclared = append(undeclared, name)
+			}
+		}
+	}
+	uncertain.each(func(_ *obstacleGroup, sentence string) { caveats = append(caveats, sentence+".") })
+	if len(undeclared) > 0 {
+		caveats = append(caveats, undeclaredDisks(undeclared, hosts)+". 'nova-evac check' shows how to declare them.")
+	}
+	switch {
+	case c.NoPlacement:
+		caveats = append(caveats, "Capacity was not checked: the catalogue has no placement endpoint.")
+	case c.Placement.Err != nil:
+		caveats = append(caveats, "Capacity was not checked: "+oneLine(c.Placement.Err))
+	}
+	if err := c.Aggregates.Err; err != nil {
+		caveats = append(caveats, "Host aggregates were not checked: "+oneLine(err))
+	}
+	if err := c.Groups.Err; err != nil {
+		caveats = append(caveats, "Server groups were not checked: "+oneLine(err))
+	}
+	for _, gap := range c.gaps() {
+		caveats = append(caveats, gap.sentence)
+	}
+	return caveats
+}
+
+// checkFailedQueries reports the queries that failed, and what the forecast misses without them.
+func (ck *checker) checkFailedQueries(c *Cloud, set rules.Set) {
+	if err := c.Images.Err; err != nil && set.Instances.Images() {
+		ck.add(Warning, Instances, "images",
+			"Images cannot be read: "+oneLine(err)+
+				". Instances that instance_rules selects by image would wait for Glance",
+			"check Glance, and allow nova-evac's user to read images")
+	}
+	if err := c.RootOnVolume.Err; err != nil {
+		ck.addQueryError(err, Warning,
+			"Volume attachments cannot be read, so instances with both an image and volumes may wait",
+			"os_compute_api:os-volumes-attachments:index")
+	}
+	for _, gap := range c.gaps() {
+		if gap.subject != "images" || !set.Instances.Images() {
+			ck.add(Hint, Instances, gap.subject, gap.sentence, "")
+		}
+	}
+}
+
+// gap is a failed query, without which some obstacles cannot be found.
+type gap struct{ subject, sentence string }
+
+func (c *Cloud) gaps() (gaps []gap) {
+	for _, query := range []struct {
+		subject, missed string
+		err             error
+	}{
+		{"images", "Deleted images and image properties", c.Images.Err},
+		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
+		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
+		{"attachments", "Incomplete attachments of volumes", c.Attachments.Err},
+		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
+		{"migrations", "Live migrations", c.Migrated.Err},
+		{"shares", "Manila shares", c.Shares.Err},
+	} {
+		if query.err != nil {
+			gaps = append(gaps, gap{query.subject, query.missed + " were not checked: " + oneLine(query.err)})
+		}
+	}
+	return gaps
+}

@@ -1,0 +1,207 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	reports "github.com/nova-evac/nova-evac/pkg/command/report"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+)
+
+// Forecast is what would happen to the instances of a host if it failed now.
+type Forecast struct {
+	// Host is the host's name in Nova. Node is its name in the cluster, if that differs.
+	Host      string    `json:"host"`
+	Node      string    `json:"node,omitempty"`
+	CreatedAt time.Time `json:"made"`
+	// Evacuated is the number of instances that would be evacuated, and Remaining the number that would not.
+	// Concurrency is the number of evacuations in progress at a time.
+	Evacuated   int `json:"evacuated"`
+	Remaining   int `json:"left"`
+	Concurrency int `json:"at_once"`
+	// Instances lists those that would be evacuated, in order, followed by those that would not.
+	Instances []InstanceForecast `json:"instances"`
+	// Capacity shows whether the evacuated instances fit elsewhere. It is nil if placement provides no data.
+	Capacity *forecast.Loss `json:"room"`
+	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
+	Time *Estimate `json:"time"`
+	// Notes describe anything unusual about the host's current state, and any facts that are missing.
+	Notes []string `json:"notes"`
+}
+
+// InstanceForecast is what would happen to one instance.
+type InstanceForecast struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// State is its vm_state.
+	State string `json:"vm_state"`
+	// Position is its place in the evacuation order, counting from 1, or 0 if it is not evacuated. Tier is its tier;
+	// the next tier waits until all instances of this one are recovered.
+	Position int `json:"turn"`
+	Tier     int `json:"tier"`
+	// To is the host that its request names. It is empty if Nova's scheduler chooses, or that host has no room for it.
+	To string `json:"to,omitempty"`
+	// Hosts are the hosts that currently have capacity for it, or nil if that is unknown.
+	Hosts []string `json:"hosts"`
+	// Rule describes why it is evacuated, or why not.
+	Rule string `json:"rule"`
+	// DiskMayBeReplaced is true if it is evacuated with a local disk that is not declared as shared, or was given up.
+	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
+	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
+	// hosts lack capacity, and if the result is unknown only because placement did not answer.
+	Outcome  forecast.Outcome   `json:"outcome"`
+	Obstacle *forecast.Obstacle `json:"obstacle,omitempty"`
+}
+
+// Estimate is how long an evacuation would take, from the fencing until the last instance is recovered.
+type Estimate struct {
+	Total reports.Seconds `json:"seconds"`
+	// Median and Worst describe the past evacuations that the estimate is based on, and Samples is their number.
+	Median  reports.Seconds `json:"median_seconds"`
+	Worst   reports.Seconds `json:"worst_seconds"`
+	Samples int             `json:"evacuations"`
+}
+
+// NewForecast returns the forecast for a host. predictions are the engine's verdicts, and durations are those of the
+// cloud's latest evacuations, newest first.
+func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durations []time.Duration) Forecast {
+	policy := f.Supervisor.Policy
+	c := Forecast{Host: host, CreatedAt: f.Now, Concurrency: policy.MaxInFlight, Instances: []InstanceForecast{},
+		Notes: []string{}}
+	if f.Cloud.Services.Err == nil {
+		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
+	}
+	f.Unhealthy = f.ForForecast().AvoidedHosts(host)
+	if len(f.Unhealthy) > 0 {
+		c.Notes = append(c.Notes, "A health check fails on "+abridged(f.Unhealthy)+
+			". Capacity there is not counted, and is used only for instances that no other host accepts.")
+	}
+	if hosts := f.hostsWithoutNetwork(host); len(hosts) > 0 {
+		c.Notes = append(c.Notes, "Neutron has no live network agent on "+abridged(hosts)+". Capacity there is not counted.")
+	}
+	obstacleOf := forecast.Obstacles(&f.Cloud.Cloud, host)
+	var sent []string
+	for _, i := range predictions {
+		if i.Turn > 0 && !obstacleOf[i.ID].Prevents() {
+			sent = append(sent, i.ID)
+		}
+	}
+	c.Evacuated, c.Remaining = len(sent), len(predictions)-len(sent)
+	loss, hosts, ok := forecast.LossOf(f.ForForecast(), host, sent)
+	var remaining []InstanceForecast
+	mayLoseDisk := diskRisk(f, host)
+	for _, i := range predictions {
+		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule,
+			Outcome: forecast.Skipped}
+		switch o := obstacleOf[i.ID]; {
+		case o.Prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
+			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Explanation()
+			remaining = append(remaining, p)
+		case i.Turn == 0:
+			remaining = append(remaining, p)
+		default:
+			p.Position, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
+			if p.Hosts != nil && !slices.Contains(p.Hosts, p.To) && i.MayRunOn == "" {
+				p.To = "" // the scheduler would refuse that host, and the next request names another
+			}
+			p.setOutcome(loss, o)
+			if i.MayRunOn != "" {
+				p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
+			}
+			if mayLoseDisk(i.Server) {
+				p.DiskMayBeReplaced, p.Rule = true, p.Rule+"; its local disk may be replaced by a blank one"
+			}
+			c.Instances = append(c.Instances, p)
+		}
+	}
+	c.Instances = append(c.Instances, remaining...)
+	c.Notes = append(append(c.Notes, Caveats(f, host)...), strainNotes(loss)...)
+	if ok {
+		c.Capacity = &loss
+	}
+	c.Time = estimate(c.tierSizes(c.Evacuated-loss.Unplaced), c.Concurrency, policy.TierDelay, durations)
+	if c.Time != nil {
+		c.Time.Total += reports.Seconds(max(startDelay, f.Supervisor.EvacuateDelay))
+	}
+	return c
+}
+
+// diskRisk returns a function that reports whether an instance's evacuation from a host may replace its disk.
+func diskRisk(f Facts, host string) func(nova.Server) bool {
+	facts, local := f.Cloud.HostFacts()(host), f.Cloud.Placement.Value.LocalDisks()
+	isProtected := facts.SharesDisks() && !f.Supervisor.Policy.Rules.GivesUpDisks
+	hasPlacement := f.Cloud.Placement.Err == nil && !f.Cloud.NoPlacement
+	return func(s nova.Server) bool {
+		hasDisk, missing := facts.HasDiskOf(s)
+		isOnVolume := missing == rules.RootDisk && hasPlacement && !local[s.ID]
+		return hasDisk && !isOnVolume && !isProtected
+	}
+}
+
+// setOutcome sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
+func (p *InstanceForecast) setOutcome(loss forecast.Loss, o *forecast.Obstacle) {
+	switch missing, unplaced := loss.ShortagesByID[p.ID]; {
+	case unplaced:
+		p.Outcome, p.Rule = forecast.NoHost, "down until a host accepts it. Missing: "+forecast.JoinShortages(missing)
+	case o != nil && o.Outcome == forecast.Delayed:
+		p.Outcome, p.Obstacle, p.Rule = forecast.Delayed, o, "evacuated late: "+o.Explanation()
+	case o != nil:
+		p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
+	case p.Hosts == nil:
+		p.Outcome = forecast.Unknown
+	default:
+		p.Outcome = forecast.Recovered
+	}
+}
+
+const (
+	// startDelay is the time from a fencing to the first request, in which the record is noticed and claimed, and the
+	// host is forced down in Nova.
+	startDelay = 3 * time.Second
+	// slotGap is the time from the end of an evacuation to the start of the next one in its slot.
+	slotGap = time.Second
+)
+
+// tierSizes returns the number of instances in each tier, in order. It counts only the first limit instances.
+func (c Forecast) tierSizes(limit int) []int {
+	var sizes []int
+	for n, i := range c.Instances {
+		if i.Position == 0 || n >= limit {
+			break
+		}
+		if n == 0 || i.Tier != c.Instances[n-1].Tier {
+			sizes = append(sizes, 0)
+		}
+		sizes[len(sizes)-1]++
+	}
+	return sizes
+}
+
+// estimate returns how long the evacuation of the tiers takes, from the first request. It assigns the past durations to
+// the instances cyclically. It returns nil if there is nothing to evacuate, or no past evacuation.
+func estimate(tiers []int, concurrency int, delay time.Duration, durations []time.Duration) *Estimate {
+	if len(tiers) == 0 || len(durations) == 0 {
+		return nil
+	}
+	slots := make([]time.Duration, max(min(concurrency, slices.Max(tiers)), 1)) // when each slot becomes free
+	sent := 0
+	for n, instances := range tiers {
+		if ready := slices.Max(slots); n > 0 {
+			for slot := range slots {
+				slots[slot] = ready + delay
+			}
+		}
+		for range instances {
+			first := slices.Index(slots, slices.Min(slots))
+			slots[first] += durations[sent%len(durations)] + slotGap
+			sent++
+		}
+	}
+	sorted := slices.Sorted(slices.Values(durations))
+	return &Estimate{Total: reports.Seconds(slices.Max(slots)), Samples: len(durations),
+		Median: reports.Seconds(sorted[len(sorted)/2]), Worst: reports.Seconds(sorted[len(sorted)-1])}
+}

@@ -1,0 +1,94 @@
+package check
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	reports "github.com/nova-evac/nova-evac/pkg/command/report"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
+)
+
+func foreseen(id, state, rule string, turn int) evacuate.Prediction {
+	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id},
+		Server: nova.Server{ID: id, VMState: state}, Turn: turn, Rule: rule}
+}
+
+func TestTextOnATerminal(t *testing.T) {
+	f := cloudOf("compute-1", "compute-2", "compute-3", "compute-4")
+	f.Supervisor.Policy.MaxInFlight = 2
+	f.Cloud.boot("compute-1", "web-1", 1, 512)
+	f.Cloud.boot("compute-1", "web-2", 1, 8704)
+	f.Cloud.boot("compute-1", "db-1", 1, 512)
+	f.Cloud.service("compute-4").Zone = "two"
+	for _, host := range []string{"compute-1", "compute-4"} {
+		f.Cloud.inventory(host, "MEMORY_MB", func(i *nova.Inventory) { i.Total, i.MaxUnit = 10240, 10240 })
+	}
+	c := NewForecast(*f, "compute-1", []evacuate.Prediction{foreseen("web-1", "active", "active: will be evacuated and started", 1),
+		foreseen("web-2", "stopped", "stopped: evacuated, and stays stopped", 2),
+		foreseen("db-1", "paused", "Nova does not evacuate an instance that is paused", 0)},
+		[]time.Duration{20 * time.Second, 10 * time.Second})
+	c.Node, c.Notes = "rack1-7", []string{"It was fenced, and is being evacuated."}
+	const want = `If compute-1 (node rack1-7) failed now, 2 of its 3 instances would be evacuated,
+2 at a time, and 1 would not.
+Capacity: no host for 1 of them. Missing: 1024 MEMORY_MB. 1 would fit in another
+availability zone, which Nova uses unless the instance is pinned to its zone. To
+fix this: free capacity or add a host; an instance that does not fit stays down.
+Time: about 24s after the fencing, if they take as long as the last 2
+evacuations of this cloud (median 20s, worst 20s).
+It was fenced, and is being evacuated.
+
+TURN  INSTANCE  FITS ON  RULE
+1     web-1     2 hosts  active: will be evacuated and started
+2     web-2     no host  down until a host accepts it. Missing: 1024 MEMORY_MB
+-     db-1      -        Nova does not evacuate an instance that is paused
+`
+	if got := c.Text(screen.Terminal{Width: 80}); got != want {
+		t.Errorf("got\n%s\nexpected\n%s", got, want)
+	}
+}
+
+func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
+	database, web, left := foreseen("db-1", "active", "", 1), foreseen("web-1", "active", "", 2),
+		foreseen("ci-1", "paused", "", 0)
+	database.Tier, web.Tier, left.Tier = 1, 500, 500
+	f := Facts{Cloud: &Cloud{}}
+	f.Supervisor.Policy = settings.Policy{MaxInFlight: 16, TierDelay: time.Minute}
+	c := NewForecast(f, "compute-1", []evacuate.Prediction{database, web, left}, []time.Duration{10 * time.Second})
+	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      unknown\n2     500   web-1     unknown\n-     -     " +
+		"ci-1      -\n"
+	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {
+		t.Errorf("%s", got)
+	}
+	if took := c.Time.Total; took != reports.Seconds(startDelay+2*(slotGap+10*time.Second)+time.Minute) {
+		t.Errorf("it takes %v", took)
+	}
+}
+
+func TestTheTimeIsThatOfTheEvacuationsBefore(t *testing.T) {
+	const s = time.Second
+	for _, c := range []struct {
+		sentence  string
+		instances []int // by tier
+		atOnce    int
+		took      []time.Duration
+		want      time.Duration // 0: not known
+	}{
+		{"nothing to evacuate takes no time", nil, 16, []time.Duration{s}, 0},
+		{"without an evacuation before nobody knows", []int{5}, 16, nil, 0},
+		{"all at once take as long as the slowest", []int{3}, 16, []time.Duration{10 * s, 30 * s, 20 * s}, slotGap + 30*s},
+		{"more than fit at once wait for one another", []int{4}, 2, []time.Duration{10 * s}, 2 * (slotGap + 10*s)},
+		{"the next one takes the slot that is free first", []int{3}, 2, []time.Duration{30 * s, 5 * s, 10 * s},
+			slotGap + 30*s},
+		{"a tier waits for the slowest of the one before, and for its delay", []int{2, 1}, 2,
+			[]time.Duration{30 * s, 5 * s, 10 * s}, 2*slotGap + 40*s + s},
+	} {
+		got := estimate(c.instances, c.atOnce, s, c.took)
+		if got == nil && c.want != 0 || got != nil && got.Total != reports.Seconds(c.want) {
+			t.Errorf("%s: %+v, expected %v", c.sentence, got, c.want)
+		}
+	}
+}

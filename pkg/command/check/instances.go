@@ -1,0 +1,216 @@
+package check
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// checkRules reports the rules that probably do not match what their author means.
+func (ck *checker) checkRules(f Facts) {
+	const remedy = "correct the rule, and try it: nova-evac plan HOST"
+	set := f.Supervisor.Policy.Rules
+	for _, warning := range set.Instances.Warnings() {
+		ck.add(Warning, Instances, "instance_rules", warning, remedy)
+	}
+	for _, warning := range set.Tiers.Warnings() {
+		ck.add(Warning, Instances, "instance_tiers", warning, remedy)
+	}
+	for _, warning := range set.Restarts.Warnings() {
+		ck.add(Warning, Instances, "restart_rules", warning, "correct the rule")
+	}
+	if f.Cloud == nil {
+		return
+	}
+	for _, d := range f.Cloud.Dangling {
+		ck.add(Warning, Instances, d.Parameter, d.Warning, remedy)
+	}
+}
+
+// checkInstances reports the instances that would not be recovered, or not intact.
+func (ck *checker) checkInstances(f Facts) {
+	c := f.Cloud
+	if c == nil || !c.Reached {
+		return
+	}
+	ck.checkUnlistedHosts(c)
+	ck.checkDeclarations(c)
+	ck.checkMigratedGuests(c, f.Now)
+	ck.checkFailedQueries(c, f.Supervisor.Policy.Rules)
+	inState := map[string][]string{}          // skipped because of their state
+	skipped := map[evacuate.Reason][]string{} // skipped for another reason
+	var hidden, amphorae []string             // without details in Nova; Octavia's
+	var atRisk, atRiskHosts []string          // might lose the data on their disks; their hosts
+	var notChosen []string                    // would wait for their disks by default
+	anyMoves := false                         // an instance would be evacuated
+	undecided := false                        // an instance's destination depends on aggregates that could not be read
+	obstructed, demandOf := byObstacle{}, c.Demands()
+	factsOf, localDisks := c.HostFacts(), c.Placement.Value.LocalDisks()
+	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
+		facts := factsOf(host)
+		for _, i := range c.Instances[host].Value {
+			name := cmp.Or(i.Name, i.ID)
+			switch reason := evacuate.SkipReason(i, facts, f.Supervisor.Policy); {
+			case i.Partial:
+				hidden = append(hidden, name)
+			case reason == evacuate.SkippedInError:
+				inState["error"] = append(inState["error"], name)
+			case reason == evacuate.NotEvacuable, reason == evacuate.NeverRan && i.VMState == "building":
+				inState[i.VMState] = append(inState[i.VMState], name)
+			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy):
+				notChosen = append(notChosen, name)
+			case reason != evacuate.NoReason:
+				skipped[reason] = append(skipped[reason], name)
+			default:
+				o := demandOf(host, i).Obstacle()
+				if o != nil {
+					obstructed.add(o, name)
+				}
+				if o.Prevents() {
+					continue
+				}
+				anyMoves = true
+				if rules.IsAmphora(i) {
+					amphorae = append(amphorae, name)
+				}
+				if f.Supervisor.Policy.Rules.Missing(i, facts) == rules.Aggregates {
+					undecided = true
+				} else if hasUndeclaredDisk(i, facts, localDisks) {
+					atRisk = append(atRisk, name)
+					atRiskHosts = append(atRiskHosts, host)
+				}
+			}
+		}
+	}
+	for _, state := range slices.Sorted(maps.Keys(inState)) {
+		severity, why, remedy := explainState(state)
+		ck.addForInstances(severity, Instances, state, inState[state], "would not be evacuated: "+why, remedy)
+	}
+	obstructed.each(func(o *obstacleGroup, sentence string) {
+		severity := Hint // an operator can do little about it, and check must be able to pass
+		if o.Outcome != forecast.Unknown {
+			severity = Warning
+		}
+		ck.addListing(severity, Instances, o.ID, o.names, sentence, o.Remedy)
+	})
+	if len(hidden) > 0 {
+		ck.addListing(Warning, Instances, "", hidden,
+			"Nova returns no details of "+describeInstances(hidden)+", which would keep their hosts powered off",
+			"check the cell's database, then: openstack server show ID")
+	}
+	ck.addForInstances(Hint, Instances, "never-ran", skipped[evacuate.NeverRan],
+		"would not be evacuated: Nova neither evacuates nor starts an instance whose build has failed",
+		"its user has to delete it, and create it again")
+	ck.addForInstances(Hint, Instances, "rules", skipped[evacuate.SkippedByRule],
+		"would remain on their hosts, as instance_rules specifies", "")
+	ck.addForInstances(Hint, Instances, "amphorae", skipped[evacuate.Amphora],
+		"would remain on their hosts: Octavia replaces its instances itself", "")
+	ck.addForInstances(Warning, Instances, "octavia", amphorae,
+		"would be evacuated without the files that Octavia injected, and their load balancers could stay in error. "+
+			"Octavia replaces its instances itself",
+		`a rule matches them; begin instance_rules with "leave name:amphora-*"`)
+	ck.addForInstances(Warning, Instances, "stopped", skipped[evacuate.CannotStop],
+		"would remain on their hosts: instance_rules wants them stopped after the evacuation, "+
+			"but this Nova starts them",
+		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
+	ck.addNotChosen(notChosen, anyMoves)
+	ck.addForInstances(Hint, Disks, "left", skipped[evacuate.LocalDisk],
+		"would remain on their hosts to keep their disks (local_disks)",
+		"if the hosts share their disks: "+rules.DeclareShared)
+	ck.addForInstances(Hint, Disks, "off", skipped[evacuate.OffWithDisk],
+		"would remain on their hosts to keep their disks, because their guests are off",
+		"if the hosts share their disks: "+rules.DeclareShared)
+	if undecided {
+		ck.addQueryError(c.Aggregates.Err, Broken,
+			"Instances with a local disk or a rule about aggregates would wait until the aggregates can be read",
+			"os_compute_api:os-aggregates:index")
+	}
+	if len(atRisk) > 0 {
+		ck.addListing(Hint, Disks, "", atRisk, undeclaredDisks(atRisk, slices.Compact(atRiskHosts)), undeclaredDisksRemedy)
+	}
+}
+
+// addNotChosen reports the running instances that would wait for their disks, only because nobody has chosen.
+func (ck *checker) addNotChosen(names []string, anyMoves bool) {
+	if len(names) == 0 {
+		return
+	}
+	f := Finding{Severity: Warning, Topic: Disks, About: "not-chosen", Cause: status.LocalDisksNotChosen,
+		Instances: names, Remedy: localdisks.Choices,
+		Found: describeInstances(names) + " would not be evacuated: their disks may be local, and local_disks is not set"}
+	if !anyMoves {
+		f.Severity, f.Found = Broken, f.Found+". No instance at all would be evacuated"
+	}
+	ck.findings = append(ck.findings, f)
+}
+
+// undeclaredDisks describes instances whose disks may or may not be shared. No API shows a host's images_type or what
+// is mounted at its instances_path: with Ceph, too, each host reports the pool to placement as its own DISK_GB
+// (nova/virt/libvirt/driver.py, _get_local_gb_info).
+func undeclaredDisks(names, hosts []string) string {
+	return fmt.Sprintf("It is unknown whether the root or ephemeral disks of %s on %s are shared: "+
+		"no API tells Ceph or NFS "+
+		"from local disks. If they are local, an evacuation creates blank disks, and the old host deletes the data",
+		describeInstances(names), abridged(hosts))
+}
+
+const undeclaredDisksRemedy = "if they are shared, " +
+	"put the hosts of each Ceph pool or NFS export into an aggregate, then: " +
+	rules.DeclareShared + ". If they are local, local_disks=leave keeps the data"
+
+// hasUndeclaredDisk reports whether an instance has a disk in its host's instance storage, and nothing shows that other
+// hosts can reach it. local is the result of Placement.LocalDisks.
+func hasUndeclaredDisk(i nova.Server, facts rules.HostFacts, local map[string]bool) bool {
+	has, _ := facts.HasDiskOf(i)
+	return has && !facts.SharesDisks() && local[i.ID]
+}
+
+// addForInstances adds a finding about the named instances, if there are any.
+func (ck *checker) addForInstances(s Severity, t Topic, addForInstances string, names []string, found, remedy string) {
+	if len(names) > 0 {
+		ck.addListing(s, t, addForInstances, names, describeInstances(names)+" "+found, remedy)
+	}
+}
+
+// checkUnlistedHosts reports the hosts whose instances Nova did not list. If Nova denies that for one host, it does so
+// for all, and one finding suffices.
+func (ck *checker) checkUnlistedHosts(c *Cloud) {
+	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
+		err := c.Instances[host].Err
+		if err == nil {
+			continue
+		}
+		ck.addQueryError(err, Broken, "Nova does not list the instances of "+host,
+			"os_compute_api:servers:detail:get_all_tenants")
+		if e := (*nova.Error)(nil); errors.As(err, &e) && (e.Policy != "" || e.Code != 0) {
+			return
+		}
+	}
+}
+
+// explainState returns why instances in a state are not evacuated, and the remedy.
+func explainState(state string) (severity Severity, why, remedy string) {
+	why = "Nova does not evacuate instances that are " + strings.ReplaceAll(state, "_", " ")
+	switch state {
+	case "error":
+		return Hint, "leave_error is set", "find out why they are in error, or remove leave_error"
+	case "paused", "suspended", "rescued":
+		return Warning, why, "reset_states=" + state + " evacuates them; their memory is lost with the host anyway"
+	case "resized":
+		return Warning, "Nova does not evacuate instances whose resize is not confirmed",
+			"openstack server resize confirm ID"
+	case "building":
+		return Hint, "Nova does not evacuate instances that are being built", ""
+	}
+	return Hint, why, ""
+}

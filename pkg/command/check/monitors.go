@@ -1,0 +1,208 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+)
+
+const monitorUnit = "nova-evac-instance-monitor.service"
+
+// InstanceMonitors holds the answers of the connected compute hosts' instance monitors.
+type InstanceMonitors struct {
+	// KeyErr is why this machine has no usable key. No monitor was asked then.
+	KeyErr error
+	// Errs has an entry for each node. It is nil if the node's monitor has listed the domains.
+	Errs map[string]error
+}
+
+// libvirtError is the answer of a monitor that libvirt does not answer.
+type libvirtError string
+
+func (e libvirtError) Error() string { return string(e) }
+
+// monitorAddresses returns the host:port at which the supervisors ask each connected compute host, by node.
+func monitorAddresses(f Facts) map[string]string {
+	hypervisors := map[string]nova.Hypervisor{}
+	if f.Cloud != nil {
+		for _, h := range slices.Backward(f.Cloud.Placement.Value.Hypervisors) {
+			hypervisors[h.Host] = h
+		}
+	}
+	addresses, covers := map[string]string{}, cluster.CoverageOf(f.Cluster.Config).Nodes
+	for _, n := range computeNodes(f).nodes {
+		if f.Cluster.View.Nodes[n.name].Live() {
+			addresses[n.name] = instancemonitor.Address(n.name, covers[n.name].Address, hypervisors[n.match.Service.Host])
+		}
+	}
+	return addresses
+}
+
+// askMonitors asks all monitors at once, so that many silent hosts take no longer than one.
+func askMonitors(ctx context.Context, keyFile string, addresses map[string]string) InstanceMonitors {
+	if _, err := instancemonitor.LoadKey(keyFile); err != nil {
+		return InstanceMonitors{KeyErr: err}
+	}
+	client := &instancemonitor.Client{KeyFile: keyFile}
+	errs := map[string]error{}
+	var mu sync.Mutex
+	var requests sync.WaitGroup
+	for node, address := range addresses {
+		requests.Go(func() {
+			err := askMonitor(ctx, client, address)
+			mu.Lock()
+			defer mu.Unlock()
+			errs[node] = err
+		})
+	}
+	requests.Wait()
+	return InstanceMonitors{Errs: errs}
+}
+
+func askMonitor(ctx context.Context, client *instancemonitor.Client, address string) error {
+	report, err := client.Ask(ctx, address)
+	if err == nil && report.LibvirtError != "" {
+		return libvirtError(report.LibvirtError)
+	}
+	return err
+}
+
+// monitorFault is a cause for which hosts report no domains.
+type monitorFault struct {
+	matches func(error) bool
+	// found is followed by the hosts, and then by the first one's error if quotesError is set.
+	found, remedy string
+	quotesError   bool
+}
+
+func isError(target error) func(error) bool {
+	return func(err error) bool { return errors.Is(err, target) }
+}
+
+// monitorFaults are the causes. The first match wins, and the last one matches any error.
+var monitorFaults = []monitorFault{
+	{
+		matches: isError(instancemonitor.ErrRefused),
+		found:   "The instance monitor does not run, or a firewall rejects the connection, on ",
+		remedy: "run 'systemctl enable --now " + monitorUnit + "' there; it is in nova-evac-compute. " +
+			"If it runs, open TCP port " + instancemonitor.Port + " to the controllers",
+	},
+	{
+		matches: isError(instancemonitor.ErrSilent),
+		found:   "The instance monitor does not respond on ",
+		remedy: "open TCP port " + instancemonitor.Port + " to the controllers in the firewall. " +
+			"If it is open, run 'systemctl restart " + monitorUnit + "' there",
+	},
+	{
+		matches: isError(instancemonitor.ErrOtherKey),
+		found:   "The instance monitor has another key than this controller on ",
+		remedy: "give the host the controllers' " + instancemonitor.DefaultKeyFile + ", then run 'systemctl restart " +
+			monitorUnit + "' there",
+	},
+	{
+		matches:     func(err error) bool { return errors.As(err, new(libvirtError)) },
+		found:       "The instance monitor gets no answer from libvirt on ",
+		remedy:      "check libvirtd and its read-only socket there: 'virsh --readonly list --all'",
+		quotesError: true,
+	},
+	{
+		matches:     func(error) bool { return true },
+		found:       "The instance monitor cannot be asked on ",
+		remedy:      "check the host's address, and that only " + monitorUnit + " uses TCP port " + instancemonitor.Port,
+		quotesError: true,
+	},
+}
+
+// checkMonitors adds one finding for each cause, however many hosts have it.
+func (ck *checker) checkMonitors(f Facts) {
+	const enable = "enable " + monitorUnit + " on the compute hosts, " +
+		"then run 'nova-evac setup --apply --set instance_monitor=yes'"
+	hasSupervisors := f.Cluster != nil && len(f.Cluster.Config.OfType("nova-evacuate")) > 0
+	switch {
+	case f.Supervisor.InstanceMonitor:
+	case len(f.Supervisor.Policy.Rules.Restarts) > 0:
+		ck.add(Warning, Monitors, "restart_rules",
+			"It has no effect without instance_monitor: no crashed guest is restarted", enable)
+	case hasSupervisors:
+		ck.add(Hint, Monitors, "",
+			"Without instance monitors, an instance that runs on two hosts (split brain) can go unnoticed", enable)
+	}
+	ck.countRestartable(f)
+	switch {
+	case f.Monitors == nil:
+	case f.Monitors.KeyErr != nil:
+		ck.add(Warning, Monitors, "", "No instance monitor can be asked from this machine: "+oneLine(f.Monitors.KeyErr),
+			"run the check as root, and with Pacemaker's "+instancemonitor.KeyFileVariable+" if that is set. "+
+				"Every controller and compute host needs the same key, also without remote nodes")
+	default:
+		ck.checkMonitorAnswers(f.Monitors.Errs)
+	}
+}
+
+// countRestartable shows what restart_rules selects. Otherwise only a crash would reveal a mistyped key.
+func (ck *checker) countRestartable(f Facts) {
+	restarts := f.Supervisor.Policy.Rules.Restarts
+	if !f.Supervisor.InstanceMonitor || len(restarts) == 0 || f.Cloud == nil {
+		return
+	}
+	var names []string
+	total, unknown, factsOf := 0, 0, f.Cloud.HostFacts()
+	for _, host := range slices.Sorted(maps.Keys(f.Cloud.Instances)) {
+		facts := factsOf(host)
+		for _, i := range f.Cloud.Instances[host].Value {
+			total++
+			selected, missing := restarts.Selects(i, facts)
+			if i.Partial || missing != rules.Nothing {
+				unknown++
+			} else if selected {
+				names = append(names, cmp.Or(i.Name, i.ID))
+			}
+		}
+	}
+	found := fmt.Sprintf("It selects %d of %s for a restart after a crash", len(names), count(total, "instance"))
+	switch {
+	case total == 0:
+	case unknown > 0:
+		ck.add(Hint, Monitors, "restart_rules", fmt.Sprintf("%s. A query has failed for %d more", found, unknown), "")
+	case len(names) == 0:
+		ck.add(Hint, Monitors, "restart_rules", found, "check the rules; names, tags and keys are case-sensitive")
+	default:
+		ck.addListing(Fine, Monitors, "restart_rules", names, found+": "+abridgedInstances(names), "")
+	}
+}
+
+func (ck *checker) checkMonitorAnswers(errs map[string]error) {
+	affected := make([][]string, len(monitorFaults))
+	working := 0
+	for _, node := range slices.Sorted(maps.Keys(errs)) {
+		if errs[node] == nil {
+			working++
+			continue
+		}
+		at := slices.IndexFunc(monitorFaults, func(fault monitorFault) bool { return fault.matches(errs[node]) })
+		affected[at] = append(affected[at], node)
+	}
+	for at, nodes := range affected {
+		if len(nodes) == 0 {
+			continue
+		}
+		fault := monitorFaults[at]
+		found := fault.found + abridged(nodes) + ". A crashed guest or a second guest is not seen there"
+		if fault.quotesError {
+			found += ". The error of " + nodes[0] + ": " + oneLine(errs[nodes[0]])
+		}
+		ck.add(Warning, Monitors, soleName(nodes), found, fault.remedy)
+	}
+	if working > 0 {
+		ck.add(Fine, Monitors, "", "The instance monitor reports libvirt's domains on "+count(working, "host"), "")
+	}
+}

@@ -1,0 +1,183 @@
+package drain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/screen"
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
+)
+
+// In the simulated cloud, a migration copies for moveTime, and has ended landTime later. No step coincides with a poll.
+const moveTime, landTime = 10*time.Second + 300*time.Millisecond, 2 * time.Second
+
+// site is a cloud with the hosts a, b and c, which the real client reaches in simulated time. a is the source.
+type site struct {
+	*testing.T
+	*novasim.Cloud
+	api     *api.Server
+	options Options
+	fenced  []record.Stored
+	windows []record.Disarmed
+	// onRequest is called before the cloud gets a request.
+	onRequest func(*http.Request)
+	last      *Drain
+	// causes are all that the last drain has shown.
+	causes map[Cause]bool
+}
+
+func simulate(t *testing.T, test func(s *site)) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{T: t, onRequest: func(*http.Request) {}, Cloud: novasim.New(novasim.Config{
+			Hosts: []string{"a", "b", "c"}, MoveTime: moveTime, LandTime: landTime, MigrationLimit: 1})}
+		s.api = api.New(s.Cloud, api.Config{})
+		pipe := api.NewPipe()
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			s.onRequest(r)
+			s.api.ServeHTTP(w, r)
+		})}
+		go func() { _ = server.Serve(pipe) }()
+		defer server.Close()
+		client, err := nova.Connect(nova.Options{AuthURL: "http://127.0.0.1:5000/v3", Username: "admin", Password: "secret",
+			ProjectName: "admin", Dial: pipe.Dial})
+		s.must(err)
+		s.options = Options{Limits: Limits{Parallel: 1, Timeout: 20 * time.Second}, Nova: client, Hosts: []string{"a"},
+			Now: time.Now}
+		s.options.Records = func(context.Context) ([]record.Stored, []record.Disarmed, error) { return s.fenced, s.windows, nil }
+		test(s)
+	})
+}
+
+func (s *site) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) is(what string, got, want any) {
+	s.Helper()
+	if fmt.Sprint(got) != fmt.Sprint(want) {
+		s.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// add makes instances, by default on a, and returns the ID of the first.
+func (s *site) add(batch novasim.Batch) string {
+	if batch.Host == "" {
+		batch.Host = "a"
+	}
+	ids, err := s.AddInstances(batch)
+	s.must(err)
+	return ids[0]
+}
+
+func (s *site) after(d time.Duration, do func() error) {
+	time.AfterFunc(d+time.Millisecond, func() { s.is("the result of a change", do(), nil) })
+}
+
+func (s *site) allowDown(selectors string) {
+	var err error
+	s.options.MayGoDown, err = rules.ParseSelectors(selectors)
+	s.must(err)
+}
+
+func (s *site) withMonitors() {
+	s.options.Monitors = map[string]Monitor{}
+	for _, host := range []string{"a", "b", "c"} {
+		s.options.Monitors[host] = func(context.Context) (instancemonitor.Report, error) { return s.Monitor(host) }
+	}
+}
+
+func (s *site) addFault(f api.Fault) error {
+	_, err := s.api.AddFault(f)
+	return err
+}
+
+// states returns the state and the cause of each instance, in the order of their names.
+func (s *site) states() string {
+	var all []string
+	for _, e := range slices.Concat(s.last.Report().Instances, s.last.Report().VolumeUsers) {
+		all = append(all, strings.TrimSuffix(string(e.State)+":"+string(e.Cause), ":"))
+	}
+	return strings.Join(all, " ")
+}
+
+func (s *site) plan() string {
+	s.Helper()
+	var err error
+	s.last, err = Plan(s.Context(), s.options)
+	s.must(err)
+	return s.states()
+}
+
+func (s *site) drain(wantErr error, want string) {
+	s.Helper()
+	s.drainFor(time.Hour, wantErr, want)
+}
+
+// drainFor runs a drain, and interrupts it after a while.
+func (s *site) drainFor(limit time.Duration, wantErr error, want string) {
+	s.Helper()
+	s.plan()
+	ctx, cancel := context.WithTimeout(s.Context(), limit+time.Millisecond)
+	defer cancel()
+	s.causes = map[Cause]bool{}
+	err := s.last.Run(ctx, func(r Report) {
+		for _, e := range r.Instances {
+			s.causes[e.Cause] = true
+		}
+	})
+	if !errors.Is(err, wantErr) || s.states() != want {
+		s.Fatalf("got %v and %q, want %v and %q\n%s", err, s.states(), wantErr, want,
+			s.last.Report().ResultText(screen.Terminal{}))
+	}
+}
+
+// records returns the status of each migration, oldest first.
+func (s *site) records() (all []nova.Status) {
+	for _, m := range s.Migrations("") {
+		all = append(all, m.Status)
+	}
+	return all
+}
+
+func (s *site) actions(id string) (names []string) {
+	actions, err := s.Actions(id, true)
+	s.must(err)
+	for _, a := range actions {
+		names = append(names, a.Name)
+	}
+	return names
+}
+
+// share gives hosts one storage.
+func (s *site) share(hosts ...string) {
+	for _, host := range hosts {
+		s.must(s.ChangeHost(host, novasim.HostChange{Storage: "nfs"}))
+	}
+}
+
+func (s *site) declare(hosts ...string) {
+	s.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts, Metadata: map[string]string{rules.SharedDisks: "true"}})
+}
+
+// routes returns the destination and the status of each migration, oldest first.
+func (s *site) routes() (all []string) {
+	for _, m := range s.Migrations("") {
+		all = append(all, m.Dest+":"+string(m.Status))
+	}
+	return all
+}

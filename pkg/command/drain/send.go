@@ -1,0 +1,67 @@
+package drain
+
+import (
+	"context"
+	"sync"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// send sends the requests of a decision. The next poll shows their effects.
+func (d *Drain) send(ctx context.Context, next decision) {
+	routes := d.routes(next.migrate)
+	var requests sync.WaitGroup
+	for _, id := range next.abort {
+		i := d.known[id]
+		if i.aborts == 0 { // after an outage of Nova, the rollback still gets all its time
+			i.changedAt = d.Now().Add(-d.Timeout)
+		}
+		i.aborts++
+		requests.Go(func() { i.abortErr = d.Nova.AbortMigration(ctx, i.migration) })
+	}
+	for id, route := range routes {
+		requests.Go(func() { d.migrate(ctx, d.known[id], route) })
+	}
+	requests.Wait()
+	if len(next.migrate) > 0 {
+		d.requestedAt, d.isForecastStale = d.Now(), true
+	}
+}
+
+// migrate requests a migration, unless the instance has changed since it was listed: Nova would migrate one that its
+// user has just paused.
+func (d *Drain) migrate(ctx context.Context, i *instance, route nova.Route) {
+	_ = d.Nova.Ready(ctx) // Nova uses the token after the switch-over. The next request has the same error
+	current, err := d.Nova.Server(ctx, i.ID)
+	if err == nil && !hasSameState(current, i.Server) {
+		return
+	}
+	// A copy also fails if its guest ends, which Nova notices late. It would take the migration of such a guest for
+	// completed, and delete the disk.
+	if err == nil && len(i.failedCopies()) > 0 && !d.isConfirmedRunning(ctx, i.ID) {
+		i.mayBeOff = true
+		return
+	}
+	if i.hasMigration() {
+		i.migration, i.requests = nova.Migration{}, 0
+	}
+	if err == nil {
+		i.named, i.ranBefore = route.Host, current.PowerState == nova.PowerRunning
+		err = d.Nova.LiveMigrate(ctx, i.ID, route)
+	}
+	if route.Host != "" && nova.IsRefusedDestination(err) {
+		i.setbacks = append(i.setbacks,
+			setback{named: route.Host, MigrationFailure: nova.MigrationFailure{Message: nova.MessageOf(err)}})
+		return
+	}
+	i.requests++
+	i.requestErr, i.hasForbiddenCopy = err, route.KeepsDisks && err == nil
+	if err == nil {
+		i.TaskState, i.changedAt, i.wasAsked = "migrating", d.Now(), false
+	}
+}
+
+func (d *Drain) isConfirmedRunning(ctx context.Context, id string) bool {
+	runs, _ := d.Nova.IsGuestRunning(ctx, id) // an error confirms nothing
+	return runs
+}

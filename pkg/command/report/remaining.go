@@ -1,0 +1,97 @@
+package report
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
+)
+
+// This file determines the state of the instances that were not evacuated, and waited for their host.
+
+// restartWindow is how long after the start of the host's nova-compute a start or a stop of an instance is attributed
+// to the outage. Supervisors restart guests, and Nova's power sync stops them, within minutes.
+const restartWindow = 15 * time.Minute
+
+// evacuationEnded reports whether no further instance will be evacuated for this fencing.
+func (f Facts) evacuationEnded() bool {
+	if r := f.Fencing.Record; r != nil {
+		return !r.Unfinished()
+	}
+	// If Nova still has the marker, the record is only lost or malformed.
+	marker, _ := record.ParseMarker(f.Service.DisabledReason)
+	return f.Fencing.Superseded || !f.Service.ForcedDown || marker.Gen == 0
+}
+
+// hostReturned reports whether the host has returned to service since the fencing.
+func (f Facts) hostReturned() bool {
+	switch r := f.Fencing.Record; {
+	case r != nil:
+		return r.Phase == record.Returning && f.Service.Up && !f.Service.ForcedDown
+	case f.Fencing.Superseded: // the service's present state belongs to a later fencing
+		return slices.ContainsFunc(f.Fencing.Events, func(e event.Event) bool {
+			return e.Name == event.RecordDeleted && e.Time.Equal(f.Fencing.Until)
+		})
+	}
+	return !f.Service.ForcedDown && (f.Service.Up || !f.computeStarted().IsZero())
+}
+
+// mayHaveNewInstances reports whether instances may have come to the host since the outage.
+func (f Facts) mayHaveNewInstances() bool { return f.Fencing.Record == nil || f.hostReturned() }
+
+// computeStarted returns when the host's nova-compute first started after the fencing. It is zero if no evacuation record
+// shows that.
+func (f Facts) computeStarted() (at time.Time) {
+	for _, m := range f.Migrations {
+		if m.Status == nova.StatusCompleted && (at.IsZero() || m.Updated.Before(at)) {
+			at = m.Updated
+		}
+	}
+	return at
+}
+
+// recovery is the state of an instance that remained on a host which has returned to service.
+type recovery struct {
+	// down is true if the outage still keeps it from running.
+	down bool
+	// wasStopped is true if it did not run before the fencing either.
+	wasStopped bool
+	// restarted is when its restart was requested, or zero if that is unknown.
+	restarted time.Time
+}
+
+// recoveryOf derives an instance's recovery from its state and its actions.
+func (b *builder) recoveryOf(server nova.Server) recovery {
+	var r recovery
+	log, started := b.ActionLogs[server.ID], b.computeStarted()
+	soon := func(a nova.Action) bool { return a.Started.Sub(started) < restartWindow }
+	first := slices.IndexFunc(log, func(a nova.Action) bool { return a.Started.Before(b.fenced.Add(-halfSecond)) })
+	if first < 0 {
+		first = len(log)
+	}
+	sinceFencing, beforeFencing := log[:first], log[first:]
+	restarted, stoppedByCrash := false, false
+	for _, a := range slices.Backward(sinceFencing) { // oldest first
+		switch {
+		case restarted, a.Started.Before(started.Add(-timing.ClockMargin)): // a request to a dead host has no effect
+		case a.Name == "reboot", a.Name == "start":
+			restarted = true
+			if !started.IsZero() && soon(a) {
+				r.restarted = a.Started.Add(halfSecond)
+			}
+		case a.Name == "stop":
+			stoppedByCrash = a.ByNova && (started.IsZero() || soon(a))
+		}
+	}
+	// Only a restart shows that a stop just before the fencing was attributed to the outage.
+	power := history.ReadPower(beforeFencing, history.FencedAt(history.Stamp(b.fenced)))
+	r.wasStopped = power.StaysStopped() || power.StoppedByCrash && r.restarted.IsZero() ||
+		server.VMState == "suspended" && !restarted
+	r.down = server.Partial || server.VMState == "error" || b.GuestOff[server.ID] ||
+		server.VMState == "stopped" && stoppedByCrash && !restarted
+	return r
+}

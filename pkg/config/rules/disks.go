@@ -1,0 +1,90 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// An instance has a host disk if its root disk is not a volume, or if it has an ephemeral disk; swap does not count.
+// A destination that cannot find that disk creates a blank one, and the source deletes the original at its next
+// start (seen on libvirt). Nova does not know which hosts share storage, so operators declare it with SharedDisks.
+
+// mayUseHostDisk reports whether an instance may have a host disk, judging by Nova's server listing alone.
+func mayUseHostDisk(s nova.Server) bool { return s.FromImage || s.Ephemeral }
+
+// HasDiskOf reports whether an instance has a disk in the host's instance storage, as opposed to volumes only. If
+// the answer depends on a missing fact, it returns true and that fact.
+func (h HostFacts) HasDiskOf(s nova.Server) (has bool, missing Fact) {
+	if s.Ephemeral || !s.FromImage || len(s.Volumes) == 0 {
+		return mayUseHostDisk(s), Nothing
+	}
+	onVolume, known := h.RootOnVolume[s.ID]
+	if !known {
+		return true, RootDisk
+	}
+	return !onVolume, Nothing
+}
+
+// SharesDiskOf reports whether an instance has a host disk on shared storage, in which case it may be evacuated only
+// to Peers. If a fact is missing, shares is true when the host is known to share its disks.
+func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
+	switch {
+	case !mayUseHostDisk(s):
+		return false, Nothing
+	case !h.HasAggregates:
+		return false, Aggregates
+	case !h.SharesDisks():
+		return false, Nothing
+	}
+	return h.HasDiskOf(s)
+}
+
+// SharesDisks reports whether the host is in an aggregate marked with SharedDisks.
+func (h HostFacts) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, isSharing) }
+
+// Peers returns the set of hosts that share storage with this host. Unless it is empty, it includes the host itself.
+func (h HostFacts) Peers() map[string]bool {
+	peers := map[string]bool{}
+	for _, a := range h.Aggregates {
+		if !isSharing(a) {
+			continue
+		}
+		for _, host := range a.Hosts {
+			peers[host] = true
+		}
+	}
+	return peers
+}
+
+func isSharing(a nova.Aggregate) bool { return strings.EqualFold(a.Metadata[SharedDisks], "true") }
+
+// GivesUpDiskOf reports whether an operator accepts that an instance loses its local disk.
+func (r Set) GivesUpDiskOf(s nova.Server) bool { return r.localDisksOf(s) == Evacuate }
+
+// localDisksOf returns what the operator has chosen for an instance's local disks: Evacuate, Leave, or "" for no choice.
+func (r Set) localDisksOf(s nova.Server) string {
+	override, isOverridden := s.ExtraSpecs[LocalDisks]
+	switch {
+	case r.GivesUpDisks, strings.EqualFold(override, Evacuate):
+		return Evacuate
+	case isOverridden: // an unknown value must not destroy a disk
+		return Leave
+	}
+	return r.LocalDisks
+}
+
+// SameAggregates reports whether two hosts are known to be in the same aggregates, and so in the same zone. The aggregate
+// named except is ignored.
+func (c CloudFacts) SameAggregates(a, b, except string) bool {
+	names := func(host string) (all []string) {
+		for _, aggregate := range c.aggregates[host] {
+			if aggregate.Name != except {
+				all = append(all, aggregate.Name)
+			}
+		}
+		return all
+	}
+	return c.aggregates != nil && slices.Equal(names(a), names(b))
+}

@@ -1,0 +1,64 @@
+package history
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// A destination refuses a request of nova.Client.EvacuateWithDisk if it does not see the instance's disk. It does so
+// before it touches the instance, so a refusal leaves no guest, and moves no port or volume.
+
+func (e RebuildEvents) lacksDisk() bool { return e.Exception.Kind == nova.DiskMissing }
+
+// HasHiddenRefusal reports whether host has refused the instance's last evacuation, and an error of Nova's cleanup has
+// replaced that refusal in the event. Only the instance's fault has both, and the next failure overwrites it.
+func (i Instance) HasHiddenRefusal(host string) bool {
+	isHidden := i.Server.Exception.Kind == nova.DiskMissing && i.Server.Exception.MayLeaveGuest()
+	return isHidden && i.Last != nil && i.Last.Dest == host
+}
+
+// RefusingHosts returns the hosts that have refused an instance of the fenced host, in order. That includes instances that
+// have moved since, and the records from shortly before the fencing, which may be a second one. A host that Nova does not name is "".
+func (h History) RefusingHosts() (hosts []string) {
+	for _, e := range h.reader.evacuations {
+		if e.Events.lacksDisk() && e.Source == h.Host {
+			hosts = append(hosts, e.rebuildHosts()[0])
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
+// UnreadFailures returns the failed evacuations of instances that have moved, whose events would show whether they were
+// refused, and are not in the snapshot. Instance.Queries covers the instances on the host.
+func (h History) UnreadFailures() (failures []nova.Migration) {
+	for _, e := range h.reader.evacuations {
+		if e.Status == nova.StatusFailed && !e.Events.Fetched && e.Source == h.Host && !h.onHost[e.Instance] {
+			failures = append(failures, e.Migration)
+		}
+	}
+	return failures
+}
+
+// DiskRefusals returns the destination of each of the instance's evacuations that was refused since the last fencing.
+func (i Instance) DiskRefusals() (hosts []string) {
+	for _, e := range i.Evacuations {
+		if e.Events.lacksDisk() && i.reader.sinceFencing(e) {
+			hosts = append(hosts, e.rebuildHosts()[0])
+		}
+	}
+	return hosts
+}
+
+// Rejections returns the named destinations that the conductor has rejected since t (as in NoValidHostCount). Unlike
+// LastRejections it also finds them if records cross, so that the newest one stays accepted.
+func (i Instance) Rejections(t time.Time) (hosts []string) {
+	for _, e := range i.Evacuations {
+		if i.reader.startedSince(e, t) && e.destinationRejected() {
+			hosts = append(hosts, e.Dest)
+		}
+	}
+	return hosts
+}

@@ -1,0 +1,104 @@
+package nova
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/prefetch"
+)
+
+// This file finds the service that is away when a list of Nova's fails. Nova's error does not show that. A refused
+// connection to Neutron has the class of any other, and without Keystone it is Neutron that answers Nova with an error.
+
+// Outage is the failure of a service other than Nova, as this client has seen it.
+type Outage struct {
+	// Service is empty if no such failure is known.
+	Service Dependency
+	Message string
+}
+
+const (
+	// quickProbeTimeout limits the questions after Nova has answered with an error. They delay the caller's retry, so a
+	// service that is merely slow, or firewalled, goes unreported.
+	quickProbeTimeout = 2 * time.Second
+	// patientProbeTimeout limits them after Nova has not answered. Silence then counts as a failure.
+	patientProbeTimeout = 10 * time.Second
+)
+
+// withOutage returns the error of a list, with the first of the suspects that fails when it is asked directly.
+func (c *Client) withOutage(ctx context.Context, err error, suspects ...Dependency) error {
+	failure := *details(err) // a copy, since callers share the error of a login
+	hasHung := errors.Is(err, ErrUnknownOutcome) && failure.Code != http.StatusBadGateway
+	if !IsServerError(err) && !hasHung || failure.Outage.Service != "" || ctx.Err() != nil {
+		return err
+	}
+	timeout := quickProbeTimeout
+	if hasHung {
+		timeout = patientProbeTimeout
+	}
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var answers []func() (Outage, error)
+	for _, service := range suspects {
+		answer, stop := prefetch.Start(limited, func(ctx context.Context) (Outage, error) { return c.probe(ctx, service) })
+		defer stop()
+		answers = append(answers, answer)
+	}
+	var silent []Outage
+	for _, answer := range answers {
+		outage, timedOut := answer()
+		switch {
+		case outage.Service == "":
+		case timedOut != nil:
+			silent = append(silent, outage)
+		default:
+			failure.Outage = outage
+			return &failure
+		}
+	}
+	if len(silent) == 0 || !hasHung || ctx.Err() != nil {
+		return err
+	}
+	failure.Outage = silent[0]
+	return &failure
+}
+
+// probe asks Keystone or Neutron a question that needs its database. The Outage is zero if the service answers, even
+// with a refusal. The error is that of ctx.
+func (c *Client) probe(ctx context.Context, service Dependency) (Outage, error) {
+	var err error
+	if service == Keystone {
+		_, err = c.do(ctx, request{op: "list the token's projects", service: keystone, path: "auth/projects"})
+	} else {
+		err = c.CheckNeutron(ctx)
+	}
+	switch e := details(err); {
+	case e.Outage.Service != "": // the token has expired, and the login has failed
+		return e.Outage, ctx.Err()
+	case isAway(err):
+		return Outage{service, e.Message}, ctx.Err()
+	}
+	return Outage{}, nil
+}
+
+// isAway reports whether a service has failed a request, or has not answered it.
+func isAway(err error) bool {
+	return IsServerError(err) || isUnanswered(err) && !LacksService(err) && !isDistrust(err)
+}
+
+// ofKeystone marks the error of a login as Keystone's outage, if it is one.
+func (e *Error) ofKeystone() *Error {
+	if isAway(e) {
+		e.Outage = Outage{Keystone, e.Message}
+	}
+	return e
+}
+
+// mayLackKeystone reports whether a request has failed as it does if nova-api cannot validate the token
+// (keystonemiddleware/auth_token, fetch_token).
+func mayLackKeystone(err error) bool {
+	return slices.Contains([]int{http.StatusServiceUnavailable, http.StatusGatewayTimeout}, details(err).Code)
+}

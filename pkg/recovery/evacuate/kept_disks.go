@@ -1,0 +1,33 @@
+package evacuate
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// This file tells an operator which instances wait for their disks, and how to evacuate them.
+
+// WaitsUnchosen reports whether a running instance would wait for its host, only because nobody has chosen what happens to
+// its local disk.
+func WaitsUnchosen(server nova.Server, facts rules.HostFacts, p settings.Policy) bool {
+	return server.Running() && SkipReason(server, facts, p) == LocalDisk && p.Rules.Of(server, facts).NotChosen
+}
+
+// WaysOut returns the two steps of which either lets such instances move: the harmless one first.
+func WaysOut(host string) string {
+	return record.Steps("On Ceph or NFS, declare the disks as shared: "+rules.DeclareShared,
+		"If the host is lost, give up their data: "+giveUpDisksCommand(host))
+}
+
+func giveUpDisksCommand(host string) string { return "nova-evac resume --give-up-disks " + host }
+
+// withWaysOut adds both ways to the message about one instance.
+func withWaysOut(m record.Message, host string) record.Message {
+	if m.NeedsOperator() {
+		m.Next = "It waits for its host."
+		return m.Requiring(record.Steps(m.Action, WaysOut(host)))
+	}
+	return m.WithCommand("evacuate it instead, declare its storage as shared, or give up its data", giveUpDisksCommand(host))
+}

@@ -1,0 +1,219 @@
+package evacuate
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Observation describes the instances that are still on a dead host. It uses only Nova and the host's record, so every
+// controller gets the same answer, whether or not it owns the host.
+type Observation struct {
+	// Host is Nova's name of the host, and Record its record.
+	Host   string
+	Record record.Record
+	// Fenced and Gap are as in Engine, FencedHosts as the result of its OnPoll, and CanReturn as in Situation.
+	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
+	FencedHosts func([]nova.Service) FencedHosts
+	Gap         func([]nova.Service) history.Gap
+	CanReturn   bool
+}
+
+// Run lists the instances. It changes nothing.
+func (o Observation) Run(ctx context.Context, n Nova, p settings.Policy, now func() time.Time) (Listing, error) {
+	s, err := o.wholeSituation(ctx, n, p, now)
+	if err != nil {
+		return Listing{}, err
+	}
+	for n, i := range s.History.Instances {
+		// Only the owner knows since when it has waited for a booting host. A counted failure shows that it has stopped.
+		if o.Record.Failed > 0 && (i.Failed || s.Attempts[i.Server.ID].Refused) {
+			s.History.Instances[n].StaleRequestOn = ""
+		}
+	}
+	plan := Decide(s, p)
+	for n := range plan.Instances {
+		o.adjust(&plan.Instances[n])
+	}
+	l, why := findLeftovers(plan, s), instanceMessages(plan, s)
+	removal := l.removal(o.Record, plan, s)
+	if removal != "" {
+		l.referToProcedure(why)
+	}
+	return Listing{Instances: plan.Instances, Why: why, Leftovers: l.hosts, Removal: removal}, nil
+}
+
+// Stranded describes the instances that are still on an evacuated host.
+type Stranded struct {
+	// Movable is the number of those that a new owner would not skip, and Message is about them.
+	Movable int
+	Message record.Message
+	// KeepDisks is the number of those that are down because they keep their local disks. NotChosen is true if nobody has
+	// chosen that for one of them.
+	KeepDisks int
+	NotChosen bool
+}
+
+// Stranded judges the instances on an evacuated host as a new owner would. Like that owner, it gives another chance to
+// those that no host has accepted. A fact that cannot be fetched is no reason to revise a verdict, so it counts only if
+// there are more instances than the last owner has skipped.
+func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, now func() time.Time) (Stranded, error) {
+	o.CanReturn, o.Record.Request = false, ""
+	s, err := o.wholeSituation(ctx, n, p, now)
+	if err != nil {
+		return Stranded{}, err
+	}
+	var found Stranded
+	var movable []int
+	all := Decide(s, p).Instances
+	for n, i := range all {
+		unknown := i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == RuleInputMissing
+		if i.State != record.InstanceSkipped && (!unknown || len(all) > o.Record.Skipped || s.History.Instances[n].Failures() > 0) {
+			movable = append(movable, n)
+		}
+		if i.Reason == LocalDisk && i.Decision.Skip == rules.LocalDisk {
+			found.KeepDisks++
+			found.NotChosen = found.NotChosen || i.Decision.NotChosen
+		}
+	}
+	if len(movable) == 0 {
+		return found, nil
+	}
+	i, inst := all[movable[0]], s.History.Instances[movable[0]]
+	m := waitsAfterFailures(notEvacuated(i, inst, s), inst, s.History.Host, s.Now.Sub(o.Record.Since))
+	found.Movable, found.Message = len(movable), oneOf(m, len(movable), "are down on "+s.History.Host, s.History.Host)
+	return found, nil
+}
+
+// Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
+// know more or less than an observer, so that includes every instance that Nova has shown as rebuilding for that long,
+// whatever its evacuation's outcome is. It also includes those whose requests have collided.
+func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
+	overdue, err := o.overdue(ctx, n, now, ids)
+	if err != nil || len(overdue) > 0 || o.Record.Status.Reason != record.ReasonRebuildOverdue {
+		return overdue, err
+	}
+	// The owner waits for a rebuild that looks dead from here, so it doubts that the destination is off.
+	known := o.FencedHosts
+	o.FencedHosts = func(services []nova.Service) (hosts FencedHosts) {
+		if known != nil {
+			hosts = known(services)
+		}
+		hosts.MaybeRunning = map[string]bool{}
+		for _, service := range services {
+			hosts.MaybeRunning[service.Host] = service.Host != o.Host
+		}
+		return hosts
+	}
+	return o.overdue(ctx, n, now, ids)
+}
+
+func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
+	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
+	s, err := o.situation(ctx, n, settings.DefaultPolicy, now, func(s *history.Snapshot) {
+		records := map[string][]nova.Migration{}
+		for _, m := range s.Evacuations {
+			records[m.Instance] = append(records[m.Instance], m)
+		}
+		s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), func(server nova.Server) bool {
+			if len(ids) > 0 {
+				return !slices.Contains(ids, server.ID)
+			}
+			return !mayBeOverdue(server, records[server.ID])
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	var overdue []Verdict
+	plan := Decide(s, settings.DefaultPolicy)
+	for k, i := range plan.Instances {
+		if server := s.History.Instances[k].Server; i.State != record.InstanceRebuilding && server.Rebuilding() {
+			i.Began = history.Stamp(server.Updated)
+			i.Overdue = s.History.Age(i.Began) > plan.OverdueAfter
+		}
+		if i.Overdue || i.Reason == Collided {
+			overdue = append(overdue, i)
+		}
+	}
+	return overdue, nil
+}
+
+// mayBeOverdue reports whether an instance with these evacuation records may have a rebuild under way, or requests that
+// have collided. A request and its copy share one record, so only the events tell their collision from a plain failure.
+func mayBeOverdue(server nova.Server, records []nova.Migration) bool {
+	hasFailedOnDestination := func(m nova.Migration) bool { return m.Status == nova.StatusFailed }
+	mayBeRebuilding := server.TaskState != "" || slices.ContainsFunc(records, nova.Migration.Open)
+	mayHaveCollided := history.WasRetriedAsLost(records) || slices.ContainsFunc(records, hasFailedOnDestination)
+	return mayBeRebuilding || mayHaveCollided
+}
+
+// wholeSituation is situation for all instances, with their obstacles.
+func (o Observation) wholeSituation(ctx context.Context, n Nova, p settings.Policy, now func() time.Time) (Situation, error) {
+	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
+	if err == nil {
+		observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s, nil)
+	}
+	return s, err
+}
+
+// situation polls Nova, and adds what the record says. narrow may drop instances before the follow-up queries run.
+func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, now func() time.Time,
+	narrow func(*history.Snapshot)) (Situation, error) {
+	r := o.Record
+	e := observer(n, o.Host, r.NovaMarker(), p, now)
+	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
+	e.Gap = o.Gap
+	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
+	e.CanReturn = func() bool { return o.CanReturn }
+	snapshot, err := e.poll(ctx)
+	if err != nil {
+		return Situation{}, err
+	}
+	narrow(&snapshot)
+	s, err := e.observed(ctx, snapshot)
+	if err != nil {
+		return Situation{}, err
+	}
+	s.Attempts = map[string]Attempt{}
+	if r.Unconfirmed && r.Status.Reason == record.ReasonUnconfirmed {
+		s.InFlight.Since = s.Now
+	}
+	for _, i := range s.History.Instances {
+		if r.Status.Refused(i.Server.ID) {
+			s.Attempts[i.Server.ID] = Attempt{Finished: true, Refused: true, Err: "see the owner's log"}
+		}
+	}
+	return s, nil
+}
+
+// adjust corrects a verdict for what only the owner knows: that a failed instance is in backoff, or was abandoned.
+func (o Observation) adjust(i *Verdict) {
+	switch {
+	case i.State != record.InstanceWaiting && i.State != record.InstanceFailed:
+	case !o.Record.Unfinished() && i.Reason == RequestFailed:
+		i.State, i.Reason = record.InstanceSkipped, AlwaysRefused
+	case !o.Record.Unfinished() && i.Reason != NoReason && o.Record.Request == "":
+		i.State, i.Reason = record.InstanceSkipped, KeepsFailing
+	case !o.Record.Unfinished():
+		i.State, i.Reason = record.InstanceSkipped, HostAdmitted
+	case i.Reason != NoReason:
+		i.State = record.InstanceFailed
+	}
+}
+
+// Refused returns the ids of the instances whose last request Nova has refused.
+func (p Progress) Refused() (ids []string) {
+	for _, i := range p.Instances {
+		if i.Reason == RequestFailed || i.Reason == AlwaysRefused {
+			ids = append(ids, i.ID)
+		}
+	}
+	return ids
+}

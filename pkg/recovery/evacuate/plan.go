@@ -1,0 +1,195 @@
+package evacuate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// Verdict is the decision about one instance on the host.
+type Verdict struct {
+	ID, Name string
+	State    record.InstanceState
+	Reason   Reason
+	// Tier is the instance's tier. BlocksLaterTiers is true if later tiers wait for the instance.
+	Tier             int
+	BlocksLaterTiers bool
+	// GuestAt is an unusable host on which a guest of the instance may run. The instance is Failed for that reason.
+	GuestAt string
+	// Dest is the host on which Nova rebuilds the instance, if known.
+	Dest string
+	// Reset is the vm_state to which the instance must be reset before its evacuation, or empty for no reset.
+	Reset string
+	// SharedDisk is true if the instance has a disk that the host is declared to share. NeedsPeer is true if Nova also
+	// has hosts that cannot access it, so that its request names a peer.
+	SharedDisk, NeedsPeer bool
+	// DiskCheck is which of its requests have the destination look for its disk.
+	DiskCheck DiskCheck
+	// Decision is the result of the operator's rules for the instance.
+	Decision rules.Decision
+	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.
+	Began history.Time
+	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter. NotBegun is true if no destination has
+	// begun it, and the limit is then history.MinOverdue.
+	Overdue, NotBegun bool
+}
+
+// Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
+type Plan struct {
+	// ForceDown is true if forced_down must be set in Nova first. Nothing is submitted until it has been read back.
+	ForceDown bool
+	// Disable is the disabled_reason to set with it. It is empty if the service has it already.
+	Disable string
+	// Service is the host's nova-compute, as read.
+	Service nova.Service
+	// MaySend is true if more instances may be submitted as slots become free.
+	MaySend bool
+	// Paused is true if instances wait only for Nova to learn of Situation.LostHosts, or for Situation.Gap.
+	Paused bool
+	// Slots is the current limit on concurrent evacuations from the host.
+	Slots int
+	// Burst is the host's current share of the constant Burst, and PerDestination is as in Policy.
+	Burst, PerDestination int
+	// Width is as in Situation.
+	Width int
+	// Pace is what allows fewer requests than there are free slots.
+	Pace Pace
+	// OverdueAfter is the age at which a rebuild gives up its slot, and an operator is asked to look at it.
+	OverdueAfter time.Duration
+	// Send holds the evacuations to request now, in order.
+	Send []Send
+	// MarkError lists the skipped instances whose guests a live migration may have switched over to another host.
+	// nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the host would start a
+	// second copy (nova/compute/manager.py, _init_instance).
+	MarkError []string
+	// PowerUnknown is true until it is known whether the host was off, which decides whether MarkError applies.
+	PowerUnknown bool
+	// Tier is the current tier; later ones wait. TierBegins is when its first instance may be submitted, or zero for
+	// now.
+	Tier       int
+	TierBegins time.Time
+	// Instances are the verdicts on the instances of the history, in the same order.
+	Instances []Verdict
+	// Finished is true when nothing remains to be done.
+	Finished bool
+	// Returned is true if the host came back up before forced_down was set, or if somebody has returned it to service.
+	// It is not forced down, and nothing is submitted.
+	Returned bool
+	// ReadyToEnable is true if a returned host only has to be enabled.
+	ReadyToEnable bool
+	// Held counts the instances that are not submitted because they may be running on the host.
+	Held int
+	// ChangesAt is the earliest time at which a timer changes the plan, or zero if only Nova can change it.
+	ChangesAt time.Time
+}
+
+// Pace is what holds requests back although slots are free. It only chooses a message.
+type Pace int
+
+// The values of Pace. wave.go has the rules for destinations and Cinder, and throttle.go that for failures.
+const (
+	NotPaced Pace = iota
+	PacedByDestinations
+	PacedByCinder
+	PacedByFailures
+)
+
+// Send describes one evacuation request to submit.
+type Send struct {
+	ID string
+	// Dest is the destination host, or empty to let the scheduler choose.
+	Dest string
+	// PreviousHosts are the hosts to which the instance may have been evacuated before, whatever Nova's records show.
+	// If it has an allocation in placement on one of them, that host overrides Dest.
+	PreviousHosts []string
+	// Retry is not nil if the request replaces a lost one.
+	Retry *Retry
+	// CheckStopped is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).
+	// Nova would start it, so if its actions show that it was stopped, it is stopped after its arrival.
+	CheckStopped bool
+	// CheckCrashStop is true if the instance is stopped, possibly by Nova's power sync (see history.Power). If its
+	// actions confirm that, it is reset to active first, and runs on its new host.
+	CheckCrashStop bool
+	// Reset is as in Verdict. A reset also ends the instance's task.
+	Reset string
+	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
+	// if nova-evac has to do that after the arrival, because Nova would start it.
+	Stopped, Stop bool
+	// WithDisk is true if a destination that does not see the disk is to refuse. Dest is then forced.
+	WithDisk bool
+}
+
+// withPower resolves CheckStopped or CheckCrashStop, given the power state from the instance's actions.
+func (s Send) withPower(power history.Power) Send {
+	switch {
+	case s.CheckStopped:
+		s.Stop = power.StaysStopped()
+	case power.StoppedByCrash && power.Wanted != history.Paused:
+		s.Reset, s.Stop = "active", false
+	}
+	return s
+}
+
+// Count returns how many instances are in one of the given states.
+func (p Plan) Count(states ...record.InstanceState) int {
+	n := 0
+	for _, i := range p.Instances {
+		if slices.Contains(states, i.State) {
+			n++
+		}
+	}
+	return n
+}
+
+// countFor returns how many instances have a reason.
+func (p Plan) countFor(reason Reason) (n int) {
+	for _, i := range p.Instances {
+		if i.Reason == reason {
+			n++
+		}
+	}
+	return n
+}
+
+// count returns how many instances are in a state whose traits satisfy match.
+func (p Plan) count(match func(stateTraits) bool) int {
+	n := 0
+	for _, i := range p.Instances {
+		if match(states[i.State]) {
+			n++
+		}
+	}
+	return n
+}
+
+// laterTierCount counts the waiting instances whose tier has not had its turn yet.
+func (p Plan) laterTierCount() int {
+	n := 0
+	for _, i := range p.Instances {
+		if i.State == record.InstanceWaiting && !p.hasTurn(i) {
+			n++
+		}
+	}
+	return n
+}
+
+// hasTurn reports whether an instance's tier may be submitted now.
+func (p Plan) hasTurn(i Verdict) bool {
+	return i.Tier < p.Tier || i.Tier == p.Tier && p.TierBegins.IsZero()
+}
+
+// countNoCapacity counts the instances that still have to move and for which no host was found at the last attempt.
+func countNoCapacity(plan Plan, h history.History) int {
+	n := 0
+	for at, i := range plan.Instances {
+		if i.Reason == NoPeer ||
+			(i.State == record.InstanceWaiting || i.State == record.InstanceFailed) && i.Reason != Obstructed && h.Instances[at].NoValidHost() {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,91 @@
+package event
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+)
+
+// eventOfResult maps the new state of an evacuated instance to its event.
+var eventOfResult = map[verify.State]Name{
+	verify.Starting: Started, verify.Working: Working, verify.NeedsLook: NeedsLook, verify.Unverified: NotVerified,
+	verify.Exempt: Exempt,
+}
+
+// IsVerification reports whether the event is about an instance after its arrival or restart. Such an event has no
+// generation, and may follow the host's return to service.
+func (e Event) IsVerification() bool { return e.Evacuation != 0 || e.Restarted }
+
+// OnVerifications emits an event for each result that has changed since its last call. all must be all current
+// verifications.
+func (o *Observer) OnVerifications(all []verify.Verification) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	current := map[string]verify.Verification{}
+	for _, v := range all {
+		current[v.Key()] = v
+		before := o.verifications[v.Key()]
+		reported := map[verify.Cause]bool{}
+		for _, r := range before.Results {
+			reported[r.Cause] = reported[r.Cause] || r.State == verify.Unverified
+		}
+		for _, r := range v.Results {
+			was, _ := before.Find(r.Evacuation)
+			if r.Disk.MayBeReplaced() && !was.Disk.MayBeReplaced() {
+				e := diskEvent(r)
+				e.Preexisting, e.Since = o.verifications == nil, v.Since
+				o.emit(record.Record{Host: v.Host}, e)
+			}
+			if was.State == r.State && was.Cause == r.Cause && was.AliveAt.Equal(r.AliveAt) {
+				continue
+			}
+			e := resultEvent(v, r)
+			e.Preexisting = o.verifications == nil
+			e.Repeated = was.State == r.State && was.Cause == r.Cause || r.State == verify.Unverified && reported[r.Cause]
+			e.Resolved = was.State == verify.NeedsLook && r.State == verify.Working
+			reported[r.Cause] = reported[r.Cause] || r.State == verify.Unverified
+			o.emit(record.Record{Host: v.Host}, e)
+		}
+	}
+	o.verifications = current
+}
+
+// Result returns the result that an event of a verification reports.
+func (e Event) Result() verify.Result {
+	r := verify.Result{
+		Evacuation: e.Evacuation, Cause: e.Finding, Instance: e.Instance, Name: e.InstanceName, Host: e.Dest,
+		Subject: e.Subject, SilentAt: e.SilentAt, AliveAt: e.AliveAt,
+	}
+	for state, name := range eventOfResult {
+		if name == e.Name {
+			r.State = state
+		}
+	}
+	return r
+}
+
+func resultEvent(v verify.Verification, r verify.Result) Event {
+	e := Event{
+		Name: eventOfResult[r.State], Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
+		Reason: r.Reason(), Finding: r.Cause, Subject: r.Subject, Since: v.Since,
+	}
+	if v.OfRestarts {
+		e.Evacuation, e.Restarted = 0, true
+	}
+	if !r.AliveAt.IsZero() {
+		e.SilentAt, e.AliveAt = r.SilentAt, r.AliveAt
+	}
+	switch r.State {
+	case verify.NeedsLook:
+		e.Why = r.Explain().String()
+	case verify.Unverified:
+		e.Why = r.Cause.Unavailable()
+	}
+	return e
+}
+
+func diskEvent(r verify.Result) Event {
+	return Event{
+		Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
+		Reason: record.ReasonDiskReplaced, Why: verify.DiskReplaced, Accepted: r.Disk == verify.DiskAccepted,
+	}
+}

@@ -1,0 +1,231 @@
+package metrics
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v2"
+)
+
+// samples are series with their values in promtool's notation, one for each minute.
+type samples map[string]string
+
+// onAll returns a series for each of the three supervisors of a cluster. Further labels may follow name, in braces.
+func onAll(cluster, name, values string) samples {
+	name, labels, _ := strings.Cut(strings.TrimSuffix(name, "}"), "{")
+	all := samples{}
+	for n := range 3 {
+		all[fmt.Sprintf(`%s{job="nova-evac",cluster=%q,instance="ctl%d",%s}`, name, cluster, n+1, labels)] = values
+	}
+	return all
+}
+
+func finding(cluster, check, values string) samples {
+	return samples{fmt.Sprintf(`nova_evac_check_findings{job="node",cluster=%q,check=%q,severity="broken"}`,
+		cluster, check): values}
+}
+
+// firing maps a moment to all alerts that fire then, each as its name without NovaEvac, and its cluster after a slash.
+type firing map[string]string
+
+func TestAlerts(t *testing.T) {
+	const (
+		unfenced   = `nova_evac_unfenced_host_instances{host="c1",node="c1",cause="fencing_failed"}`
+		lost       = `nova_evac_unfenced_host_instances{host="c2",node="c2",cause="lost"}`
+		needs      = `nova_evac_host_needs_operator{host="c3"}`
+		fencingOff = `nova_evac_unprotected{host="*",cause="fencing_off"}`
+	)
+	up := func(cluster string) samples { return onAll(cluster, "up", "1x100") }
+	heard := func(cluster, host, values string) samples {
+		return onAll(cluster, fmt.Sprintf(`nova_evac_unfenced_host_instances{host=%q,cause="not_monitored"}`, host), values)
+	}
+	var tests []object
+	for name, c := range map[string]struct {
+		series []samples
+		want   firing
+	}{
+		"all supervisors die": {
+			[]samples{onAll("", "up", "1x4 0x20 1x80"), finding("", "clone", "_x10 1x60 stale")},
+			firing{"6m": "", "7m": "NoSupervisor", "20m": "NoSupervisor", "30m": "", "90m": ""}},
+		"they restart": {[]samples{onAll("", "up", "1x4 0 1x10")}, firing{"5m": "", "8m": ""}},
+		"one dies": {
+			[]samples{up(""), {`up{job="nova-evac",instance="ctl4"}`: "0x20"}}, firing{"10m": "SupervisorGone"}},
+		"those of one cluster die":  {[]samples{up("a"), onAll("b", "up", "0x20")}, firing{"10m": "NoSupervisor/b"}},
+		"those without a label die": {[]samples{up("a"), onAll("", "up", "0x20")}, firing{"10m": "NoSupervisor"}},
+		"the targets vanish":        {[]samples{onAll("", "up", "1x4 stale")}, firing{"10m": "NoSupervisor", "90m": "NoSupervisor"}},
+		"those of one cluster vanish": {
+			[]samples{up("a"), onAll("b", "up", "1x4 stale")}, firing{"10m": "NoSupervisor/b"}},
+		"the targets gain a label": {
+			[]samples{onAll("", "up", "1x4 stale"), onAll("a", "up", "_x5 1x20")}, firing{"10m": ""}},
+		"there never was a target": {nil, firing{"30m": "", "70m": "NotScraped"}},
+		"pages stay open until a supervisor reports again": {
+			[]samples{onAll("a", "up", "1x19 0x19 1x10"), up("b"), onAll("a", unfenced, "7x19 stale"),
+				onAll("a", lost, "0x19 stale"), onAll("a", needs, "1x19 stale"), onAll("a", fencingOff, "1x19 stale"),
+				onAll("b", needs, "1x19 stale")},
+			firing{
+				"20m": "FencingOff/a HostLost/a HostNotFenced/a NeedsOperator/a",
+				"39m": "FencingOff/a HostLost/a HostNotFenced/a NeedsOperator/a NoSupervisor/a",
+				"40m": ""}},
+		"fencing stays off": {
+			[]samples{up(""), onAll("", fencingOff, "1x29 stale"), finding("", "stonith", "_x5 1x60 stale")},
+			firing{"10m": "Unprotected", "20m": "FencingOff", "35m": ""}},
+		"the password has changed": {
+			[]samples{up(""), onAll("", "nova_evac_degraded", "1x19 0x80"), finding("", "login", "_x2 1x60 stale")},
+			firing{"10m": "LoginRefused", "30m": ""}},
+		"a finding outlasts the next check": {
+			[]samples{up(""), onAll("", "nova_evac_degraded", "1x9 0x90"), finding("", "login", "1x100")},
+			firing{"90m": "WouldFail"}},
+		"findings with other causes": {
+			[]samples{up("a"), up("b"), onAll("a", fencingOff, "1x30"), finding("a", "level", "1x30"),
+				finding("b", "stonith", "1x30")},
+			firing{"20m": "FencingOff/a WouldFail/a WouldFail/b"}},
+		"one scrape fails while a finding pages": {
+			[]samples{onAll("", "up", "1x4 0 1x20"), finding("", "hook", "1x30")}, firing{"4m": "WouldFail", "10m": "WouldFail"}},
+		"fencing is off for two minutes while one pages": {
+			[]samples{up(""), onAll("", fencingOff, "_x5 1 1 stale"), finding("", "stonith", "1x30")},
+			firing{"4m": "WouldFail", "10m": "WouldFail"}},
+		"no host can be fenced": {
+			[]samples{up(""), onAll("", `nova_evac_unprotected{host="*",cause="unfenceable"}`, "1x19 stale"),
+				onAll("", `nova_evac_host_needs_operator{host="*"}`, "1x19 stale"), finding("", "power", "_x5 1x60 stale")},
+			firing{"10m": "CannotFence", "30m": ""}},
+		"one host cannot": {
+			[]samples{up(""), onAll("", `nova_evac_unprotected{host="c1",cause="unfenceable"}`, "1x19")},
+			firing{"10m": "HostsAtRisk"}},
+		"only Nova hears from a host, and later from three": {
+			[]samples{up("a"), up("b"), heard("a", "c1", "4x30"), heard("a", "c2", "_x10 4x20"), heard("a", "c3", "_x10 0x20"),
+				heard("b", "c1", "4x30")},
+			firing{"5m": "GuestsMayHang/a GuestsMayHang/b", "15m": "HostsCutOff/a GuestsMayHang/b"}},
+		"all are stuck": {[]samples{up(""), onAll("", "nova_evac_healthy", "0x20")}, firing{"10m": "Unhealthy"}},
+		"one of two clusters has no quorum": {
+			[]samples{up("a"), up("b"), onAll("a", "nova_evac_quorum", "1x20"), onAll("b", "nova_evac_quorum", "0x20"),
+				finding("b", "quorum", "1x20")},
+			firing{"10m": "NoQuorum/b"}},
+		"a need pages without a second wait": {
+			[]samples{up(""), onAll("", needs, "0x4 1x10")}, firing{"4m": "", "5m": "NeedsOperator"}},
+		"two clusters have a host of one name": {
+			[]samples{up("a"), up("b"), onAll("a", needs, "1x20"), onAll("b", needs, "1x20")},
+			firing{"10m": "NeedsOperator/a NeedsOperator/b"}},
+		"the check of one cluster never reports, and that of another has stopped": {
+			[]samples{onAll("a", "up", "1x130"), onAll("b", "up", "1x130"), onAll("c", "up", "1x130"),
+				{`nova_evac_check_timestamp_seconds{cluster="b"}`: "-18000x130",
+					`nova_evac_check_timestamp_seconds{cluster="c"}`: "0x130"}},
+			firing{"50m": "", "125m": "CheckMissing/a CheckOld/b"}},
+	} {
+		test := object{"name": name, "interval": "1m", "input_series": inputOf(c.series...)}
+		var expectations []object
+		for _, moment := range slices.Sorted(maps.Keys(c.want)) {
+			var alerts []object
+			for _, alert := range strings.Fields(c.want[moment]) {
+				alert, cluster, labelled := strings.Cut(alert, "/")
+				labels := fmt.Sprintf(`alertname="NovaEvac%s"`, alert)
+				if labelled {
+					labels += fmt.Sprintf(",cluster=%q", cluster)
+				}
+				alerts = append(alerts, object{"labels": "{" + labels + "}", "value": 1})
+			}
+			expectations = append(expectations, object{"eval_time": moment, "exp_samples": alerts,
+				"expr": fmt.Sprintf(`count by (alertname, cluster) (ALERTS{alertstate="firing"}) # %s`, name)})
+		}
+		test["promql_expr_test"] = expectations
+		tests = append(tests, test)
+	}
+	evaluateRules(t, tests)
+}
+
+func inputOf(all ...samples) (input []object) {
+	for _, s := range all {
+		for series, values := range s {
+			input = append(input, object{"series": series, "values": values})
+		}
+	}
+	return input
+}
+
+// rule is an alert rule, or a recording rule.
+type rule struct {
+	Alert, Record, Expr string
+	Labels, Annotations map[string]string
+}
+
+func allRules(t *testing.T) (rules []rule) {
+	t.Helper()
+	var file struct{ Groups []struct{ Rules []rule } }
+	if err := yaml.Unmarshal(read(t, alertRules), &file); err != nil {
+		t.Fatal(err)
+	}
+	for _, group := range file.Groups {
+		rules = append(rules, group.Rules...)
+	}
+	return rules
+}
+
+func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
+	rules := allRules(t)
+	var expectations []object
+	for alert, summary := range map[string]string{
+		"NovaEvacUnhealthy":    "stuck supervisors: ctl1 ctl2 ctl3",
+		"NovaEvacLoginRefused": "supervisors that cannot evacuate, because Keystone rejects their credentials: ctl1 ctl2 ctl3",
+	} {
+		r := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })]
+		annotations := maps.Clone(r.Annotations)
+		annotations["summary"] = summary
+		expectations = append(expectations, object{"alertname": alert, "eval_time": "6m", "exp_alerts": []object{
+			{"exp_labels": object{"severity": "critical", "job": "nova-evac"}, "exp_annotations": annotations},
+			{"exp_labels": object{"severity": "critical", "job": "nova-evac", "cluster": "b"}, "exp_annotations": annotations},
+		}})
+	}
+	evaluateRules(t, []object{{"interval": "1m", "alert_rule_test": expectations, "input_series": inputOf(
+		onAll("", "nova_evac_healthy", "0x9"), onAll("", "nova_evac_degraded", "1x9"),
+		onAll("b", "nova_evac_healthy", "0x9"), onAll("b", "nova_evac_degraded", "1x9"))}})
+}
+
+// Routes and silences match on an alert's name.
+func TestAlertsKeepTheirNames(t *testing.T) {
+	rules := allRules(t)
+	for _, name := range strings.Fields(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
+		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
+		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
+		CannotFence GuestsMayHang HostsCutOff`) {
+		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
+			t.Errorf("NovaEvac%s is gone", name)
+		}
+	}
+}
+
+func TestEachCriticalAlertHasARunbook(t *testing.T) {
+	const home, repository = "https://github.com/nova-evac/nova-evac/blob/HEAD/", "../../../"
+	var want []string
+	for _, r := range allRules(t) {
+		if r.Labels["severity"] != "critical" {
+			continue
+		}
+		path := "docs/runbooks/" + r.Alert + ".md"
+		if got := r.Annotations["runbook_url"]; got != home+path {
+			t.Errorf("%s has the runbook_url %q, want %q", r.Alert, got, home+path)
+		}
+		if !strings.HasPrefix(string(read(t, repository+path)), "# "+r.Alert+"\n") {
+			t.Errorf("%s does not have its alert's name as its title", path)
+		}
+		want = append(want, repository+path)
+	}
+	slices.Sort(want)
+	if got, err := filepath.Glob(repository + "docs/runbooks/*"); err != nil || !slices.Equal(got, want) {
+		t.Errorf("the runbooks are %q (%v), want those of the critical alerts: %q", got, err, want)
+	}
+}
+
+func TestNoRuleAggregatesAcrossClusters(t *testing.T) {
+	aggregation := regexp.MustCompile(`\b(?:max|min|sum|count|avg)\b( by \(cluster\b)?`)
+	for _, r := range allRules(t) {
+		for _, match := range aggregation.FindAllStringSubmatch(r.Expr, -1) {
+			if match[1] == "" {
+				t.Errorf("%s%s drops the label cluster", r.Alert, r.Record)
+			}
+		}
+	}
+}

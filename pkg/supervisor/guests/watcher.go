@@ -1,0 +1,237 @@
+package guests
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
+)
+
+const (
+	// roundInterval is how often each monitor is asked.
+	roundInterval = 10 * time.Second
+	// maxReportAge is how long after the reports have arrived a round may still query Nova, and start a guest.
+	maxReportAge = 2 * roundInterval
+	// maxWaitForFirstRound is how long after the Watcher's creation a start waits for it. There may be no host to ask.
+	maxWaitForFirstRound = 1 * time.Minute
+	// askConcurrency is how many monitors are asked at once. One that is off takes two seconds.
+	askConcurrency = 64
+)
+
+// State is what a Watcher shares with its supervisor.
+type State interface {
+	// Hosts returns the compute hosts, ordered by node. It sends no query.
+	Hosts() []hostmonitor.HostState
+	// MayRestart reports whether this supervisor has quorum and is the first of the live ones, and the vetoes allow
+	// permit.RestartGuest on a host. It reads all of that afresh.
+	MayRestart(ctx context.Context, h hostmonitor.HostState) (bool, error)
+}
+
+// Observer receives what happens to guests, to report it to operators. Its methods must not block.
+type Observer interface {
+	// OnCrash receives each crash of an instance's guest on the host where Nova has it.
+	OnCrash(status.Crash)
+	// OnRestart receives a crash after which Nova has accepted this supervisor's start.
+	OnRestart(status.Crash)
+}
+
+// Options are the dependencies of a Watcher.
+type Options struct {
+	State State
+	// Ask returns the report of a host's monitor, within a few seconds.
+	Ask   func(context.Context, hostmonitor.HostState) (instancemonitor.Report, error)
+	Nova  Nova
+	Rules rules.Restarts
+	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
+	OnStart func(host, instance string)
+	// Observer is optional.
+	Observer Observer
+	Now      func() time.Time
+	Log      *logrus.Entry
+}
+
+// Watcher watches the guests. Create one with New, and call Run once.
+type Watcher struct {
+	Options
+	memory   memory
+	findings atomic.Pointer[Findings]
+	failures loop.FailureLog
+	// awaitedUntil is when AwaitFirstRound gives up. firstRound is closed once a round has published its findings.
+	awaitedUntil  time.Time
+	firstRound    chan struct{}
+	endFirstRound func()
+}
+
+// New returns a Watcher that is ready to Run.
+func New(o Options) *Watcher {
+	w := &Watcher{Options: o, memory: newMemory(), awaitedUntil: o.Now().Add(maxWaitForFirstRound),
+		firstRound: make(chan struct{})}
+	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
+	w.findings.Store(&Findings{})
+	return w
+}
+
+// Findings returns the result of the last round. The caller must not modify it.
+func (w *Watcher) Findings() *Findings { return w.findings.Load() }
+
+// AwaitFirstRound returns when Findings has the monitors' reports, when ctx ends, or a minute after New at the latest.
+// Call it before you start a guest: a supervisor that has just started knows nothing of the second guests.
+func (w *Watcher) AwaitFirstRound(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, w.awaitedUntil.Sub(w.Now()))
+	defer cancel()
+	select {
+	case <-w.firstRound:
+	case <-ctx.Done():
+	}
+}
+
+// Run runs a round every ten seconds until ctx ends.
+func (w *Watcher) Run(ctx context.Context) {
+	for range loop.Every(ctx, roundInterval, loop.Immediately) {
+		if ctx.Err() != nil { // after a long round, the next one is due too
+			return
+		}
+		w.Round(ctx)
+	}
+}
+
+// Round asks all monitors once, asks Nova about what is new, and starts at most one guest on each host. It must not run
+// beside Run.
+func (w *Watcher) Round(ctx context.Context) {
+	m, states := &w.memory, w.State.Hosts()
+	if len(states) == 0 && len(m.hosts) == 0 {
+		return
+	}
+	m.setHosts(states, w.Now(), history.ClockOf(w.Nova.Skew()))
+	// Hosts without a connection are asked too. One that has survived its fencing is the likeliest to have a second guest.
+	answers := make([]answer, len(m.hosts))
+	each(m.hosts, askConcurrency, func(n int, h *host) { answers[n].Report, answers[n].err = w.Ask(ctx, h.HostState) })
+	if ctx.Err() != nil {
+		return
+	}
+	for n, h := range m.hosts {
+		m.observe(h, answers[n])
+	}
+	current, cancel := context.WithTimeout(ctx, maxReportAge)
+	defer cancel()
+	err := w.querySuspects(current)
+	m.judgeSuspects()
+	each(m.hostsWithCrashes(), novaConcurrency, func(n int, h *host) {
+		if current.Err() != nil {
+			return
+		}
+		if n < novaConcurrency {
+			h.fullRoundAt = m.now
+		}
+		if c := w.nextToStart(current, h); c != nil && w.mayStart(current, h, c) {
+			w.start(ctx, h, c)
+		}
+	})
+	w.queryPauses(ctx)
+	if ctx.Err() == nil {
+		w.failures.Observe(err, w.Log, "compare the hosts' guests with Nova")
+		w.publish(m.findings(w.Rules.SelectsAny()))
+		w.endFirstRound()
+	}
+}
+
+// nextToStart updates a host's crashes, and returns one whose guest may be started, or nil. The others have to wait, so
+// that the next round shows whether the start has killed another guest.
+func (w *Watcher) nextToStart(ctx context.Context, h *host) *crash {
+	m := &w.memory
+	for _, c := range w.queryCrashes(ctx, h) {
+		if !c.preexisting {
+			w.logAbout(h, c).Warn("the instance's guest has crashed")
+		}
+		if w.Observer != nil {
+			w.Observer.OnCrash(describe(h, c))
+		}
+	}
+	for _, c := range h.openCrashes() {
+		c.settled = c.isCurrent(m.now) && m.decide(h, c).outcome == settled
+	}
+	open := h.openCrashes()
+	isReady := func(c *crash) bool { return c.isCurrent(m.now) && m.decide(h, c).outcome == ready }
+	if n := slices.IndexFunc(open, isReady); n >= 0 {
+		return open[n]
+	}
+	return nil
+}
+
+// mayStart reports whether a start is this supervisor's job, and the round still has time for it.
+func (w *Watcher) mayStart(ctx context.Context, h *host, c *crash) bool {
+	allowed, err := w.State.MayRestart(ctx, h.HostState)
+	if err != nil && ctx.Err() == nil {
+		w.logAbout(h, c).Warnf("check whether to %s: %v; retrying", permit.RestartGuest, err)
+	}
+	return allowed && ctx.Err() == nil
+}
+
+// start asks Nova to start a crashed guest. A request that may have reached Nova is not repeated, so the end of the
+// round must not cut it off.
+func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
+	ctx, cancel := context.WithTimeout(ctx, maxReportAge)
+	defer cancel()
+	log := w.logAbout(h, c)
+	c.requestErr = w.Nova.Start(ctx, c.id)
+	c.requested = !errors.Is(c.requestErr, nova.ErrNotSent)
+	if c.requestErr == nil || errors.Is(c.requestErr, nova.ErrUnknownOutcome) {
+		w.OnStart(h.name, c.id)
+	}
+	if c.requestErr != nil {
+		log.Warnf("%s: %v", permit.RestartGuest, c.requestErr)
+		return
+	}
+	log.Info("Nova restarts the crashed guest")
+	if w.Observer != nil {
+		w.Observer.OnRestart(describe(h, c))
+	}
+}
+
+func (w *Watcher) logAbout(h *host, c *crash) *logrus.Entry {
+	return w.Log.WithFields(logrus.Fields{"host": h.name, "instance": c.id})
+}
+
+func describe(h *host, c *crash) status.Crash {
+	return status.Crash{
+		Host: h.name, Node: h.Node, Instance: c.id, Name: c.facts.server.Name, Run: c.run, Preexisting: c.preexisting,
+	}
+}
+
+// publish logs the entries that are new, and makes f the latest result.
+func (w *Watcher) publish(f *Findings) {
+	logged := map[string]bool{}
+	for _, e := range w.findings.Swap(f).Entries {
+		logged[e.WaitingFor] = true
+	}
+	for _, e := range f.Entries {
+		if !logged[e.WaitingFor] {
+			logged[e.WaitingFor] = true
+			w.Log.WithField("host", e.Host).Warn(e.WaitingFor)
+		}
+	}
+}
+
+// each calls do for all items, with at most limit calls at once, and returns when all have ended.
+func each[T any](items []T, limit int, do func(n int, item T)) {
+	var group errgroup.Group
+	group.SetLimit(limit)
+	for n, item := range items {
+		group.Go(func() error { do(n, item); return nil })
+	}
+	_ = group.Wait() // do has no errors
+}

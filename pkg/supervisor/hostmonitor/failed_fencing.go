@@ -1,0 +1,187 @@
+package hostmonitor
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+)
+
+// This file classifies hosts whose fencing has failed. unrecorded.go has the other fencings that leave no record.
+
+// judgeFencing classifies the host by its fencings.
+func (h host) judgeFencing() condition {
+	switch {
+	case h.online(), h.recorded():
+		return noFencingProblem
+	case h.failed().IsZero() && !h.awaitsConfirmation():
+		return h.judgeUnrecorded()
+	case h.isJoining():
+		return awaited
+	}
+	return h.judgeFailure()
+}
+
+// judgeFailure classifies a host whose power the cluster could not cut. Evacuating a running host causes split brain, and
+// no success in the fencing history proves that it is off (see cluster.Fencing). So confirmedOff requires all evidence to
+// agree: an operator confirmed the fencing after it failed, the machine is unreachable, and Nova's last heartbeat predates
+// the failure.
+func (h host) judgeFailure() condition {
+	attempts := slices.Clone(h.fencings)
+	lacksDevices := h.awaitsConfirmation()
+	for n, f := range attempts { // a success without a record is the watchdog's, or a sparing
+		cutNothing := h.cover.RemoteWatchdog || lacksDevices && f.Completed.After(h.lastWithDevices)
+		attempts[n].Failed = f.Failed || cutNothing && !f.Confirmed
+	}
+	novaKnows := h.novaKnows()
+	lastBeat := history.Stamp(h.nova.Service.Updated)
+	_, confirmed := h.failureAndConfirmation(attempts)
+	failedSince, confirmedSince := h.failureAndConfirmation(
+		slices.DeleteFunc(attempts, func(f cluster.Fencing) bool {
+			return !novaKnows || h.clock.LocalFencing(f.Completed).PossiblyBefore(lastBeat)
+		}),
+	)
+	if !failedSince.IsZero() { // a failure since the last heartbeat voids older confirmations
+		confirmed = confirmedSince
+	}
+	switch {
+	case confirmed.IsZero() && h.probe.On():
+		return unconfirmedReachable
+	case confirmed.IsZero() && h.cover.RemoteWatchdog:
+		return unconfirmedReset
+	case confirmed.IsZero():
+		return unconfirmed
+	case h.probe.On():
+		return confirmedReachable
+	case h.probe == cluster.NotProbed:
+		return confirmedUnprobeable
+	case !novaKnows:
+		return confirmedNovaUnavailable
+	case confirmedSince.IsZero():
+		return confirmedHeartbeat
+	case !h.looksDead():
+		return confirmedEarly
+	}
+	return confirmedOff
+}
+
+// looksDead reports whether the machine is unreachable, and Nova has had no heartbeat from the host for a minute.
+func (h host) looksDead() bool {
+	return h.unreachable() && !h.nova.Service.Up &&
+		h.clock.Time(h.now).Sub(history.Stamp(h.nova.Service.Updated)) >= history.HeartbeatTimeout
+}
+
+// off reports whether a host in this state is to be recorded.
+func (c condition) off() bool { return c == confirmedOff || c == resetOff }
+
+// failed returns when a fencing first failed after the last success of a device, or the zero time.
+func (h host) failed() time.Time {
+	failed, _ := h.failureAndConfirmation(h.fencings)
+	return failed
+}
+
+// failureAndConfirmation examines the fencings after the last success of a device. failed is when one first failed, and
+// confirmed is when an operator last confirmed after that failure that the host is off. Either may be zero.
+func (h host) failureAndConfirmation(fencings []cluster.Fencing) (failed, confirmed time.Time) {
+	for _, f := range slices.Backward(fencings) { // oldest first
+		switch {
+		case h.record != nil && f.Completed.Before(h.record.Updated): // the record covers this fencing
+		case f.Failed && failed.IsZero():
+			failed = f.Completed
+		case f.Failed:
+		case !f.Confirmed:
+			failed, confirmed = time.Time{}, time.Time{}
+		case !failed.IsZero():
+			confirmed = f.Completed
+		}
+	}
+	return failed, confirmed
+}
+
+// online reports whether the host is a live member again. A remote node must also be reachable, because Pacemaker shows
+// even a dead one as online while it tries to connect.
+func (h host) online() bool { return h.node.Live() && (!h.node.Remote || h.probe.On()) }
+
+// recorded reports whether the host's record already covers this outage. While the record has the host off, another
+// fencing is only a retry by Pacemaker.
+func (h host) recorded() bool {
+	return h.record != nil && (h.record.Err != nil || h.record.Unfinished() || h.record.Power == record.PowerOff)
+}
+
+// whyNotOff says why the host's fencings have cut no power, as a sentence without its period. A sparing stands for a
+// failed fencing, and a member's is one, although no device was told to cut the power.
+func (h host) whyNotOff() string {
+	wasSpared := h.verdict.Outcome.LeavesUnreached() && (h.cover.Member || h.failed().IsZero())
+	switch {
+	case !wasSpared:
+		return "The cluster could not power off " + h.name
+	case h.verdict.Outcome == sparing.SparedNoDevice, h.verdict.Power == cluster.PowerSilent:
+		return "The cluster has not tried to power off " + h.name + ", because its power devices were silent"
+	}
+	return "The cluster has not tried to power off " + h.name
+}
+
+// fencingMessage returns the message for a condition of judgeFencing. node is the host's name in the cluster, and name
+// its name in Nova. instances is its number of instances, or negative if unknown. failed is from whyNotOff.
+func (c condition) fencingMessage(node, name string, instances int, failed string) record.Message {
+	count, all := instancesOn(instances), fmt.Sprintf("its %d instances", instances)
+	switch {
+	case instances < 0:
+		all = "its instances"
+	case instances == 1:
+		all = "its instance"
+	}
+	confirmed := "An operator has confirmed that " + node + " is off"
+	off := "Power it off manually, and verify that it is off: " +
+		"an instance still running there would run on two hosts and can corrupt its disk. " +
+		"Then run: stonith_admin --confirm=" + node
+	manualAction := "If its power is off, run: nova-evac host --i-have-powered-it-off " + name
+	remain := fmt.Sprintf("nova-evac leaves %s there, because a guest may still be running.", all)
+	switch c {
+	case unconfirmed:
+		return record.Message{
+			Reason:  record.ReasonFencingFailed,
+			Problem: failed + ". " + count + ".",
+			Next:    "nova-evac evacuates it once it is confirmed off.",
+			Action:  off,
+		}
+	case unconfirmedReset:
+		return record.Message{
+			Reason:  record.ReasonFencingFailed,
+			Problem: failed + ", and a watchdog does not reset a remote node that is cut off. " + count + ".",
+			Next:    "nova-evac evacuates it once it is confirmed off.",
+			Action:  off,
+		}
+	case unconfirmedReachable:
+		return record.Message{Reason: record.ReasonFencingFailed,
+			Problem: failed + ", and the machine still responds.", Next: remain, Action: off}
+	case confirmedReachable:
+		return record.Message{Reason: record.ReasonFencingFailed,
+			Problem: confirmed + ", but it still responds.", Next: remain, Action: off}
+	case confirmedHeartbeat:
+		return record.Message{
+			Reason:  record.ReasonFencingFailed,
+			Problem: confirmed + ", but Nova has received a heartbeat from it since its fencing failed.",
+			Next:    remain,
+			Action:  manualAction,
+		}
+	case confirmedUnprobeable:
+		return record.Message{Reason: record.ReasonFencingFailed,
+			Problem: confirmed + ", but nova-evac has no way to probe the machine.", Next: remain, Action: manualAction}
+	case confirmedNovaUnavailable:
+		return record.Message{
+			Reason:  record.ReasonFencingFailed,
+			Problem: confirmed + ", but Nova does not report its last heartbeat.",
+			Next:    "nova-evac waits for Nova.",
+			Action:  manualAction,
+		}
+	case confirmedEarly, confirmedOff:
+		return record.NoActionNeeded(record.ReasonFencingFailed, confirmed+".",
+			fmt.Sprintf("nova-evac evacuates %s when it has been unreachable for a minute.", all))
+	}
+	return c.unrecordedMessage(node, name, count)
+}

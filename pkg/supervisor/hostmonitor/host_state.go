@@ -1,0 +1,42 @@
+package hostmonitor
+
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+)
+
+// HostState is what the other loops need to know about a compute host.
+type HostState struct {
+	Node string
+	// Address is where the cluster connects to a remote node, as host:port. It is empty for a full member.
+	Address string
+	// Service is the host's nova-compute. It is zero if Nova is unavailable, or has no single host of that name.
+	Service nova.Service
+	// Connected is true if the cluster is connected to the host.
+	Connected bool
+	// Off is true if the host is fenced and has not been powered on since, or is unreachable after a clean shutdown or
+	// after 'nova-evac forget'.
+	Off bool
+	// UnseenSince is the time of the fencing of a host that has the gate, has been powered on, and has given no sign of
+	// life. It is zero for any other host. The supervisor sets it, since a Monitor probes no host that has a record.
+	UnseenSince time.Time
+	// Healthy is true if the host has no record and no fault, and both Nova and the cluster hear from it.
+	Healthy bool
+	Vetoes  permit.Vetoes
+}
+
+func (h host) state() HostState {
+	isFenced := h.record != nil && h.record.Err == nil && h.record.Power == record.PowerOff
+	s := HostState{
+		Node: h.name, Address: h.cover.Address, Connected: h.isConnected() && !isFenced, Vetoes: h.vetoes,
+		Off:     isFenced || h.isShutDown() || h.isOff() && h.wasForgotten(),
+		Healthy: h.record == nil && h.isHealthy() && h.fault() == nil && h.noLibvirtSince.IsZero(),
+	}
+	if h.novaKnows() {
+		s.Service = h.nova.Service
+	}
+	return s
+}

@@ -1,0 +1,73 @@
+package hostmonitor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/support/wording"
+)
+
+func TestEachNamedConditionHasAMessage(t *testing.T) {
+	var hosts []host
+	for n := range 100 {
+		name := fmt.Sprintf("compute-%d.example.org", n)
+		hosts = append(hosts, host{Memory: &Memory{}, name: name, cover: cluster.Cover{Plug: name}})
+	}
+	for c := range namings {
+		if c.isFailedFencing() || c.isUnrecorded() || c.isUnhealthy() {
+			continue
+		}
+		for _, n := range []int{1, manyHosts, len(hosts)} {
+			m := c.message(hosts[:n])
+			wording.CheckMessage(t, m)
+			if !strings.Contains(m.Problem, hosts[0].name) {
+				t.Errorf("it names no host: %s", m)
+			}
+		}
+	}
+	for _, m := range []record.Message{fencingIsOff("stonith-enabled"), novaIsUnavailable(), clusterIsUnavailable()} {
+		wording.CheckMessage(t, m)
+	}
+}
+
+func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
+	const disarm = "nova-evac disarm c1 --until 2h --reason REASON"
+	left, online, member := cluster.Node{Remote: true}, cluster.Node{Remote: true, Online: true}, cluster.Node{}
+	for _, c := range []struct {
+		name    string
+		c1, c2  cluster.Node
+		stopped string
+		want    string
+	}{
+		{"a remote node", left, online, "", "crm resource stop c1 && " + disarm},
+		{"one that is still shown as online", online, online, "", "crm resource stop c1 && " + disarm},
+		{"one whose connection is stopped", left, online, "c1", disarm},
+		{"another one has left, too", left, left, "", "crm resource stop c1 c2 && " + disarm},
+		{"and its connection is stopped", left, left, "c2", "crm resource stop c1 && " + disarm},
+		{"one that is parked", left, online, "parked c1", disarm},
+		{"another one is parked", left, left, "parked c2", "crm resource stop c1 && " + disarm},
+		{"a member", member, online, "", disarm},
+		{"a member, while a remote node has left", member, left, "", "crm resource stop c2 && " + disarm},
+	} {
+		var f Facts
+		f.View.Nodes = map[string]cluster.Node{"c1": c.c1, "c2": c.c2}
+		f.Coverage.Nodes = map[string]cluster.Cover{}
+		for node := range f.View.Nodes {
+			connection := cluster.Connection{Stopped: node == c.stopped}
+			if c.stopped == "parked "+node {
+				connection.Parked = cluster.Left
+			}
+			f.Coverage.Nodes[node] = cluster.Cover{Plug: node, Hooked: true, Connection: connection}
+		}
+		for _, condition := range []condition{shutDown, lost} {
+			text := condition.entries(f.hosts()[:1])[0].WaitingFor
+			wording.Check(t, text)
+			if !strings.HasSuffix(record.Lines(text)[0], "To wait: "+c.want) || strings.Contains(text, "...") {
+				t.Errorf("%s: %s", c.name, text)
+			}
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package parking
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// Enabling a fenced host would erase its marker, and offer it to the scheduler before its return to service.
+func TestEndOfMaintenanceEnablesNoFencedHost(t *testing.T) {
+	const marker = " [nova-evac gen=1 id=76xfy9ex5m28 since=2026-03-01T03:00:00Z]"
+	for name, c := range map[string]struct {
+		marker              string
+		forcedDown, enabled bool
+	}{
+		"it was not fenced":             {enabled: true},
+		"it was fenced":                 {marker: marker, forcedDown: true},
+		"its marker is on its way":      {forcedDown: true},
+		"forced_down was cleared early": {marker: marker},
+	} {
+		service := nova.Service{Host: host, DisabledReason: nova.MaintenanceReason + c.marker, ForcedDown: c.forcedDown}
+		services, nodes := []nova.Service{service}, []string{host}
+		d := NewDisabler(DisablerOptions{Directory: directory, Now: time.Now})
+		d.plan(Roster{nodes: nodes, inMaintenance: nodes}, services)
+		_, enable := d.plan(Roster{nodes: nodes}, services)
+		if got := len(enable) > 0; got != c.enabled {
+			t.Errorf("%s: enabled is %v, want %v", name, got, c.enabled)
+		}
+	}
+}

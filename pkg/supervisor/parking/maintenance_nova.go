@@ -1,0 +1,133 @@
+package parking
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+)
+
+// This file is what an operator's command does in Nova. Nova may be down, so no error of its ends the command.
+
+const (
+	// novaTimeout limits each step of the command in Nova.
+	novaTimeout = 30 * time.Second
+	// novaConcurrency is the number of hosts that a step handles concurrently.
+	novaConcurrency = 8
+)
+
+// Nova is the part of the Nova API that a Maintenance uses.
+type Nova interface {
+	Services
+	Servers(ctx context.Context, host string) ([]nova.Server, error)
+	Server(ctx context.Context, id string) (nova.Server, error)
+	AllocationsOn(ctx context.Context, host string) ([]string, error)
+}
+
+// InNova is what a command has achieved and found in Nova for one host.
+type InNova struct {
+	// Service is the host's service before the command's last change to it. It is valid if Err is nil.
+	Service nova.Service
+	// Err is why the host could not be disabled or enabled.
+	Err error
+	// Running are the instances that have a guest on the host, and Arriving those that Nova is moving to it or building
+	// there. GuestsErr is why they may be incomplete.
+	Running, Arriving []nova.Server
+	GuestsErr         error
+}
+
+// eachService calls do concurrently with the service of each host, which is named as its window is.
+func (m Maintenance) eachService(
+	ctx context.Context, hosts []string, do func(ctx context.Context, host *InNova),
+) map[string]InNova {
+	ctx, cancel := context.WithTimeout(ctx, novaTimeout)
+	defer cancel()
+	results := make([]InNova, len(hosts))
+	coverage, err := m.Coverage(ctx)
+	var cloud hostname.Directory
+	if err == nil {
+		cloud, err = m.listServices(ctx)
+	}
+	var group errgroup.Group
+	group.SetLimit(novaConcurrency)
+	for n, host := range hosts {
+		match := cloud.Named(plugOf(host, coverage))
+		results[n].Service = match.Service
+		switch {
+		case err != nil:
+			results[n].Err = err
+		case match.State != hostname.Unique:
+			results[n].Err = match.Err()
+		case match.Service.Partial:
+			results[n].Err = fmt.Errorf("the cell of %s is down", match.Service.Host)
+		default:
+			group.Go(func() error { do(ctx, &results[n]); return nil })
+		}
+	}
+	_ = group.Wait() // the errors are in the results
+	byHost := map[string]InNova{}
+	for n, host := range hosts {
+		byHost[host] = results[n]
+	}
+	return byHost
+}
+
+func (m Maintenance) listServices(ctx context.Context) (hostname.Directory, error) {
+	if m.NovaErr != nil {
+		return hostname.Directory{}, m.NovaErr
+	}
+	services, err := m.Nova.Services(ctx)
+	return m.Directory(services), err
+}
+
+func (m Maintenance) disable(ctx context.Context, host *InNova) {
+	if host.Service.NeedsMaintenanceReason() {
+		host.Err = m.Nova.Disable(ctx, host.Service, nova.MaintenanceReason)
+	}
+}
+
+func (m Maintenance) enable(ctx context.Context, host *InNova) {
+	if host.Service.AwaitsEndOfMaintenance() || host.Service.AwaitsEndOfDrain() {
+		host.Err = m.Nova.Enable(ctx, host.Service)
+	}
+}
+
+// findGuests sets Running and Arriving. A host that is forced down was fenced, and has no guests.
+func (m Maintenance) findGuests(ctx context.Context, host *InNova) {
+	if host.Service.ForcedDown {
+		return
+	}
+	// Allocations come first: an instance that arrives between the two queries is then in both, and not in neither.
+	allocated, allocationsErr := m.Nova.AllocationsOn(ctx, host.Service.Host)
+	servers, serversErr := m.Nova.Servers(ctx, host.Service.Host)
+	if serversErr != nil {
+		host.GuestsErr = serversErr
+		return
+	}
+	listed := map[string]bool{}
+	for _, i := range servers {
+		listed[i.ID] = true
+		if i.HasGuest() {
+			host.Running = append(host.Running, i)
+		} else if i.TaskState == "spawning" || i.VMState == "building" || i.Starting() {
+			host.Arriving = append(host.Arriving, i)
+		}
+	}
+	host.GuestsErr = allocationsErr
+	// The scheduler sets room aside on the destination of every kind of move, before any record names that host.
+	for _, id := range slices.DeleteFunc(allocated, func(id string) bool { return listed[id] }) {
+		switch i, err := m.Nova.Server(ctx, id); {
+		case errors.Is(err, nova.ErrNotFound): // the ID is a migration's, or the instance was deleted
+		case err != nil:
+			host.GuestsErr = err
+		case i.Busy():
+			host.Arriving = append(host.Arriving, i)
+		}
+	}
+}

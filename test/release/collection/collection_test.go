@@ -1,0 +1,163 @@
+// Package collection tests the Ansible collection without a cluster: its plugins, and the playbooks up to their first
+// change. Ansible and the fence agents are real, and the CIB is a file. test/site runs the whole playbooks.
+package collection
+
+import (
+	"encoding/json"
+	"flag"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/novasim/api"
+	"github.com/nova-evac/nova-evac/test/support/suite"
+)
+
+var slow = flag.Bool("slow", false, "also run the tests that only `make test-all` has")
+
+const (
+	python     = "/usr/bin/python3" // the one that has the distribution's ansible-core
+	collection = "ansible_collections/nova_evac/ha/"
+)
+
+type object = map[string]any
+
+// site is a directory with a copy of the collection, in which Ansible runs.
+type site struct {
+	*testing.T
+	dir string
+	env []string
+}
+
+func newSite(t *testing.T) *site {
+	t.Parallel()
+	s := &site{T: t, dir: t.TempDir()}
+	s.require("/usr/bin/ansible-playbook")
+	for _, part := range []string{"meta", "plugins", "playbooks", "roles"} {
+		s.must(os.CopyFS(s.path(collection+part), os.DirFS("../../../ansible/"+part)))
+	}
+	s.env = []string{
+		"PATH=/usr/sbin:/usr/bin", "LC_ALL=C.UTF-8", "HOME=" + s.dir, "PYTHONPATH=" + s.dir, "CIB_file=" + s.path("cib.xml"),
+		"ANSIBLE_COLLECTIONS_PATH=" + s.dir, "ANSIBLE_REMOTE_TMP=" + s.path("tmp"), "ANSIBLE_PIPELINING=1",
+		"ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS=ignore",
+	}
+	return s
+}
+
+func skipUnlessSlow(t *testing.T) {
+	if !*slow {
+		t.Skip("it needs -slow")
+	}
+}
+
+func (s *site) require(paths ...string) {
+	for _, path := range paths {
+		if _, err := os.Stat(path); err != nil {
+			suite.Lacks(s.T, path)
+		}
+	}
+}
+
+func (s *site) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
+
+// read also makes the file known to Go's cache of test results.
+func (s *site) read(path string) string {
+	s.Helper()
+	content, err := os.ReadFile(path)
+	s.must(err)
+	return string(content)
+}
+
+func (s *site) write(name, content string) {
+	s.Helper()
+	s.must(os.MkdirAll(filepath.Dir(s.path(name)), 0o700))
+	s.must(os.WriteFile(s.path(name), []byte(content), 0o600))
+}
+
+func (s *site) writeJSON(name string, value object) {
+	s.Helper()
+	content, err := json.Marshal(value)
+	s.must(err)
+	s.write(name, string(content))
+}
+
+// cut replaces the end of one of the collection's files, beginning at a text.
+func (s *site) cut(name, at, end string) {
+	s.Helper()
+	before, _, found := strings.Cut(s.read(s.path(collection+name)), at)
+	if !found {
+		s.Fatalf("%s lacks %q", name, at)
+	}
+	s.write(collection+name, before+end)
+}
+
+// edit replaces a text in one of the collection's files.
+func (s *site) edit(name, old, replacement string) {
+	s.Helper()
+	_, rest, _ := strings.Cut(s.read(s.path(collection+name)), old)
+	s.cut(name, old, replacement+rest)
+}
+
+func (s *site) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(s.Context(), name, args...)
+	cmd.Dir, cmd.Env = s.dir, s.env
+	return cmd
+}
+
+type result struct {
+	Changed, Failed bool
+	Msg, Lacks      string
+	Notes           []string
+	Problems        []struct{ Text string }
+}
+
+// module runs a module. It must fail with a message that contains why, or succeed if why is empty.
+func (s *site) module(name string, args object, why string) (r result) {
+	s.Helper()
+	s.writeJSON("args.json", object{"ANSIBLE_MODULE_ARGS": args})
+	cmd := s.command(python, "-m", "ansible_collections.nova_evac.ha.plugins.modules."+name, "args.json")
+	cmd.Stderr = s.Output()
+	out, _ := cmd.Output() // the result tells a failure
+	s.must(json.Unmarshal(out, &r))
+	if r.Failed != (why != "") || !strings.Contains(r.Msg, why) || r.Lacks != "" {
+		s.Fatalf("%v: got %+v, want the failure %q", args, r, why)
+	}
+	return r
+}
+
+// play runs a playbook with the inventory of a release. Every host is this machine.
+func (s *site) play(playbook, release string, variables object) (string, error) {
+	s.write("inventory.yml", s.read("testdata/inventories/"+release+".yml"))
+	s.writeJSON("variables.json", variables)
+	out, err := s.command("/usr/bin/ansible-playbook", "-i", "inventory.yml", "nova_evac.ha."+playbook, "-e", "@variables.json",
+		"-e", "ansible_connection=local ansible_host=127.0.0.1 ansible_become=false ansible_python_interpreter="+python).CombinedOutput()
+	return string(out), err
+}
+
+// startCloud returns a cloud, and the URL of its Keystone.
+func (s *site) startCloud(instances ...novasim.Batch) (*novasim.Cloud, string) {
+	cloud := novasim.New(novasim.Config{Hosts: []string{"ctl1", "compute-1", "compute-2"}, Instances: instances})
+	server := httptest.NewServer(api.New(cloud, api.Config{}))
+	s.Cleanup(server.Close)
+	return cloud, server.URL + "/v3"
+}
+
+func TestPlugins(t *testing.T) {
+	s := newSite(t)
+	for _, file := range []string{"plugins.py", "preflight.py", "storage.py"} {
+		if out, err := s.command(python, "-c", s.read("testdata/"+file)).CombinedOutput(); err != nil {
+			t.Errorf("%s: %v\n%s", file, err, out)
+		}
+	}
+}
