@@ -191,7 +191,7 @@ def target_of(device: bmc.Device) -> list[str]:
 def machines_of(device: bmc.Device) -> list[tuple[str, ...]]:
     """Returns what identifies the machine that a device switches, once for each address of its name.
 
-    It is empty if the agent finds the machine by its node's name, as fence_sbd does. pkg/pacemaker/cib has setup's rule.
+    It is empty if the agent finds the machine by its node's name, as fence_sbd does. Package cib has setup's rule.
     """
     agent, options = device.agent, device.options
     if not options.get("ip"):  # any parameter may choose the hypervisor

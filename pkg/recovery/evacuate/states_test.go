@@ -16,9 +16,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// countConstants counts the constants of the block in states.go that begins with the given one.
-func countConstants(t *testing.T, first string) int {
-	file, err := parser.ParseFile(token.NewFileSet(), "states.go", nil, 0)
+// countConstants counts the constants of the block in a file that begins with the given one.
+func countConstants(t *testing.T, path, first string) int {
+	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,10 +33,10 @@ func countConstants(t *testing.T, first string) int {
 }
 
 func TestEachStateHasItsMeaningAndEachReasonItsStateAndWords(t *testing.T) {
-	if n := countConstants(t, "Waiting"); n != len(states) {
+	if n := countConstants(t, "../../record/instance_state.go", "InstanceWaiting"); n != len(states) {
 		t.Errorf("there are %d states, and %d rows in the table states", n, len(states))
 	}
-	if n := countConstants(t, "NoReason") - 1; n != len(reasons) {
+	if n := countConstants(t, "states.go", "NoReason") - 1; n != len(reasons) {
 		t.Errorf("there are %d reasons, and %d rows in the table reasons", n, len(reasons))
 	}
 	unknown := errors.New("no answer")

@@ -112,7 +112,8 @@ func TestTheDrainCopiesNoLocalDiskUnasked(t *testing.T) {
 
 func TestTheDrainRefusesAProgramThatAlwaysCopies(t *testing.T) {
 	s := newSite(t)
-	s.fakeProgram("plugins/modules/nova.py", `echo '{"notes": [], "instances": [], "were_enabled": [], "empty": true}'`)
+	s.fakeProgram("plugins/modules/nova.py",
+		`echo '{"notes": [], "instances": [], "volume_users": [], "harm": false, "were_enabled": [], "empty": true}'`)
 	args := object{"drain": "compute-1", "login": object{"username": "admin"}}
 	s.module("nova", args, "would copy local disks")
 	args["copy_local_disks"] = true
