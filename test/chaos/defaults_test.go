@@ -30,6 +30,9 @@ var defaultDraws = map[string]float64{
 
 // fixedDraw returns the result of a draw that the run's configuration or its kind of day dictates.
 func (w *world) fixedDraw(about string) (value float64, fixed bool) {
+	if w.isStory {
+		return w.storyDraw(about)
+	}
 	if w.day != nil {
 		value, fixed = w.day.draw(about)
 	}
