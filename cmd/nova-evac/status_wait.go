@@ -74,11 +74,12 @@ func (r *statusReader) requireProtection(ctx context.Context, names, unfenceable
 	if !slices.ContainsFunc(resources, cluster.Resource.IsWorkingSupervisor) {
 		return none, notYet("no supervisor runs in the cluster; to see why: crm_mon -1rf")
 	}
-	hosts, err := r.poll(ctx)
+	found, err := r.poll(ctx)
 	if err != nil {
 		return none, err
 	}
-	shown := status.Snapshot{Hosts: hosts, Census: r.supervisor.Census, NoQuorum: !view.Quorum}
+	found.NoQuorum = !view.Quorum
+	shown := status.Build(found)
 	switch p := shown.AllowingUnfenceable(unfenceable).Protection(names...); {
 	case r.supervisor.Degraded != "":
 		return none, notYet("the supervisor of %s cannot evacuate: %s", r.supervisor.Node, r.supervisor.Degraded)

@@ -91,11 +91,13 @@ func TestArrivalsNeedAnOperatorIfNoneHasWritten(t *testing.T) {
 }
 
 func TestArrivalsOfTheLocalSupervisorTakePrecedence(t *testing.T) {
-	known := WithVerifications(evacuatedHost(), verified(working))
-	if got := WithNewestVerifications(evacuatedHost(), verified(starting), known)[0].Arrivals; got.Working != 1 || got.Starting != 0 {
+	s := Sources{Known: WithVerifications(evacuatedHost(), verified(working)), KnownHasRecords: true,
+		Verifications: verified(starting)}
+	if got := Build(s).Hosts[0].Arrivals; got.Working != 1 || got.Starting != 0 {
 		t.Errorf("%+v", got)
 	}
-	if got := WithNewestVerifications(evacuatedHost(), verified(starting), evacuatedHost())[0].Arrivals; got.Starting != 1 {
+	s.Known = evacuatedHost()
+	if got := Build(s).Hosts[0].Arrivals; got.Starting != 1 {
 		t.Errorf("without local results: %+v", got)
 	}
 }

@@ -1,6 +1,7 @@
 package status
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -16,17 +17,18 @@ func TestNoOtherEntryHidesAPageForGuests(t *testing.T) {
 		WithStatus(record.Join(record.NoActionNeeded(record.ReasonBooting, "It is booting.", "")))
 	for name, c := range map[string]struct {
 		recorded []Host
-		others   Unrecorded
+		others   Sources
 		phase    record.Phase
 		also     string
 	}{
-		"none":      {phase: Guests},
-		"a record":  {recorded: []Host{booting}, phase: record.Returning, also: "It is booting."},
-		"a disarm":  {others: Unrecorded{Disarmed: []record.Disarmed{{Host: "compute-1", At: now}}}, phase: Disarmed},
-		"a warning": {others: Unrecorded{Known: []Host{{Host: page.Host, Phase: Unprotected, Urgency: record.Deferred}}}, phase: Guests},
+		"none":     {phase: Guests},
+		"a record": {recorded: []Host{booting}, phase: record.Returning, also: "It is booting."},
+		"a disarm": {others: Sources{Disarmed: []record.Disarmed{{Host: "compute-1", At: now}}}, phase: Disarmed},
+		"a warning": {others: Sources{Known: []Host{{Host: page.Host, Phase: Unprotected, Urgency: record.Deferred}}},
+			phase: Guests},
 	} {
-		c.others.Known = append(c.others.Known, page)
-		hosts := c.others.AddTo(c.recorded)
+		c.others.Known, c.others.KnownHasRecords = slices.Concat(c.recorded, c.others.Known, []Host{page}), true
+		hosts := Build(c.others).Hosts
 		if len(hosts) != 1 || hosts[0].Phase != c.phase || hosts[0].ConditionAt(now).Reason != page.Reason ||
 			!strings.HasPrefix(hosts[0].WaitingFor, page.WaitingFor) || !strings.Contains(hosts[0].WaitingFor, c.also) {
 			t.Errorf("%s: the entries are %+v", name, hosts)

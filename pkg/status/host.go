@@ -1,5 +1,3 @@
-// Package status describes the hosts that are down. `nova-evac status` shows them as a table, as a live view, as lines
-// and as JSON, and a supervisor as a web page. The package is pure: it reads no clock and opens no file or socket.
 package status
 
 import (

@@ -85,7 +85,7 @@ func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
 	overdue.Updated = now.Add(-24 * time.Hour)
 	allAtRisk := Host{Host: record.AllHosts, Phase: Unprotected}.
 		WithStatus(record.Join(record.AsConfigured(record.ReasonUnprotected, "Fencing is disabled.", "")))
-	disarmed := WithDisarmed(nil, []record.Disarmed{{Host: "compute-1", At: now}})[0]
+	disarmed := Build(Sources{Disarmed: []record.Disarmed{{Host: "compute-1", At: now}}}).Hosts[0]
 	for name, c := range map[string]struct {
 		page Page
 		want tone
@@ -113,7 +113,7 @@ func TestPageColoursTheHeadlineByUrgency(t *testing.T) {
 }
 
 func TestPageTellsDisarmFromMaintenance(t *testing.T) {
-	hosts := WithDisarmed(nil, []record.Disarmed{{Host: "compute-1", Parks: true}, {Host: "compute-2"}})
+	hosts := Build(Sources{Disarmed: []record.Disarmed{{Host: "compute-1", Parks: true}, {Host: "compute-2"}}}).Hosts
 	want := []string{"compute-1 in maintenance", "compute-2 disarmed"}
 	if got := textsOf(render(t, pageOf(0, hosts...)), `<div class="title">(.*)`); !slices.Equal(got, want) {
 		t.Errorf("cards: %q\nwant: %q", got, want)
@@ -146,7 +146,7 @@ func TestPageListsEachHostOnce(t *testing.T) {
 func TestPageCountsNoDisarmedHostAsProtected(t *testing.T) {
 	for host, want := range map[string]string{"compute-1": "2 of 3", record.AllHosts: "0 of 3"} {
 		p := pageOf(3)
-		p.Hosts = WithDisarmed(nil, []record.Disarmed{{Host: host, At: now}})
+		p.Hosts = Build(Sources{Disarmed: []record.Disarmed{{Host: host, At: now}}}).Hosts
 		if got := textsOf(render(t, p), `<h2>(\d+ of \d+)`); !slices.Equal(got, []string{want}) {
 			t.Errorf("%s is disarmed: %q hosts are protected, want %s", host, got, want)
 		}

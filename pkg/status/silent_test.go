@@ -15,7 +15,7 @@ func TestTheGuestsOfASparedHostMayRunWhileItIsDisarmed(t *testing.T) {
 		"nova-evac arm c1": {{Host: "c1", Until: now.Add(time.Hour)}, {Host: "c2"}},
 		"nova-evac arm":    {{Host: record.AllHosts}},
 	} {
-		hosts := Unrecorded{Census: census, Disarmed: windows}.AddTo(nil)
+		hosts := Build(Sources{Census: census, Disarmed: windows}).Hosts
 		headline := Summary(hosts, Pace{}, Viewer{Now: now, Census: census})
 		if !strings.Contains(headline, "Possibly still running: 4 instances of c1. Down: 3 instances") {
 			t.Errorf("the headline is %q", headline)

@@ -2,7 +2,7 @@ package status
 
 import "time"
 
-// Snapshot is what `nova-evac status` shows at one moment on a controller whose supervisor is running.
+// Snapshot is what `nova-evac status` shows at one moment.
 type Snapshot struct {
 	Hosts []Host
 	// Census accounts for the hosts without an entry. It is nil if only the records are known.

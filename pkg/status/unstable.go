@@ -59,14 +59,9 @@ func (h Host) RepeatedFailures() string {
 	return h.Unstable
 }
 
-// withUnstable adds the unstable hosts among known. A host that is already listed keeps its entry, and gets the
-// warning.
-func withUnstable(hosts, known []Host) []Host {
-	hosts = slices.Clone(hosts)
-	for _, k := range known {
-		if !k.IsOnlyUnstable() {
-			continue
-		}
+// unstable adds the hosts that keep failing. A host that is already listed keeps its entry, and gets the warning.
+func (s Sources) unstable(hosts []Host) []Host {
+	for _, k := range s.knownThat(Host.IsOnlyUnstable) {
 		n := slices.IndexFunc(hosts, func(h Host) bool { return len(Named([]Host{h}, k.Host)) > 0 })
 		if n < 0 {
 			hosts = append(hosts, k)

@@ -18,14 +18,14 @@ func TestAnUnstableHostKeepsItsOtherEntryAndGetsTheWarning(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	for want, c := range map[record.Phase]struct {
 		recorded []Host
-		others   Unrecorded
+		others   Sources
 	}{
 		Unprotected:      {},
 		record.Evacuated: {recorded: []Host{{Host: "compute-1", Phase: record.Evacuated, Updated: now, Urgency: record.NoAction}}},
-		Draining:         {others: Unrecorded{Census: &Census{Draining: []string{"compute-1"}}}},
+		Draining:         {others: Sources{Census: &Census{Draining: []string{"compute-1"}}}},
 	} {
-		c.others.Known = unstableAt(now)
-		hosts := c.others.AddTo(c.recorded)
+		c.others.Known, c.others.KnownHasRecords = slices.Concat(c.recorded, unstableAt(now)), true
+		hosts := Build(c.others).Hosts
 		if len(hosts) != 1 || hosts[0].Phase != want || hosts[0].NeedsOperator(now) {
 			t.Fatalf("got %+v, want one entry in the phase %s, without a call for an operator", hosts, want)
 		}

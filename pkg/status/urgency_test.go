@@ -117,7 +117,7 @@ func TestTheHeadlineWarnsIfNoSupervisorCanEvacuate(t *testing.T) {
 		want  string
 	}{
 		{nil, "WARNING."},
-		{WithDisarmed(nil, []record.Disarmed{{Host: "h"}}), "WARNING."},
+		{Build(Sources{Disarmed: []record.Disarmed{{Host: "h"}}}).Hosts, "WARNING."},
 		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}, Updated: now}}, "WARNING."},
 		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}}}, "YOU HAVE TO ACT for h."},
 	} {

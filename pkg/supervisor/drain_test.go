@@ -15,7 +15,7 @@ func (s *site) beginDrain() { s.must(s.cloud.SetService("compute-1", nova.Disabl
 func (s *site) expectDraining() {
 	s.Helper()
 	r := s.running["ctl1"].Handle(s.Context(), control.Request{Op: control.OpStatus})
-	shown := status.Snapshot{Hosts: status.Unrecorded{Census: r.Census}.AddTo(r.Hosts), Census: r.Census}
+	shown := status.Build(status.Sources{Known: r.Hosts, KnownHasRecords: true, Census: r.Census})
 	if len(shown.Hosts) != 1 || shown.Hosts[0].Phase != status.Draining || shown.Hosts[0].NeedsOperator(time.Now()) {
 		s.Errorf("status shows %+v", shown.Hosts)
 	}

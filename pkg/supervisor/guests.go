@@ -67,7 +67,7 @@ func (s *Supervisor) avoidedHosts() []string {
 }
 
 // withGuestFindings adds what the instance monitors show to the entries of status. The entries that page stay apart,
-// since only the reader has all others: see status.WithGuests.
+// since only the reader has all others: see status.Build.
 func (s *Supervisor) withGuestFindings(hosts []status.Host) []status.Host {
 	found := s.guestFindings()
 	for n, h := range hosts {

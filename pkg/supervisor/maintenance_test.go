@@ -168,7 +168,8 @@ func TestStatusCountsTheGuestsThatAreDownInAMaintenance(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			response := s.running["ctl1"].Handle(s.Context(), control.Request{Op: control.OpStatus})
 			windows, _ := s.records.Disarmed(s.Context())
-			hosts := status.Unrecorded{Known: response.Hosts, Census: response.Census, Disarmed: windows}.AddTo(nil)
+			sources := status.Sources{Known: response.Hosts, Census: response.Census, Disarmed: windows}
+			hosts := status.Build(sources).Hosts
 			got := status.Summary(hosts, status.Pace{}, status.Viewer{Now: time.Now(), Census: response.Census})
 			if want += " Not monitored, as configured: compute-1."; got != want {
 				s.Errorf("headline: %s\nwant:     %s", got, want)

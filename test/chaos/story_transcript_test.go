@@ -169,12 +169,8 @@ func (s *stage) reporterOf(p *siteProcess) reporter {
 
 // snapshot returns what status shows on a controller. The model's fence agents publish no grace periods.
 func (s *stage) snapshot(p *siteProcess) status.Snapshot {
-	known := p.supervisor.Status()
 	census := cmp.Or(s.reporterOf(p).observer.Census(), &status.Census{Starting: true})
-	hosts := slices.DeleteFunc(slices.Clone(known), func(h status.Host) bool {
-		return !h.HasRecord() && h.Phase != status.Unfenced
-	})
-	return status.Snapshot{Hosts: status.Unrecorded{Known: known, Census: census}.AddTo(hosts), Census: census}
+	return status.Build(status.Sources{Known: p.supervisor.Status(), KnownHasRecords: true, Census: census})
 }
 
 // ---- the sources of entries

@@ -39,25 +39,21 @@ type snapshots struct {
 	// stale is set if the cluster or the records may have changed.
 	stale atomic.Bool
 
-	mu       sync.Mutex
-	others   status.Unrecorded
-	noQuorum bool
+	mu sync.Mutex
+	// queried has the results of the queries.
+	queried status.Sources
 }
 
 // Snapshot returns the current state. It does not block.
 func (s *snapshots) Snapshot() status.Snapshot {
 	s.mu.Lock()
-	others, noQuorum := s.others, s.noQuorum
+	sources := s.queried
 	s.mu.Unlock()
-	others.Known = s.Status()
-	hosts := slices.DeleteFunc(slices.Clone(others.Known), func(h status.Host) bool {
-		return !h.HasRecord() && h.Phase != status.Unfenced
-	})
-	others.Census = s.census()
-	if others.Census == nil && s.inCluster() {
-		others.Census = &status.Census{Starting: true}
+	sources.Known, sources.KnownHasRecords, sources.Census = s.Status(), true, s.census()
+	if sources.Census == nil && s.inCluster() {
+		sources.Census = &status.Census{Starting: true}
 	}
-	return status.Snapshot{Hosts: others.AddTo(hosts), Census: others.Census, NoQuorum: noQuorum}
+	return status.Build(sources)
 }
 
 func (s *snapshots) inCluster() bool { return s.asked != nil }
@@ -92,12 +88,12 @@ func (s *snapshots) refresh(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.others.Asked = asked
+	s.queried.Asked = asked
 	if disarmedErr == nil {
-		s.others.Disarmed = disarmed
+		s.queried.Disarmed = disarmed
 	}
 	if quorumErr == nil {
-		s.noQuorum = !quorum
+		s.queried.NoQuorum = !quorum
 	}
 	if disarmedErr != nil || quorumErr != nil {
 		s.stale.Store(true)

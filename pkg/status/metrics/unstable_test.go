@@ -12,12 +12,13 @@ import (
 // The host is evacuated for the third time, and then returns to service.
 func TestAnUnstableHostHasOneEventAndOneWarningWhateverItIsListedFor(t *testing.T) {
 	now := time.Now()
-	others := status.Unrecorded{Known: status.Failures{"compute-1": {now, now, now}}.UnstableHosts(now, time.Hour)}
+	unstable := status.Failures{"compute-1": {now, now, now}}.UnstableHosts(now, time.Hour)
 	evacuated := status.Host{Host: "compute-1", Phase: record.Evacuated, Updated: now, Urgency: record.NoAction}
 	var sent []event.Notification
 	announcer := event.Announcer{Notify: func(n event.Notification) { sent = append(sent, n) }}
 	var tests []object
-	for _, hosts := range [][]status.Host{others.AddTo([]status.Host{evacuated}), others.AddTo(nil)} {
+	for _, recorded := range [][]status.Host{{evacuated}, nil} {
+		hosts := status.Build(status.Sources{Known: append(recorded, unstable...), KnownHasRecords: true}).Hosts
 		announcer.Observe(status.Snapshot{Hosts: hosts}, "", now)
 		if len(sent) != 1 || sent[0].Name != event.Unprotected || sent[0].Cause != status.Unstable {
 			t.Errorf("%s: notifications: got %+v, want one with the cause unstable", hosts[0].Phase, sent)

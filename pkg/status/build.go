@@ -1,0 +1,53 @@
+package status
+
+import (
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+)
+
+// Sources is what a reader of the status has collected. A field that it cannot fill stays empty, and adds no entry.
+type Sources struct {
+	// Records, Disarmed and Verifications are the content of the store.
+	Records       []record.Stored
+	Disarmed      []record.Disarmed
+	Verifications []verify.Verification
+	// Known and Census are the answer of this machine's supervisor, or the result of a survey.
+	Known  []Host
+	Census *Census
+	// KnownHasRecords is true inside of a supervisor, whose entries in Known stand in for Records.
+	KnownHasRecords bool
+	// Asked are the hosts in their grace period before fencing.
+	Asked       []Host
+	Controllers Controllers
+	// View must be fresh: an old one would show a member that has just been fenced as on.
+	View     cluster.View
+	NoQuorum bool
+}
+
+// sources is the order of precedence, with one row for each kind of entry. A row gets the entries of the rows above
+// it. A host that those list keeps its entry, except as the row says.
+var sources = []func(Sources, []Host) []Host{
+	Sources.records,
+	Sources.unfenced,       // replaces the record of an evacuated or returning host
+	Sources.asked,          // likewise, and replaces the entry of a lost host
+	Sources.windows,        // marks a listed host as in maintenance
+	Sources.waiting,        // adds to a window's entry
+	Sources.guests,         // puts its text and urgency before those of a listed host
+	Sources.unprotected,    // replaces the cause LocalDisksNotChosen
+	Sources.drains,         // replaces nothing
+	Sources.verifications,  // adds the arrivals to a listed host
+	Sources.unstable,       // adds its warning to a listed host
+	Sources.stoppedMembers, // replaces the cause LocalDisksNotChosen
+	Sources.noSupervisor,   // is listed first
+	Sources.membership,     // only corrects the power of a listed member
+}
+
+// Build returns the status that the command, the metrics, the page and the webhook show. It does not modify s.
+func Build(s Sources) Snapshot {
+	hosts := []Host{} // in JSON, no entries are an empty list
+	for _, add := range sources {
+		hosts = add(s, hosts)
+	}
+	return Snapshot{Hosts: hosts, Census: s.Census, NoQuorum: s.NoQuorum}
+}

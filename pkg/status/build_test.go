@@ -1,0 +1,54 @@
+package status
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+)
+
+// Each kind of entry is paired with each later one, for the same host.
+func TestBuildListsAHostOnceWithItsFirstEntry(t *testing.T) {
+	const host = "compute-1"
+	known := func(phase record.Phase, cause Cause) func(*Sources) {
+		return func(s *Sources) { s.Known = append(s.Known, Host{Host: host, Phase: phase, Cause: cause}) }
+	}
+	kinds := []struct {
+		phase record.Phase
+		cause Cause
+		add   func(*Sources)
+	}{
+		{record.Evacuating, "", func(s *Sources) {
+			s.Records = []record.Stored{{Record: record.Record{Host: host, Gen: 1, Phase: record.Evacuating}}}
+		}},
+		{Unfenced, FencingFailed, known(Unfenced, FencingFailed)},
+		{Asked, "", func(s *Sources) { s.Asked = []Host{{Host: host, Phase: Asked}} }},
+		{Disarmed, "", func(s *Sources) { s.Disarmed = []record.Disarmed{{Host: host}} }},
+		{Guests, Crashed, known(Guests, Crashed)},
+		{Unprotected, NoHook, known(Unprotected, NoHook)},
+		{Draining, "", func(s *Sources) { s.Census = &Census{Draining: []string{host}} }},
+		{Verifying, "", func(s *Sources) {
+			s.Verifications = []verify.Verification{{Host: host, Results: []verify.Result{starting}}}
+		}},
+		{Unprotected, Unstable, known(Unprotected, Unstable)},
+		{Unprotected, NotMonitored, func(s *Sources) { s.Controllers.WithoutPacemaker = []string{host} }},
+	}
+	for n, first := range kinds {
+		for _, later := range append(slices.Clone(kinds[n+1:]), first) {
+			var s Sources
+			later.add(&s)
+			first.add(&s)
+			before := slices.Clone(s.Known)
+			got := Build(s).Hosts
+			if len(got) != 1 || got[0].Phase != first.phase || got[0].Cause != first.cause {
+				t.Errorf("%s %s beside %s %s: got %+v, want only the first", first.phase, first.cause, later.phase,
+					later.cause, got)
+			}
+			if !reflect.DeepEqual(s.Known, before) {
+				t.Errorf("%s beside %s: the supervisor's entries were modified", first.phase, later.phase)
+			}
+		}
+	}
+}
