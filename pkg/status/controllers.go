@@ -7,8 +7,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Controllers has the faults of the controllers that the command reads from the cluster itself, since no supervisor may
-// be left to report them.
+// Controllers has the faults of the controllers that a reader finds in the cluster itself, since no supervisor may be
+// left to report them.
 type Controllers struct {
 	// NoneSupervises is true if supervisors are meant to run, and none does.
 	NoneSupervises bool

@@ -40,7 +40,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 		snapshots: &snapshots{disarmed: d.Supervisor.Records.Disarmed, quorum: d.Supervisor.Members.Quorum},
 	}
 	if d.Supervisor.Cluster != nil {
-		e.snapshots.asked = fence.QueryGracePeriods
+		e.snapshots.asked, e.snapshots.members.query = fence.QueryGracePeriods, queryStoppedMembers
 	}
 	e.announcer = &event.Announcer{Machine: d.Supervisor.Machine, Notify: e.notify}
 	if cfg.Webhook != "" {

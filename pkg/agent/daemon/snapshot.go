@@ -36,6 +36,8 @@ type snapshots struct {
 	quorum   func(context.Context) (bool, error)
 	// asked returns the hosts in their grace period. It is nil without a cluster, where no query costs anything.
 	asked func(context.Context) []status.Host
+	// members is used only by run, and only in a cluster.
+	members stoppedMembers
 	// stale is set if the cluster or the records may have changed.
 	stale atomic.Bool
 
@@ -53,6 +55,7 @@ func (s *snapshots) Snapshot() status.Snapshot {
 	if sources.Census == nil && s.inCluster() {
 		sources.Census = &status.Census{Starting: true}
 	}
+	sources.Controllers.WithoutPacemaker = unexpectedlyStopped(sources)
 	return status.Build(sources)
 }
 
@@ -62,10 +65,17 @@ func (s *snapshots) inCluster() bool { return s.asked != nil }
 func (s *snapshots) run(ctx context.Context) {
 	var refreshed time.Time
 	for range loop.Every(ctx, refreshInterval, loop.Immediately) {
-		if s.stale.Swap(false) || !s.inCluster() || time.Since(refreshed) >= idleRefreshInterval ||
-			changesWithoutNotice(s.Snapshot()) {
+		isDue := s.stale.Swap(false) || !s.inCluster() || time.Since(refreshed) >= idleRefreshInterval ||
+			changesWithoutNotice(s.Snapshot())
+		if isDue {
 			s.refresh(ctx)
 			refreshed = time.Now()
+		}
+		if s.inCluster() {
+			controllers := s.members.poll(ctx, isDue)
+			s.mu.Lock()
+			s.queried.Controllers = controllers
+			s.mu.Unlock()
 		}
 	}
 }

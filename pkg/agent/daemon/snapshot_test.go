@@ -49,6 +49,8 @@ func TestSnapshots(t *testing.T) {
 				return quorum, err
 			},
 			asked: func(context.Context) (all []status.Host) { c.do(func() { all = c.asked }); return all },
+
+			members: stoppedMembers{query: func(context.Context) ([]string, bool) { return nil, true }},
 		}
 		go s.run(t.Context())
 		synctest.Wait()
