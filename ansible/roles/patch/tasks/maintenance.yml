@@ -58,6 +58,7 @@
       changed_when: nova_evac_timer.rc == 0
       delegate_to: "{{ nova_evac_leader }}"
 
+    # If the drain has failed, no maintenance began, so nothing above has enabled the host.
     - name: Enable the host in Nova
       nova_evac.ha.nova:
         login: "{{ nova_evac_login }}"
