@@ -157,20 +157,7 @@ func childEnv() []string {
 
 // writePidFile atomically replaces the pid file.
 func writePidFile(path string, p process) error {
-	tmp := path + ".tmp"
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return err
-	}
-	file, err := os.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // O_EXCL does not follow links
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(file, "%d %s\n", p.pid, p.started)
-	err = errors.Join(err, file.Close())
-	if err != nil {
-		return err
-	}
-	return os.Rename(tmp, path)
+	return safefile.Replace(path, nil, fmt.Sprintf("%d %s\n", p.pid, p.started))
 }
 
 // terminate sends SIGTERM, followed by SIGCONT in case the process is stopped.

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -165,65 +164,10 @@ func (f File) update(ctx context.Context, change func([]record.Stored) ([]record
 		return fmt.Errorf("%w: %s would exceed %d MiB, and could not be read back", ErrUnavailable,
 			path, safefile.MaxSize>>20)
 	}
-	if err := replaceFile(path, info, b.String()); err != nil {
+	if err := safefile.Replace(path, info, b.String()); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return nil
-}
-
-// replaceFile atomically replaces the file at path, preserving the mode and owner of old. old is nil if the file
-// does not exist yet.
-func replaceFile(path string, old fs.FileInfo, content string) error {
-	// Use a fixed temporary name so that crashes do not accumulate files. The lock excludes other writers.
-	tmp := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	file, err := os.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	if err = copyPermissions(file, old); err == nil {
-		_, err = file.WriteString(content)
-	}
-	if err == nil {
-		err = file.Sync()
-	}
-	if err = errors.Join(err, file.Close()); err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err != nil {
-		os.Remove(tmp)
-		return err
-	}
-	// Without this sync, a power cut may undo the rename.
-	dir, err := os.Open(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
-}
-
-// copyPermissions gives file the owner and mode of old. It does nothing if old is nil.
-func copyPermissions(file *os.File, old fs.FileInfo) error {
-	if old == nil {
-		return nil
-	}
-	info, err := file.Stat()
-	if err != nil {
-		return err
-	}
-	want, got := old.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
-	if got.Uid != want.Uid || got.Gid != want.Gid {
-		if err := file.Chown(int(want.Uid), int(want.Gid)); err != nil {
-			return err
-		}
-	}
-	if info.Mode().Perm() == old.Mode().Perm() {
-		return nil
-	}
-	return file.Chmod(old.Mode().Perm())
 }
 
 // lockTimeout limits the wait for the lock if the context has no deadline. Each writer holds the lock for a single
@@ -239,7 +183,7 @@ func lock(ctx context.Context, path string, records fs.FileInfo) (unlock func(),
 	}
 	file, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR|unix.O_NOFOLLOW, 0o600)
 	if err == nil && records != nil && os.Geteuid() == 0 {
-		err = copyPermissions(file, records)
+		err = safefile.CopyPermissions(file, records)
 	}
 	if err != nil {
 		if file != nil {

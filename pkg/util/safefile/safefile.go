@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -148,6 +149,61 @@ func WriteNew(path string, text []byte) error {
 		_ = os.Remove(path)
 	}
 	return err
+}
+
+// Replace atomically replaces the file at path, with the mode and owner of old. If old is nil, only the current user
+// can read it. The caller must exclude other writers.
+func Replace(path string, old fs.FileInfo, content string) error {
+	// Use a fixed temporary name so that crashes do not accumulate files.
+	tmp := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+".new")
+	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	file, err := os.OpenFile(tmp, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // O_EXCL does not follow links
+	if err != nil {
+		return err
+	}
+	if err = CopyPermissions(file, old); err == nil {
+		_, err = file.WriteString(content)
+	}
+	if err == nil {
+		err = file.Sync()
+	}
+	if err = errors.Join(err, file.Close()); err == nil {
+		err = os.Rename(tmp, path)
+	}
+	if err != nil {
+		os.Remove(tmp)
+		return err
+	}
+	// Without this sync, a power cut may undo the rename.
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}
+
+// CopyPermissions gives file the owner and mode of old. It does nothing if old is nil.
+func CopyPermissions(file *os.File, old fs.FileInfo) error {
+	if old == nil {
+		return nil
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	want, got := old.Sys().(*syscall.Stat_t), info.Sys().(*syscall.Stat_t)
+	if got.Uid != want.Uid || got.Gid != want.Gid {
+		if err := file.Chown(int(want.Uid), int(want.Gid)); err != nil {
+			return err
+		}
+	}
+	if info.Mode().Perm() == old.Mode().Perm() {
+		return nil
+	}
+	return file.Chmod(old.Mode().Perm())
 }
 
 // ReadTrusted reads a file whose content controls what root does. It is like ReadOwned, but the directory must also
