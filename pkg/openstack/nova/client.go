@@ -88,6 +88,7 @@ func Connect(o Options) (*Client, error) {
 	}
 	c := &Client{options: o, identity: identity, allowed: allowed, log: o.Log}
 	c.access.Store(first)
+	c.hedges.refill()
 	if c.log == nil {
 		discard := logrus.New()
 		discard.SetOutput(io.Discard)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+	"golang.org/x/time/rate"
 )
 
 const thePassword = "s3cret-Passw0rd"
@@ -170,7 +171,7 @@ func (c *cloud) client(change ...func(*Options)) *Client {
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	client.hedges.full = time.Now().AddDate(1, 0, 0) // tests count requests, and a busy machine would add copies
+	client.hedges.Store(rate.NewLimiter(0, 0)) // tests count requests, and a busy machine would add copies
 	c.t.Cleanup(client.access.Load().http.CloseIdleConnections)
 	return client
 }

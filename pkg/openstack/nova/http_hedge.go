@@ -5,7 +5,10 @@ import (
 	"errors"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // A request is lost without an error when the API's virtual IP moves, or when a load balancer hands it to a dead
@@ -29,29 +32,10 @@ const (
 // errOvertaken is the cause with which the remaining requests of a hedged read are cancelled.
 var errOvertaken = errors.New("a duplicate of the request finished first")
 
-// hedgeBudget is a token bucket for copies. Its zero value is full.
-type hedgeBudget struct {
-	mu   sync.Mutex
-	full time.Time // when the bucket is full again
-}
+// hedgeBudget limits the copies. It must be filled before its first use.
+type hedgeBudget struct{ atomic.Pointer[rate.Limiter] }
 
-// take reports whether a copy may be sent now, and counts it.
-func (b *hedgeBudget) take() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	debt := max(time.Until(b.full), 0) + hedgeInterval
-	if debt > hedgeBurst*hedgeInterval {
-		return false
-	}
-	b.full = time.Now().Add(debt)
-	return true
-}
-
-func (b *hedgeBudget) refill() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.full = time.Time{}
-}
+func (b *hedgeBudget) refill() { b.Store(rate.NewLimiter(rate.Every(hedgeInterval), hedgeBurst)) }
 
 // hedge calls send, and calls it again with isCopy set while no answer arrives. send must be safe to repeat, and must
 // return when its context is cancelled.
@@ -94,7 +78,7 @@ func hedge[T any](
 			return r.value, r.err
 		case <-next.C:
 		}
-		if !budget.take() {
+		if !budget.Load().Allow() {
 			next.Reset(hedgeBudgetPoll)
 			continue
 		}
