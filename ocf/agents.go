@@ -9,6 +9,7 @@ import (
 	"text/template"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
 //go:embed *.tmpl
@@ -183,7 +184,7 @@ func entriesOf(p config.Parameter, template string) []parameterXML {
 			e.UniqueGroup = e.Name
 		}
 		for _, text := range []*string{&e.Default, &e.Short, &e.Long} {
-			*text = xmlEscaper.Replace(*text)
+			*text = cib.Escape(*text)
 		}
 	}
 	return entries
@@ -194,8 +195,6 @@ func (e parameterXML) withAlias(name string) parameterXML {
 	e.Long = strings.TrimSuffix(e.Long, ".") + "; " + name + " is an alias."
 	return e
 }
-
-var xmlEscaper = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;")
 
 // typeAndDefault returns the type and default of p in the template's metadata format. A fence agent's boolean has a
 // default only if it is on, and only fence agents have a type for seconds.

@@ -42,8 +42,7 @@ func (p Pacemaker) Disarmed(ctx context.Context) ([]record.Disarmed, error) {
 
 // Disarm creates or overwrites the window's nvpair.
 func (p Pacemaker) Disarm(ctx context.Context, d record.Disarmed) error {
-	key := escape(disarmedKey(d.Host))
-	err := putPairs(ctx, fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, key, escape(d.Encode())))
+	err := putPairs(ctx, pairXML(disarmedKey(d.Host), d.Encode()))
 	if err != nil {
 		return fmt.Errorf("disarm %s: %w", d.Host, err)
 	}

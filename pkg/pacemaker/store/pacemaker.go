@@ -1,10 +1,8 @@
 package store
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/xml"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -146,10 +144,15 @@ func (p Pacemaker) CreateWithConstraint(ctx context.Context, r record.Record, re
 	return record.ParseStored(r.Host, value), nil
 }
 
+// pairXML returns an nvpair of the property set.
+func pairXML(name, value string) string {
+	return fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, cib.Escape(name), cib.Escape(value))
+}
+
 // setWith returns the XML of the property set with one record.
 func setWith(host, value string) string {
 	return fmt.Sprintf(`<cluster_property_set id="%s"><nvpair id="%s" name="%s" value="%s"/></cluster_property_set>`,
-		setID, escape(idPrefix+host), escape(namePrefix+host), escape(value))
+		setID, cib.Escape(idPrefix+host), cib.Escape(namePrefix+host), cib.Escape(value))
 }
 
 // Replace updates the record's nvpair through an XPath that matches the whole old value. Every member applies all
@@ -159,7 +162,7 @@ func (p Pacemaker) Replace(ctx context.Context, old record.Stored, r record.Reco
 	id := idPrefix + old.Host
 	_, code, err := run(ctx, "--modify", "--xpath",
 		"//nvpair[@id="+xpathLiteral(id)+" and @value="+xpathLiteral(old.Raw())+"]",
-		"--xml-text", fmt.Sprintf(`<nvpair id="%s" value="%s"/>`, escape(id), escape(value)))
+		"--xml-text", fmt.Sprintf(`<nvpair id="%s" value="%s"/>`, cib.Escape(id), cib.Escape(value)))
 	switch {
 	case code == tools.ExitNoSuch:
 		return record.Stored{}, fmt.Errorf("write the record of host %s: %w", old.Host, ErrConflict)
@@ -218,14 +221,6 @@ func run(ctx context.Context, args ...string) ([]byte, int, error) {
 		err = fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	return out, code, err
-}
-
-func escape(s string) string {
-	var b bytes.Buffer
-	if err := xml.EscapeText(&b, []byte(s)); err != nil {
-		panic(err) // a bytes.Buffer does not fail
-	}
-	return b.String()
 }
 
 // xpathLiteral quotes s for XPath 1.0, which has no escapes inside a literal.

@@ -45,8 +45,7 @@ func (p Pacemaker) VerificationValues(ctx context.Context) (map[string]string, e
 func (p Pacemaker) PutVerificationValues(ctx context.Context, values map[string]string) error {
 	var batches []string
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		name := escape(verificationPrefix + key)
-		pair := fmt.Sprintf(`<nvpair id="%s-%s" name="%[2]s" value="%s"/>`, setID, name, escape(values[key]))
+		pair := pairXML(verificationPrefix+key, values[key])
 		if len(batches) == 0 || len(batches[len(batches)-1])+len(pair) > maxBatch {
 			batches = append(batches, "")
 		}
