@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -136,9 +137,19 @@ func (s *site) module(name string, args object, why string) (r result) {
 	return r
 }
 
-// play runs a playbook with the inventory of a release. Every host is this machine.
-func (s *site) play(playbook, release string, variables object) (string, error) {
-	s.write("inventory.yml", s.read("testdata/inventories/"+release+".yml"))
+// play runs a playbook with the inventory of a release. Every host is this machine. without are the variables and hosts
+// to leave out, each of which has one line.
+func (s *site) play(playbook, release string, variables object, without ...string) (string, error) {
+	s.Helper()
+	lines := strings.SplitAfter(s.read("testdata/inventories/"+release+".yml"), "\n")
+	for _, key := range without {
+		n := slices.IndexFunc(lines, func(l string) bool { return strings.HasPrefix(strings.TrimSpace(l), key+":") })
+		if n < 0 {
+			s.Fatalf("the inventory of %s lacks %s", release, key)
+		}
+		lines = slices.Delete(lines, n, n+1)
+	}
+	s.write("inventory.yml", strings.Join(lines, ""))
 	s.writeJSON("variables.json", variables)
 	out, err := s.command("/usr/bin/ansible-playbook", "-i", "inventory.yml", "nova_evac.ha."+playbook, "-e", "@variables.json",
 		"-e", "ansible_connection=local ansible_host=127.0.0.1 ansible_become=false ansible_python_interpreter="+python).CombinedOutput()
@@ -147,7 +158,8 @@ func (s *site) play(playbook, release string, variables object) (string, error) 
 
 // startCloud returns a cloud, and the URL of its Keystone.
 func (s *site) startCloud(instances ...novasim.Batch) (*novasim.Cloud, string) {
-	cloud := novasim.New(novasim.Config{Hosts: []string{"ctl1", "compute-1", "compute-2"}, Instances: instances})
+	hosts := []string{"ctl1", "compute-1", "compute-2", "compute-3", "compute-4"}
+	cloud := novasim.New(novasim.Config{Hosts: hosts, Instances: instances})
 	server := httptest.NewServer(api.New(cloud, api.Config{}))
 	s.Cleanup(server.Close)
 	return cloud, server.URL + "/v3"

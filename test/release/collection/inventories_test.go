@@ -24,42 +24,58 @@ func TestInventoriesOfEarlierReleases(t *testing.T) {
 	for _, file := range files {
 		release := strings.TrimSuffix(file.Name(), ".yml")
 		t.Run(release, func(t *testing.T) {
-			if release != "0.4.0" {
-				skipUnlessSlow(t)
-			}
-			s := newSite(t)
-			if strings.Contains(s.read("testdata/inventories/"+file.Name()), "fence_redfish") {
-				s.require("/usr/sbin/fence_redfish")
-			}
-			ports := s.startBMCs()
-			_, keystone := s.startCloud()
-			// An operator has added the first parameter, and setup the second.
-			s.pretendInstalled(installed("ctl1", "fence_ipmilan", ports["first"]),
-				installed("compute-1", "fence_ipmilan", ports["operator"], "privlvl=operator", "pcmk_off_retries=1"))
-			s.cut("roles/install/tasks/main.yml", "- name: Write the secrets", configure)
-
-			out, err := s.play("install", release, object{"keystone": keystone, "ports": ports, "nova_evac_dist": "dist"})
-			if err != nil || strings.Contains(out, "has no effect") || strings.Contains(out, "-secret") {
-				t.Fatalf("%v\n%s", err, out)
-			}
-			isDeclared := strings.Contains(s.read(s.path("inventory.yml")), "nova_evac_shared_disks")
-			if !strings.Contains(out, "is not verified") || strings.Contains(out, "A supervisor of 0.8.0 still") == isDeclared {
-				t.Errorf("the warnings about the disks are wrong:\n%s", out)
-			}
-			for _, want := range []string{`"privlvl" value="operator"`, `"pcmk_off_retries" value="1"`, "compute-1-1-1-password"} {
-				if !strings.Contains(s.cib(), want) {
-					t.Errorf("the CIB lacks %s:\n%s", want, s.cib())
-				}
+			if out := upgrade(t, release); strings.Contains(out, olderDefault) {
+				t.Errorf("it warns of undeclared disks, although all are declared:\n%s", out)
 			}
 		})
 	}
+}
+
+// olderDefault is part of the warning that an upgrade keeps instances with undeclared disks from moving.
+const olderDefault = "A supervisor of 0.8.0 still"
+
+func TestAnUpgradeWarnsOfUndeclaredDisks(t *testing.T) {
+	skipUnlessSlow(t)
+	if out := upgrade(t, "0.8.0", "nova_evac_shared_disks"); !strings.Contains(out, olderDefault) {
+		t.Errorf("it does not warn:\n%s", out)
+	}
+}
+
+// upgrade runs the playbook install up to the fence devices, checks those, and returns the output.
+func upgrade(t *testing.T, release string, without ...string) string {
+	s := newSite(t)
+	s.require("/usr/sbin/fence_redfish")
+	ports := s.startBMCs()
+	_, keystone := s.startCloud()
+	// An operator has added the first parameter, and setup the second.
+	s.pretendInstalled(installed("ctl1", "fence_ipmilan", ports["first"]),
+		installed("compute-1", "fence_ipmilan", ports["operator"], "privlvl=operator", "pcmk_off_retries=1"))
+	s.cut("roles/install/tasks/main.yml", "- name: Write the secrets", configure)
+
+	variables := object{"keystone": keystone, "ports": ports, "nova_evac_dist": "dist"}
+	out, err := s.play("install", release, variables, without...)
+	if err != nil || strings.Contains(out, "has no effect") || strings.Contains(out, "-secret") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	if !strings.Contains(out, "is not verified") {
+		t.Errorf("it does not say that the disks are not verified:\n%s", out)
+	}
+	for _, want := range []string{
+		`"privlvl" value="operator"`, `"pcmk_off_retries" value="1"`, "compute-1-1-1-password",
+		`"cipher" value="3"`, `type="fence_redfish"`, "<fencing-level ",
+	} {
+		if !strings.Contains(s.cib(), want) {
+			t.Errorf("the CIB lacks %s:\n%s", want, s.cib())
+		}
+	}
+	return out
 }
 
 // pretendInstalled makes this machine look like each node of a site that has nova-evac, and these fence devices. Its
 // packages are empty, so no program is asked.
 func (s *site) pretendInstalled(devices ...string) {
 	s.writeCIB(append(devices, `<primitive id="nova-evacuate" class="ocf" provider="openstack" type="nova-evacuate"/>`,
-		onLoopback("compute-1"), onLoopback("compute-2"), onLoopback("compute-3"))...)
+		onLoopback("compute-1"), onLoopback("compute-2"), onLoopback("compute-3"), onLoopback("compute-4"))...)
 	s.write("cib.xml", strings.Replace(s.cib(), "<nodes/>", `<nodes><node id="1" uname="ctl1"/></nodes>`, 1))
 	s.edit("roles/site/tasks/main.yml", "/var/lib/pacemaker/cib/cib.xml", s.path("cib.xml"))
 	s.write(collection+"roles/site/tasks/debs.yml", "- ansible.builtin.set_fact: {nova_evac_debs: {ipmitool: '1'}}")
@@ -87,10 +103,11 @@ func TestSecretsMayBeEncryptedValues(t *testing.T) {
 	}
 	_, keystone := s.startCloud()
 	s.pretendInstalled(installed("compute-1", "fence_ipmilan", 1))
-	out, err := s.play("preflight", "0.4.0", object{
-		"keystone": keystone, "ports": s.startBMCs(), "nova_evac_dist": "dist", "nova_evac_broken_bmcs": []string{"compute-1"},
-		"nova_evac_password": encrypted("secret"), "nova_evac_bmc_password": encrypted("bmc-secret"),
-	})
+	out, err := s.play("preflight", "0.8.0", object{
+		"keystone": keystone, "ports": s.startBMCs(), "nova_evac_dist": "dist",
+		"nova_evac_broken_bmcs": []string{"compute-1", "compute-2"}, // compute-2 would need its own password
+		"nova_evac_password":    encrypted("secret"), "nova_evac_bmc_password": encrypted("bmc-secret"),
+	}, "compute-3", "compute-4")
 	if err != nil || !strings.Contains(out, "The preflight has passed") || strings.Contains(out, "-secret") {
 		t.Errorf("%v\n%s", err, out)
 	}

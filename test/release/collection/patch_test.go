@@ -139,13 +139,20 @@ func (s *site) defusePatch() {
 	s.edit("roles/patch/vars/main.yml", "/var/lib/ceph", s.path("ceph"))
 }
 
-// survey runs the defused playbook without a cloud. Its inventory has checks for the controller, but none for every host.
+// patch runs that playbook on ctl1, compute-1 and compute-2. Their inventory has checks for the controller, but none
+// for every host, and does not choose whether to migrate.
+func (s *site) patch(variables object) (string, error) {
+	return s.play("patch", "0.8.0", variables,
+		"compute-3", "compute-4", "nova_evac_patch_host_checks", "nova_evac_patch_migrate")
+}
+
+// survey runs the defused playbook without a cloud.
 func (s *site) survey(variables object) (string, error) {
 	s.defusePatch()
 	s.write(collection+"roles/patch/tasks/own_machine.yml", "[]")
 	all := object{"keystone": "", "ports": object{"first": 1, "second": 2, "operator": 3, "redfish": 4}}
 	maps.Copy(all, variables)
-	return s.play("patch", "0.5.0", all)
+	return s.patch(all)
 }
 
 func TestPatchRefusesBeforeItTouchesAHost(t *testing.T) {
@@ -191,7 +198,7 @@ func TestPatchPrintsTheCauseThatItIgnores(t *testing.T) {
 	}
 }
 
-// The inventory has checks for its controller. The paused instance is on the host that comes last.
+// The paused instance is on the host that comes last.
 func TestPatchLooksAtAllHostsFirst(t *testing.T) {
 	skipUnlessSlow(t)
 	s := newSite(t)
@@ -202,13 +209,13 @@ func TestPatchLooksAtAllHostsFirst(t *testing.T) {
 	s.installProgram(keystone)
 	variables := object{"keystone": keystone, "ports": s.startBMCs(), "nova_evac_patch_migrate": true}
 
-	out, err := s.play("patch", "0.5.0", variables)
+	out, err := s.patch(variables)
 	if err == nil || !strings.Contains(out, "Ansible runs on compute-1") || strings.Contains(out, touched) {
 		t.Errorf("it would reboot its own machine: %v\n%s", err, out)
 	}
 
 	s.write(collection+"roles/patch/tasks/own_machine.yml", "[]")
-	out, err = s.play("patch", "0.5.0", variables)
+	out, err = s.patch(variables)
 	if err == nil || !strings.Contains(out, "frozen-1") || !strings.Contains(out, "gpu-2") || strings.Contains(out, touched) {
 		t.Errorf("it has not stopped for the paused instance: %v\n%s", err, out)
 	}
@@ -217,7 +224,7 @@ func TestPatchLooksAtAllHostsFirst(t *testing.T) {
 	}
 
 	variables["nova_evac_patch_allow_down"], variables["nova_evac_patch_host_checks"] = "name:frozen-*", "ceph.yml"
-	out, err = s.play("patch", "0.5.0", variables)
+	out, err = s.patch(variables)
 	if err != nil || strings.Contains(out, "WARNING:") || strings.Count(out, touched) != 3 {
 		t.Errorf("%v\n%s", err, out)
 	}
