@@ -59,7 +59,7 @@ func (e *evacuator) runUntilSuccess(parameter string, run Command, host string) 
 	e.setCommandStatus(commandRuns(parameter))
 	again := e.prior != ""
 	for backoff := commandMin; e.ctx.Err() == nil; backoff = min(2*backoff, commandMax) {
-		began, err := e.s.Now(), e.s.CheckQuorum()
+		began, err := e.s.Now(), e.s.facts.CheckQuorum()
 		if err == nil {
 			lines, err = run(e.ctx, CommandHost{Host: host, Node: e.node(), Again: again})
 			again = true

@@ -25,7 +25,7 @@ type configuration struct {
 
 func (w *watch) readConfiguration(ctx context.Context) error {
 	c := configuration{unrecorded: map[string]time.Time{}, appeared: map[[2]string]time.Time{}}
-	if _, c.reads = w.s.cache.lastRead(); c.reads == w.configuration.reads {
+	if _, c.reads = w.s.facts.Cache.LastRead(); c.reads == w.configuration.reads {
 		return nil
 	}
 	var err error
@@ -62,7 +62,7 @@ func (w *watch) endMaintenance(ctx context.Context) error {
 		if !d.Expired(w.s.Now(), w.s.Machine, appeared) {
 			continue
 		}
-		if view, err := w.s.viewNow(ctx); err != nil || !view.Quorum {
+		if view, err := w.s.facts.ViewNow(ctx); err != nil || !view.Quorum {
 			return err
 		}
 		w.s.Log.Infof("maintenance has ended: %s (%s)", d.Host, d.Reason)

@@ -26,7 +26,7 @@ func (w *watch) reconnect(ctx context.Context, records []record.Stored) error {
 	off := slices.DeleteFunc(slices.Clone(records), func(r record.Stored) bool {
 		return r.Err != nil || r.Power != record.PowerOff
 	})
-	results, err := w.s.probeAll(ctx, nodes)
+	results, err := w.s.facts.Probe(ctx, nodes)
 	if err != nil {
 		return err
 	}
@@ -39,29 +39,19 @@ func (w *watch) reconnect(ctx context.Context, records []record.Stored) error {
 	}
 	for _, r := range off {
 		outcome := results[r.NodeName()]
-		if w.s.hasRejoined(ctx, r.NodeName()) {
+		if w.s.facts.HasRejoined(ctx, r.NodeName()) {
 			outcome = cluster.Reachable
 		}
-		w.s.observeFenced(r.Record, outcome)
+		w.s.facts.ObserveFenced(r.Record, outcome)
 		errs = append(errs, w.connection(ctx, r, outcome, slices.Contains(banned, r.NodeName())))
 	}
 	return errors.Join(errs...)
 }
 
-// hasRejoined reports whether a fenced node is a full member that is in the cluster again. Nothing else may show that
-// an operator has powered it on: it has no address to probe, and its gate holds nova-compute back.
-func (s *Supervisor) hasRejoined(ctx context.Context, node string) bool {
-	if !s.isMember(node) || !s.cluster.last().Nodes[node].Live() {
-		return false
-	}
-	view, err := s.viewNow(ctx) // the last one may be from before the fencing
-	return err == nil && view.Nodes[node].Live()
-}
-
 // unban lets the cluster connect to nodes. It skips any node that may be fenced again, which would break the
 // connection.
 func (w *watch) unban(ctx context.Context, nodes []string) error {
-	if err := w.s.ensureQuorum(ctx); err != nil { // this may take a while, so the records are read after it
+	if err := w.s.facts.EnsureQuorum(ctx); err != nil { // this may take a while, so the records are read after it
 		return err
 	}
 	records, err := w.s.Records.Query(ctx)
@@ -93,7 +83,7 @@ func (w *watch) mayBeFencedManually(node string) bool {
 // mayBeRefenced reports whether a node will or may be fenced again; see record.Record.Refencing.
 func (w *watch) mayBeRefenced(records []record.Stored, node string) bool {
 	return w.s.Refence && slices.ContainsFunc(records, func(r record.Stored) bool {
-		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.fencedBy(r.Record)) < timing.MinBoot
+		booting := r.Refenced == 0 && w.s.Now().Sub(w.s.facts.FencedBy(r.Record)) < timing.MinBoot
 		return r.Err == nil && r.NodeName() == node && r.Unfinished() && (booting || r.Refenced == r.Gen)
 	})
 }
@@ -102,13 +92,13 @@ func (w *watch) mayBeRefenced(records []record.Stored, node string) bool {
 // Otherwise it bans the node, unless that is banned already.
 func (w *watch) connection(ctx context.Context, r record.Stored, outcome cluster.ProbeResult, banned bool) error {
 	switch {
-	case outcome.On() && w.s.tooEarlyToBoot(r.Record):
+	case outcome.On() && w.s.facts.TooEarlyToBoot(r.Record):
 	case outcome.On() && r.Owner == "":
 		w.s.Log.WithField("host", r.Host).Info("the machine responds: the host is on again")
 		next, _ := r.WithPowerSeen(record.PowerOn, w.s.Now())
-		return w.s.change(ctx, r, next)
+		return w.s.facts.Change(ctx, r, next)
 	case !outcome.On() && !banned:
-		if err := w.s.ensureQuorum(ctx); err != nil {
+		if err := w.s.facts.EnsureQuorum(ctx); err != nil {
 			return err
 		}
 		w.configuration.reads = -1

@@ -57,14 +57,14 @@ func (s *Supervisor) Status() []status.Host { return s.status(context.Background
 // status is like Status, but also lists the instances that the request asks for.
 func (s *Supervisor) status(ctx context.Context, request control.Request) []status.Host {
 	hosts, records := []status.Host{}, map[string]record.Record{}
-	for _, r := range s.cache.all() {
+	for _, r := range s.facts.CachedRecords() {
 		current, c := r.Record, s.claims.of(r.Host)
 		if c != nil && c.current().NovaMarker().SameFencing(r.NovaMarker()) {
 			current = c.current()
 		}
 		h := status.OfRecord(current, r.Err)
 		if s.backend.hasPower() {
-			h = h.WithMembership(s.cluster.last())
+			h = h.WithMembership(s.facts.Views.Last())
 		}
 		if r.Err == nil {
 			records[h.Host] = current
@@ -87,10 +87,10 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
-		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.gap,
+		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.facts.Gap,
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
-			return s.fencingTime(r, c, marker)
+			return s.facts.FencingTimeBy(r, c, marker)
 		},
-		FencedHosts: func(services []nova.Service) evacuate.FencedHosts { return s.fencedHosts(s.cloud(services)) },
+		FencedHosts: func(services []nova.Service) evacuate.FencedHosts { return s.fencedHosts(s.facts.Directory(services)) },
 	}
 }

@@ -9,12 +9,11 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
-	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file tells an evacuation what the cluster knows about other compute hosts, and Nova does not.
@@ -24,9 +23,6 @@ const (
 	// destinationViewMaxAge how old its view of the cluster may be then. Only the controller that has a remote node's
 	// connection gets an alert of its loss.
 	destinationPollInterval, destinationViewMaxAge = time.Second, 2 * time.Second
-	// lostHostTimeout limits the wait for Nova to notice a lost host. A host that is still up after it sends
-	// heartbeats, and can rebuild instances.
-	lostHostTimeout = timing.DownDetection
 )
 
 // watchDestinations keeps the view of the cluster and the probes of fenced hosts current while this supervisor has
@@ -36,27 +32,22 @@ func (s *Supervisor) watchDestinations(ctx context.Context) {
 		if s.claims.count() == 0 {
 			continue
 		}
-		_, _ = s.view(ctx, s.cluster.affordable(destinationViewMaxAge))
-		s.observeGates(ctx)
-		unseen := slices.DeleteFunc(slices.Clone(s.cache.all()), func(r record.Stored) bool {
+		_, _ = s.facts.View(ctx, s.facts.Views.Affordable(destinationViewMaxAge))
+		s.facts.ObserveGates(ctx)
+		unseen := slices.DeleteFunc(slices.Clone(s.facts.CachedRecords()), func(r record.Stored) bool {
 			off := s.powerWasCut(r) || s.Broker != nil && r.Err == nil && r.Power == record.PowerOff
-			return !off || s.probes.wasOff(r.Record) || s.claims.of(r.Host) != nil
+			return !off || s.facts.Probes.WasOff(r.Record) || s.claims.of(r.Host) != nil
 		})
 		nodes := map[string]string{}
 		for _, r := range unseen {
 			nodes[r.NodeName()] = ""
 		}
-		if results, err := s.probeAll(ctx, nodes); err == nil {
+		if results, err := s.facts.Probe(ctx, nodes); err == nil {
 			for _, r := range unseen {
-				s.observeFenced(r.Record, results[r.NodeName()])
+				s.facts.ObserveFenced(r.Record, results[r.NodeName()])
 			}
 		}
 	}
-}
-
-// observeFenced records the result of a probe of a host that is off according to its record.
-func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) {
-	s.probes.observeFenced(r, result.On(), s.probes.isOff(r.NodeName(), s.Now()), s.tooEarlyToBoot(r), s.Now())
 }
 
 // lostHosts returns Nova's names of the hosts that the cluster has just lost or fenced, or that are in maintenance,
@@ -64,22 +55,22 @@ func (s *Supervisor) observeFenced(r record.Record, result cluster.ProbeResult) 
 // Until Pacemaker or Nova detects a failure, the host can still be chosen.
 func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	// It is called before every request, and usually no loss is recent.
-	cloud := sync.OnceValue(func() hostname.Directory { return s.cloud(services) })
+	cloud := sync.OnceValue(func() hostname.Directory { return s.facts.Directory(services) })
 	now := s.Now()
-	recent := func(since time.Time) bool { return now.Sub(since) < lostHostTimeout }
+	recent := func(since time.Time) bool { return now.Sub(since) < facts.LostHostTimeout }
 	var hosts []string
 	add := func(m hostname.Match) {
 		if m.State == hostname.Unique && history.Usable(m.Service) {
 			hosts = append(hosts, m.Service.Host)
 		}
 	}
-	for _, r := range s.cache.all() {
-		if r.Err == nil && r.Power == record.PowerOff && recent(s.fencedBy(r.Record)) {
+	for _, r := range s.facts.CachedRecords() {
+		if r.Err == nil && r.Power == record.PowerOff && recent(s.facts.FencedBy(r.Record)) {
 			add(cloud().Of(r.Record))
 		}
 	}
-	view, account := s.cluster.last(), s.account()
-	for node, since := range s.cluster.lostNodes() {
+	view, account := s.facts.Views.Last(), s.account()
+	for node, since := range s.facts.Views.LostNodes() {
 		// Each attempt to connect to a spared host looks like a new loss.
 		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) || account.Heard[node] {
 			continue
@@ -105,8 +96,8 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 // fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
-		PoweredOn: s.poweredOn(cloud), MaybeRunning: s.backend.maybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
-		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.controllers.fencings(),
+		PoweredOn: s.facts.PoweredOn(cloud), MaybeRunning: s.facts.MaybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
+		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.facts.Controllers.Fencings(),
 		GuestReports: s.guestReports(),
 	}
 }
@@ -114,17 +105,14 @@ func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
 // queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
 func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
-	return cloud.HostsWhereAll(s.cache.all(), func(r record.Stored) bool { return s.isKeptByPower(r) || s.isKeptByGate(r) })
+	return cloud.HostsWhereAll(s.facts.CachedRecords(), func(r record.Stored) bool { return s.isKeptByPower(r) || s.facts.IsKeptByGate(r) })
 }
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.
 func (s *Supervisor) isKeptByPower(r record.Stored) bool {
-	return !mayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.Record) &&
-		s.probes.justOff(r.Record, s.Now()) && s.probes.isOff(r.NodeName(), s.Now())
+	return !facts.MayStartSoon(r.Record) && s.powerWasCut(r) && s.controlsPower(r.Record) &&
+		s.facts.Probes.JustOff(r.Record, s.Now()) && s.facts.Probes.IsOff(r.NodeName(), s.Now())
 }
-
-// mayStartSoon reports whether a supervisor may be about to power a host on or to release it.
-func mayStartSoon(r record.Record) bool { return r.Request != "" || !r.Unfinished() && r.Owner != "" }
 
 // powerWasCut reports whether a fence device has cut the power of a record's host, which has been off since. A host that
 // an operator has confirmed to be off may have lost its supply, and boot when that returns.
@@ -134,5 +122,5 @@ func (s *Supervisor) powerWasCut(r record.Stored) bool {
 	if cut.NeedsRecord || cut.MayRun { // the hook writes before its fencing ends, and an operator after a sparing
 		window = time.Second // the history may have whole seconds
 	}
-	return known && r.Err == nil && r.Power == record.PowerOff && s.fencedAt(r.Record).Sub(cut.Completed) < window
+	return known && r.Err == nil && r.Power == record.PowerOff && s.facts.FencedAt(r.Record).Sub(cut.Completed) < window
 }

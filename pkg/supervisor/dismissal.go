@@ -20,7 +20,7 @@ func (c *claim) dismissGuests(service nova.Service) error {
 	if err != nil {
 		return err
 	}
-	outage := c.s.serviceFencingTime(r, service).Assumed()
+	outage := c.s.facts.FencingTime(r, service).Assumed()
 	for _, i := range servers {
 		switch err := c.dismiss(i.ID, outage); {
 		case nova.IsRefusal(err), errors.Is(err, nova.ErrNotFound):
@@ -46,7 +46,7 @@ func (c *claim) dismiss(id string, outage history.FencingTime) error {
 	if runs, err := c.s.Nova.IsGuestRunning(c.ctx, id); runs || err != nil {
 		return err
 	}
-	if err := c.s.CheckQuorum(); err != nil {
+	if err := c.s.facts.CheckQuorum(); err != nil {
 		return err
 	}
 	ctx := context.WithoutCancel(c.ctx)

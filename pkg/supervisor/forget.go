@@ -37,7 +37,7 @@ func (c *claim) deleteForgotten() error {
 	if err != nil {
 		return err
 	}
-	m := c.s.cloud(services).Of(c.stored().Record)
+	m := c.s.facts.Directory(services).Of(c.stored().Record)
 	if m.State != hostname.Unique {
 		return c.deleteRecord()
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file keeps the note of the full members that have a gate. After a blackout, nothing else tells that of a machine
@@ -24,11 +26,11 @@ type gateNote struct {
 
 // update compares the note with the versions that the gates have announced.
 func (n *gateNote) update(ctx context.Context, versions map[string]string) error {
-	view, err := n.s.view(ctx, idlePollInterval)
+	view, err := n.s.facts.View(ctx, facts.IdlePollInterval)
 	if err != nil || !view.Quorum {
 		return err
 	}
-	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.s.isMember(node) })
+	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.s.facts.IsMember(node) })
 	if len(gated) == 0 && n.wasEmpty {
 		return nil
 	}
@@ -38,7 +40,7 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	}
 	missed := map[string]int{}
 	for _, node := range noted {
-		if versions[node] != "" || !n.s.isMember(node) {
+		if versions[node] != "" || !n.s.facts.IsMember(node) {
 			continue
 		}
 		if n.s.isInService(ctx, node) {
@@ -53,7 +55,7 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	if slices.Equal(gated, noted) {
 		return nil
 	}
-	if err := n.s.ensureQuorum(ctx); err != nil {
+	if err := n.s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	return n.s.Cluster.NoteGatedMembers(ctx, gated)

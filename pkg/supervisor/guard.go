@@ -11,11 +11,13 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -32,7 +34,7 @@ const (
 // guardResult contains everything that may block or delay new evacuations.
 type guardResult struct {
 	// snapshot is what the guard was evaluated on.
-	snapshot snapshot
+	snapshot facts.Snapshot
 	// disarmed are the operators' maintenance windows.
 	disarmed []record.Disarmed
 	// guard blocks all new evacuations unless it is zero.
@@ -58,7 +60,7 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 	var missingErr error // counts only if nothing else blocks
 	group.Go(func() error { missing, missingErr = s.servicesBlocker(ctx); return nil })
 	group.Go(func() (err error) {
-		if g.snapshot, err = s.snapshotFrom(ctx, s.unsharedNova, guardViewMaxAge); err != nil {
+		if g.snapshot, err = s.snapshot(ctx, s.unsharedNova.Services); err != nil {
 			return err
 		}
 		g.guard, g.others = s.clusterBlocker(g.snapshot), s.probeOtherHosts(ctx, g.snapshot)
@@ -77,7 +79,7 @@ func (s *Supervisor) evaluateGuard(ctx context.Context) (guardResult, error) {
 
 // guardBlocker returns what blocks all new evacuations, if anything: maintenance mode, a storm or its cooldown, or a
 // missing Nova service.
-func (s *Supervisor) guardBlocker(ctx context.Context, now snapshot) (blocker, error) {
+func (s *Supervisor) guardBlocker(ctx context.Context, now facts.Snapshot) (blocker, error) {
 	if cause := s.clusterBlocker(now); !cause.IsZero() {
 		return cause, nil
 	}
@@ -85,22 +87,22 @@ func (s *Supervisor) guardBlocker(ctx context.Context, now snapshot) (blocker, e
 }
 
 // clusterBlocker is the part of guardBlocker that needs only a snapshot.
-func (s *Supervisor) clusterBlocker(now snapshot) blocker {
-	if now.view.Maintenance {
+func (s *Supervisor) clusterBlocker(now facts.Snapshot) blocker {
+	if now.View.Maintenance {
 		return inMaintenance()
 	}
 	alive := *s.aliveComputes.Load()
-	if storm := now.down(alive, s.Now()).storm(s.Guard); !storm.IsZero() {
+	if storm := countDown(now, alive, s.Now()).storm(s.Guard); !storm.IsZero() {
 		// After a controller's loss, Nova has healthy hosts as down. Only the end of that gap shows whether it is a
 		// storm.
-		gap := s.controllers.gap(now.cloud.Services, now.cloud.Clock, s.Now())
-		if gap.IsOpen() && now.withHostsUp(gap.Unheard).down(alive, s.Now()).storm(s.Guard).IsZero() {
+		gap := s.facts.Controllers.Gap(now.Cloud.Services, now.Cloud.Clock, s.Now())
+		if gap.IsOpen() && countDown(withHostsUp(now, gap.Unheard), alive, s.Now()).storm(s.Guard).IsZero() {
 			return evacuate.GapMessage(gap)
 		}
 		s.lastStorm.Store(s.Now().UnixNano())
 		return storm
 	}
-	if s.inStormCooldown(now.records) {
+	if s.inStormCooldown(now.Records) {
 		return stormCooldown(s.Guard.Cooldown)
 	}
 	return blocker{}
@@ -117,7 +119,7 @@ func (s *Supervisor) servicesBlocker(ctx context.Context) (blocker, error) {
 
 // guardHolds reports whether the guard would hold a new evacuation.
 func (s *Supervisor) guardHolds(ctx context.Context) (bool, error) {
-	now, err := s.snapshot(ctx, guardViewMaxAge)
+	now, err := s.snapshot(ctx, s.Nova.Services)
 	if err != nil {
 		return false, err
 	}
@@ -127,11 +129,11 @@ func (s *Supervisor) guardHolds(ctx context.Context) (bool, error) {
 
 // guardWouldHold is like guardHolds, if one more host were down. host is its name in Nova.
 func (s *Supervisor) guardWouldHold(ctx context.Context, host string) (bool, error) {
-	now, err := s.snapshot(ctx, guardViewMaxAge)
+	now, err := s.snapshot(ctx, s.Nova.Services)
 	if err != nil {
 		return false, err
 	}
-	down := now.down(*s.aliveComputes.Load(), s.Now())
+	down := countDown(now, *s.aliveComputes.Load(), s.Now())
 	if !slices.Contains(down.hosts, host) {
 		down.hosts = append(down.hosts, host)
 	}
@@ -163,10 +165,10 @@ type undetectedFailures struct {
 }
 
 // probeOtherHosts probes the other hosts after a recent fencing. Counting the unreachable ones, too many hosts may be
-// down. Nova may also schedule instances to a dead host that it still has as up, where they would wait until that host,
+// countDown. Nova may also schedule instances to a dead host that it still has as up, where they would wait until that host,
 // too, is evacuated and boots.
-func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetectedFailures {
-	fencedLately := func(c *claim) bool { return s.Now().Sub(s.fencedBy(c.stored().Record)) < detectionTimeout }
+func (s *Supervisor) probeOtherHosts(ctx context.Context, now facts.Snapshot) undetectedFailures {
+	fencedLately := func(c *claim) bool { return s.Now().Sub(s.facts.FencedBy(c.stored().Record)) < detectionTimeout }
 	if !slices.ContainsFunc(s.claims.all(), fencedLately) {
 		return undetectedFailures{}
 	}
@@ -175,31 +177,31 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 		fallback.minDelay = settleTime
 	}
 	// Only remote nodes are probed: the death of a full member is detected immediately.
-	off, nodes := now.keptOff(), map[string]string{}
-	for name, n := range now.view.Nodes {
-		if n.Remote && (n.Live() || n.Unclean) && !off[name] && !now.heard[name] {
+	off, nodes := keptOff(now), map[string]string{}
+	for name, n := range now.View.Nodes {
+		if n.Remote && (n.Live() || n.Unclean) && !off[name] && !now.Heard[name] {
 			nodes[name] = ""
 		}
 	}
-	results, err := s.backend.probeAll(ctx, nodes)
+	results, err := s.facts.Probe(ctx, nodes)
 	if err != nil {
 		return fallback
 	}
 	unreachable, upInNova := 0, 0
-	now.view.Nodes = maps.Clone(now.view.Nodes)
+	now.View.Nodes = maps.Clone(now.View.Nodes)
 	for name, outcome := range results {
 		if outcome != cluster.Unreachable {
 			continue
 		}
 		unreachable++
-		now.view.Nodes[name] = cluster.Node{Remote: true}
+		now.View.Nodes[name] = cluster.Node{Remote: true}
 		// A host whose name in Nova is unknown counts as up there.
-		if m := now.cloud.Named(name); m.State != hostname.Unique || m.Service.Up {
+		if m := now.Cloud.Named(name); m.State != hostname.Unique || m.Service.Up {
 			upInNova++
 		}
 	}
 	switch {
-	case unreachable > 0 && !now.down(nil, s.Now()).storm(s.Guard).IsZero():
+	case unreachable > 0 && !countDown(now, nil, s.Now()).storm(s.Guard).IsZero():
 		return undetectedFailures{detectionTimeout, unreachable, true}
 	case upInNova > 0:
 		return undetectedFailures{detectionTimeout, upInNova, false}
@@ -210,7 +212,7 @@ func (s *Supervisor) probeOtherHosts(ctx context.Context, now snapshot) undetect
 // awaitGuard waits until the evacuation may start or the claim ends, and returns true. If a maintenance window or the
 // guard blocks the evacuation, it holds the record, releases the claim and returns false. host is the name in Nova.
 func (e *evacuator) awaitGuard(host string) bool {
-	fenced := e.s.fencedBy(e.stored().Record)
+	fenced := e.s.facts.FencedBy(e.stored().Record)
 	if now := e.s.Now(); fenced.After(now) { // the clock of the hook's controller is ahead
 		fenced = now
 	}
@@ -220,9 +222,9 @@ func (e *evacuator) awaitGuard(host string) bool {
 	loop.Sleep(e.ctx, fenced.Add(e.s.EvacuateDelay).Sub(e.s.Now()))
 	g, err := e.guard, error(nil)
 	if e.s.Now().Sub(g.at) > guardViewMaxAge {
-		g, err = e.s.guardResults.get(e.ctx)
+		g, err = e.s.guardResults.Get(e.ctx)
 	}
-	for ; e.ctx.Err() == nil; g, err = e.s.guardResults.get(e.ctx) {
+	for ; e.ctx.Err() == nil; g, err = e.s.guardResults.Get(e.ctx) {
 		delay := time.Second
 		begins := fenced.Add(g.others.minDelay)
 		blocked := g.blockerFor(e.stored().Record, host)
@@ -238,7 +240,7 @@ func (e *evacuator) awaitGuard(host string) bool {
 			e.setStatus(otherHostsUnreachable(g.others, begins))
 			delay = min(remaining, delay)
 		default:
-			e.listed = g.snapshot.listed
+			e.listed = g.snapshot.Listed
 			return true
 		}
 		loop.Sleep(e.ctx, delay)
@@ -262,11 +264,11 @@ func (e *evacuator) hold(by record.Hold, cause blocker) error {
 }
 
 // aliveComputes returns the recorded hosts whose nova-compute is alive, by their names in Nova.
-func (w *watch) aliveComputes(records []record.Stored, now snapshot) map[string]bool {
+func (w *watch) aliveComputes(records []record.Stored, now facts.Snapshot) map[string]bool {
 	alive := map[string]bool{}
 	for _, r := range records {
-		m := now.cloud.Of(r.Record)
-		if _, waits := now.precedingRecord(r.Record, m.Service.Host); waits || m.State != hostname.Unique {
+		m := now.Cloud.Of(r.Record)
+		if _, waits := now.PrecedingRecord(r.Record, m.Service.Host); waits || m.State != hostname.Unique {
 			continue
 		}
 		if w.heartbeats.Observe(m.Service, r.Since, w.s.Now()) == history.Alive {
@@ -274,4 +276,14 @@ func (w *watch) aliveComputes(records []record.Stored, now snapshot) map[string]
 		}
 	}
 	return alive
+}
+
+// snapshot takes a snapshot with the services from list.
+func (s *Supervisor) snapshot(
+	ctx context.Context, list func(context.Context) ([]nova.Service, error),
+) (facts.Snapshot, error) {
+	heard := s.account().Heard
+	now, err := s.facts.Snapshot(ctx, list, guardViewMaxAge)
+	now.Heard = heard
+	return now, err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -67,7 +68,7 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := hostname.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
-			o := snapshot{cloud: cloud, records: c.records, view: c.view}.down(map[string]bool{"a": c.awake}, t0)
+			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: c.view}, map[string]bool{"a": c.awake}, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
 			}
@@ -112,7 +113,7 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := hostname.NewDirectory(c.services, "", history.Clock{})
-			o := snapshot{cloud: cloud, records: c.records, view: cluster.View{Nodes: c.nodes}}.down(nil, t0)
+			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: cluster.View{Nodes: c.nodes}}, nil, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
 			}
@@ -153,24 +154,26 @@ func (n novaLackingServices) MissingServices(context.Context) ([]string, error) 
 func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		known func(*Supervisor, *snapshot) // changes a cloud with which all is well
+		known func(*Supervisor, *facts.Snapshot) // changes a cloud with which all is well
 		waits blocker
 	}{
-		{"all is well", func(*Supervisor, *snapshot) {}, blocker{}},
-		{"the cluster is in maintenance mode", func(_ *Supervisor, now *snapshot) { now.view.Maintenance = true }, inMaintenance()},
-		{"too many hosts are down", func(s *Supervisor, now *snapshot) {
+		{"all is well", func(*Supervisor, *facts.Snapshot) {}, blocker{}},
+		{"the cluster is in maintenance mode", func(_ *Supervisor, now *facts.Snapshot) { now.View.Maintenance = true }, inMaintenance()},
+		{"too many hosts are down", func(s *Supervisor, now *facts.Snapshot) {
 			s.Guard.Share = 50
-			now.cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
+			now.Cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
 		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
-		{"too many were a moment ago", func(s *Supervisor, _ *snapshot) {
+		{"too many were a moment ago", func(s *Supervisor, _ *facts.Snapshot) {
 			s.Guard.Cooldown = time.Minute
 			s.lastStorm.Store(t0.Add(-time.Second).UnixNano())
 		}, stormCooldown(time.Minute)},
-		{"no conductor runs", func(s *Supervisor, _ *snapshot) { s.Nova = novaLackingServices{services: []string{"nova-conductor"}} },
+		{"no conductor runs", func(s *Supervisor, _ *facts.Snapshot) {
+			s.Nova = novaLackingServices{services: []string{"nova-conductor"}}
+		},
 			serviceMissing([]string{"nova-conductor"})},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, now := &Supervisor{Options: Options{Nova: novaLackingServices{}, Now: func() time.Time { return t0 }}}, snapshot{}
+			s, now := &Supervisor{Options: Options{Nova: novaLackingServices{}, Now: func() time.Time { return t0 }}}, facts.Snapshot{}
 			s.aliveComputes.Store(&map[string]bool{})
 			c.known(s, &now)
 			if got, err := s.guardBlocker(t.Context(), now); got != c.waits || err != nil {

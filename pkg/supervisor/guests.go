@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
@@ -16,28 +17,36 @@ import (
 
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	return guests.New(guests.Options{
-		State: sharedState{s}, Ask: s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
+		State: guestHosts{s.facts, s.account, s.installedGates.has, s.readVetoes},
+		Ask:   s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
 		OnStart: s.verifyStart, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }
 
-func (st sharedState) Hosts() []hostmonitor.HostState {
-	hosts := slices.Clone(st.s.account().Hosts)
+// guestHosts implements guests.State.
+type guestHosts struct {
+	facts      *facts.Facts
+	account    func() hostmonitor.Account
+	hasGate    func(node string) bool
+	readVetoes func(ctx context.Context, r record.Record, host string) (permit.Vetoes, error)
+}
+
+func (g guestHosts) Hosts() []hostmonitor.HostState {
+	hosts := slices.Clone(g.account().Hosts)
 	for n, h := range hosts {
-		if st.s.installedGates.has(h.Node) {
-			hosts[n].UnseenSince = st.s.sightings.unseenSince(h.Node, st.s.Now())
+		if g.hasGate(h.Node) {
+			hosts[n].UnseenSince = g.facts.Sightings.UnseenSince(h.Node, g.facts.Now())
 		}
 	}
 	return hosts
 }
 
-func (st sharedState) MayRestart(ctx context.Context, h hostmonitor.HostState) (bool, error) {
-	s := st.s
-	view, err := s.viewNow(ctx)
-	if err != nil || !view.Quorum || st.Rank(view) > 0 {
+func (g guestHosts) MayRestart(ctx context.Context, h hostmonitor.HostState) (bool, error) {
+	view, err := g.facts.ViewNow(ctx)
+	if err != nil || !view.Quorum || g.facts.Rank(view) > 0 {
 		return false, err
 	}
-	vetoes, err := s.readVetoes(ctx, record.Record{Host: s.account().Plugs[h.Node], Node: h.Node}, h.Service.Host)
+	vetoes, err := g.readVetoes(ctx, record.Record{Host: g.account().Plugs[h.Node], Node: h.Node}, h.Service.Host)
 	return err == nil && (vetoes | permit.OfView(view, h.Node)).Allow(permit.RestartGuest), err
 }
 

@@ -22,14 +22,14 @@ func (e *evacuator) watchAddress(ctx context.Context, host string, probed chan<-
 	}
 	probe := func(ctx context.Context) (cluster.ProbeResult, error) { return e.s.Probe(ctx, address), ctx.Err() }
 	for times := cluster.MinProbes; ; times = 1 {
-		round, err := e.s.probeSeries(ctx, e.stored().Record, times, probe)
-		if err != nil || round.result == cluster.NotProbed {
+		round, err := e.s.facts.ProbeSeries(ctx, e.stored().Record, times, probe)
+		if err != nil || round.Result == cluster.NotProbed {
 			return
 		}
 		e.mu.Lock()
 		e.hasAddress = true
 		e.mu.Unlock()
-		round.on, round.gate, round.gateQueried = round.result.On(), cluster.NoGate, true
+		round.On, round.Gate, round.GateQueried = round.Result.On(), cluster.NoGate, true
 		e.recordProbes(round)
 		ready()
 		if !loop.Sleep(ctx, probeInterval) {

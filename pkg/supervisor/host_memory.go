@@ -6,16 +6,17 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.
 type hostMemory struct {
 	tried lifecycle.Attempts
 	// secondPowerOnFor is the fencing for which this supervisor has used its one extra power-on.
-	secondPowerOnFor fencing
+	secondPowerOnFor facts.Fencing
 	// recordedOnAt is lifecycle.State.RecordedOnAt for the fencing recordedOnAfter.
 	recordedOnAt    time.Time
-	recordedOnAfter fencing
+	recordedOnAfter facts.Fencing
 	// stranded is the result of QueryStranded as of strandedCheckedAt, after the evacuation under strandedClaim.
 	stranded          lifecycle.Result
 	strandedCheckedAt time.Time
@@ -44,9 +45,9 @@ type hostMemory struct {
 func (m *hostMemory) noteRecordedOn(r record.Record) time.Time {
 	switch {
 	case r.Power == record.PowerOff:
-		m.recordedOnAt, m.recordedOnAfter = time.Time{}, fencing{}
-	case m.recordedOnAfter != fencingOf(r):
-		m.recordedOnAt, m.recordedOnAfter = r.Updated, fencingOf(r)
+		m.recordedOnAt, m.recordedOnAfter = time.Time{}, facts.Fencing{}
+	case m.recordedOnAfter != facts.FencingOf(r):
+		m.recordedOnAt, m.recordedOnAfter = r.Updated, facts.FencingOf(r)
 	}
 	return m.recordedOnAt
 }

@@ -10,20 +10,17 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // Power controls and probes the power state of compute hosts. *cluster.Power implements it.
 type Power interface {
+	facts.Machines
 	// On has the cluster power a node on. Off has the cluster fence a node, and returns when the node is off and
 	// recorded.
 	On(ctx context.Context, node string) error
 	Off(ctx context.Context, node string) error
-	// Probe checks whether a node's machine is powered on.
-	Probe(ctx context.Context, node string) (cluster.ProbeResult, error)
-	// Gate returns the state of the gate that holds back nova-compute on a node, as far as the cluster knows it.
-	Gate(ctx context.Context, node string) (cluster.GateState, error)
 	// BanRemote prevents the cluster from connecting to a node that is off, and UnbanRemote lifts that ban.
 	// BannedRemotes lists the banned nodes.
 	BanRemote(ctx context.Context, node string) error
@@ -82,7 +79,7 @@ func (e *evacuator) suspectBoot(service nova.Service, all []nova.Service) {
 	if e.claimed.Hold != record.Resumed || !service.ForcedDown || !history.RecentlyHeard(service, all) {
 		return
 	}
-	if !e.s.serviceFencingTime(e.claimed, service).CertainlyBeforeBy(timing.MinBoot, history.Stamp(service.Updated)) {
+	if !e.s.facts.FencingTime(e.claimed, service).CertainlyBeforeBy(timing.MinBoot, history.Stamp(service.Updated)) {
 		return
 	}
 	e.mu.Lock()
@@ -97,7 +94,7 @@ func (e *evacuator) isComputeStopped() bool {
 	source := e.power.source(r, e.canProbe())
 	assumed := source == evacuate.SourceOff && e.power.unprobeable
 	e.mu.Unlock()
-	return source.Safe() && (!assumed || e.s.isRecordedAsOff(e.ctx, r.Host))
+	return source.Safe() && (!assumed || e.s.facts.IsRecordedAsOff(e.ctx, r.Host))
 }
 
 // canProbe reports whether the host's machine is being probed. The caller must hold the claim's mutex.
@@ -177,17 +174,11 @@ func (e *evacuator) watchSource(ctx context.Context, probed chan<- struct{}) {
 	}
 }
 
-// tooEarlyToBoot reports whether a host that is recorded as off was fenced too recently to have booted since. If its
-// machine is reachable anyway, it is still going down, or the fence device powered off another machine or none.
-func (s *Supervisor) tooEarlyToBoot(r record.Record) bool {
-	return r.Power == record.PowerOff && s.Now().Sub(s.fencedAt(r)) < timing.MinBoot/2
-}
-
 // probeFirst takes the evacuation's first result from the probes that were sent while the claim was written. It sends new
 // ones if those have failed, or are older than a result ever gets between two regular probes. Probes from before the
 // fencing do not count: a host that was only cut off may be back, and the fence device may have missed it.
 func (e *evacuator) probeFirst(ctx context.Context) {
-	if round, ok := <-e.firstProbes; ok && e.s.Now().Sub(round.began) <= probeInterval {
+	if round, ok := <-e.firstProbes; ok && e.s.Now().Sub(round.Began) <= probeInterval {
 		e.evaluateProbes(ctx, round)
 		return
 	}
@@ -197,31 +188,31 @@ func (e *evacuator) probeFirst(ctx context.Context) {
 // probeSource sends times probes to the machine, and evaluates them.
 func (e *evacuator) probeSource(ctx context.Context, times int) {
 	// Without a result the cluster is unavailable, so nothing is submitted either.
-	if round, err := e.s.sendProbes(ctx, e.stored().Record, times); err == nil {
+	if round, err := e.s.facts.SendProbes(ctx, e.stored().Record, times); err == nil {
 		e.evaluateProbes(ctx, round)
 	}
 }
 
 // evaluateProbes completes a round by querying the cluster and the gate, and records it.
-func (e *evacuator) evaluateProbes(ctx context.Context, round probeRound) {
+func (e *evacuator) evaluateProbes(ctx context.Context, round facts.ProbeRound) {
 	if ctx.Err() != nil {
 		return
 	}
 	r := e.stored().Record
 	node := r.NodeName()
-	round.on = round.result.On() || e.s.memberOnline(ctx, node)
-	if round.gateQueried = round.on || r.Power != record.PowerOff; round.gateQueried {
+	round.On = round.Result.On() || e.s.facts.MemberOnline(ctx, node)
+	if round.GateQueried = round.On || r.Power != record.PowerOff; round.GateQueried {
 		gate, err := e.s.Cluster.Gate(ctx, node)
 		if err != nil {
 			return
 		}
-		round.gate = gate
+		round.Gate = gate
 	}
 	e.recordProbes(round)
 }
 
 // recordProbes applies a completed round, and writes any change of the power state to the record.
-func (e *evacuator) recordProbes(round probeRound) {
+func (e *evacuator) recordProbes(round facts.ProbeRound) {
 	if power, changed := e.applyProbe(round); changed {
 		e.recordPowerOn(power)
 	}
@@ -229,36 +220,36 @@ func (e *evacuator) recordProbes(round probeRound) {
 
 // applyProbe merges a probe round into e.power. It returns the strongest sign that the host is on, and whether the
 // record needs to be updated.
-func (e *evacuator) applyProbe(round probeRound) (power record.PowerSeen, changed bool) {
+func (e *evacuator) applyProbe(round facts.ProbeRound) (power record.PowerSeen, changed bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, p := e.record.Record, &e.power
-	if r.Gen != round.gen { // the host was fenced again during the round
+	if r.Gen != round.Gen { // the host was fenced again during the round
 		return p.power, false
 	}
-	p.unprobeable = round.result == cluster.NotProbed && !e.s.isMember(r.NodeName())
+	p.unprobeable = round.Result == cluster.NotProbed && !e.s.facts.IsMember(r.NodeName())
 	switch {
-	case !round.on && !p.unprobeable:
-		for range round.times {
-			p.series.Observe(cluster.Unreachable, round.began)
+	case !round.On && !p.unprobeable:
+		for range round.Times {
+			p.series.Observe(cluster.Unreachable, round.Began)
 		}
 	default:
 		p.series = cluster.ProbeSeries{}
 	}
 	// Unless both say off, a failed probe proves nothing: a switch may have rebooted.
 	if p.power == record.PowerOff && r.Power == record.PowerOff {
-		e.s.probes.observeFenced(r, round.on, !round.on && p.off(), round.early, e.s.Now())
+		e.s.facts.Probes.ObserveFenced(r, round.On, !round.On && p.off(), round.Early, e.s.Now())
 	}
-	p.neverOff = round.on && !e.s.probes.wasOff(r) && (round.early || p.neverOff)
-	if round.early && p.neverOff { // keep probing until the machine is unreachable, or has had time to go off
+	p.neverOff = round.On && !e.s.facts.Probes.WasOff(r) && (round.Early || p.neverOff)
+	if round.Early && p.neverOff { // keep probing until the machine is unreachable, or has had time to go off
 		p.probes = 0
 		return p.power, false
 	}
-	p.gate, p.gateQueried, p.starting = round.gate, round.gateQueried,
-		round.result == cluster.Reachable && !e.s.isMember(r.NodeName())
-	p.seenDown = p.seenDown || p.off() || round.on && round.result != cluster.Connectable
-	p.probes += round.times
-	if round.on && p.power == record.PowerOff {
+	p.gate, p.gateQueried, p.starting = round.Gate, round.GateQueried,
+		round.Result == cluster.Reachable && !e.s.facts.IsMember(r.NodeName())
+	p.seenDown = p.seenDown || p.off() || round.On && round.Result != cluster.Connectable
+	p.probes += round.Times
+	if round.On && p.power == record.PowerOff {
 		p.power = record.PowerOn
 	}
 	return p.power, p.power.StrongerThan(r.Power)
@@ -276,42 +267,4 @@ func (e *evacuator) recordPowerOn(power record.PowerSeen) {
 	if err != nil {
 		e.log.Debugf("record that the host is on again: %v", err) // the next probe retries
 	}
-}
-
-// isSwitchable reports whether the supervisor can power a node on and off, and query its gate.
-func (s *Supervisor) isSwitchable(node string) bool {
-	_, isNode := s.cluster.last().Nodes[node]
-	return isNode && s.backend.hasPower()
-}
-
-// isMember reports whether a node is a full member of the cluster. Pacemaker knows whether a full member is on.
-func (s *Supervisor) isMember(node string) bool {
-	n, known := s.cluster.last().Nodes[node]
-	return known && !n.Remote
-}
-
-// memberOnline reports whether a node is a full member that is online, which proves that it is powered on. For a remote
-// node it proves nothing: Pacemaker shows one as online while it tries to connect, even if the node is off.
-func (s *Supervisor) memberOnline(ctx context.Context, node string) bool {
-	if n, known := s.cluster.last().Nodes[node]; known && n.Remote {
-		return false
-	}
-	view, err := s.view(ctx, busyPollInterval)
-	n, known := view.Nodes[node]
-	return err == nil && known && !n.Remote && n.Online
-}
-
-// poweredOn returns the fenced hosts that are recorded as powered on, by their names in Nova. It omits those whose
-// nova-compute waits for a supervisor.
-func (s *Supervisor) poweredOn(cloud hostname.Directory) map[string]bool {
-	on := map[string]bool{}
-	for _, r := range s.cache.all() {
-		if r.Err != nil || r.Power == record.PowerOff || s.isKeptByGate(r) {
-			continue
-		}
-		for _, service := range servicesOf(cloud, r.Record) {
-			on[service.Host] = true
-		}
-	}
-	return on
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 func TestWhatIsKnownOfTheSourcesPower(t *testing.T) {
@@ -84,5 +85,15 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		if got := s.seen.shouldRefence(s.record, s.now, s.boots, s.quick); got != c.want {
 			t.Errorf("%s: %v", c.name, got)
 		}
+	}
+}
+
+func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
+	e := &evacuator{claim: &claim{s: &Supervisor{facts: &facts.Facts{}, backend: inCluster{}}}}
+	if !e.neverOff() {
+		t.Error("nobody has seen it off")
+	}
+	if e.power.gate = cluster.GateHolds; e.neverOff() {
+		t.Error("the gate says that it has booted")
 	}
 }

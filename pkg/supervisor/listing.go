@@ -56,7 +56,7 @@ func (s *Supervisor) listInstances(
 func (s *Supervisor) withInstances(
 	ctx context.Context, h status.Host, r record.Record, services []nova.Service,
 ) (status.Host, error) {
-	m := s.cloud(services).Of(r)
+	m := s.facts.Directory(services).Of(r)
 	if m.State != hostname.Unique {
 		return h, nil
 	}

@@ -11,8 +11,8 @@ import (
 
 func (s *Supervisor) newDisabler() *parking.Disabler {
 	return parking.NewDisabler(parking.DisablerOptions{
-		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.readRoster, Directory: s.cloud,
-		EnsureQuorum: s.ensureQuorum, Now: s.Now, Log: s.Log,
+		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.readRoster, Directory: s.facts.Directory,
+		EnsureQuorum: s.facts.EnsureQuorum, Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -36,5 +36,5 @@ func (s *Supervisor) readMaintenance(ctx context.Context, services []nova.Servic
 		return nil, nil
 	}
 	roster, err := s.readRoster(ctx)
-	return roster.InMaintenance(s.cloud(services)), err
+	return roster.InMaintenance(s.facts.Directory(services)), err
 }

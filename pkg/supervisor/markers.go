@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -14,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -23,7 +23,7 @@ const (
 	markerInterval = 30 * time.Second
 	// restoreDelay is how long the owner, which has the most recent copy, is given to restore a vanished record. It is
 	// also the retry interval.
-	restoreDelay = 2 * claimTick
+	restoreDelay = 2 * facts.ClaimTick
 )
 
 // watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, and removes the markers
@@ -32,18 +32,18 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 	foreign, sent := map[string]record.NovaMarker{}, removals{}
 	var failures loop.FailureLog
 	for ctx.Err() == nil {
-		vanished := s.cache.vanishedRecords()
+		vanished := s.facts.Cache.Vanished()
 		services, err := s.Nova.Services(ctx)
 		if err == nil {
 			err = s.compareMarkers(ctx, services, vanished, foreign)
 		}
 		switch {
 		case err == nil:
-			s.cache.dropVanished(vanished)
-			s.probes.forget(vanished)
+			s.facts.Cache.DropVanished(vanished)
+			s.facts.Probes.Forget(vanished)
 			err = s.removeOutlivedMarkers(ctx, services, sent)
 		case len(vanished) > 0:
-			s.cache.onVanish.Signal()
+			s.facts.Cache.OnVanish.Signal()
 		}
 		if ctx.Err() == nil {
 			failures.Observe(err, s.Log, "compare the records with Nova")
@@ -51,7 +51,7 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 		case <-time.After(markerInterval):
-		case <-s.cache.onVanish:
+		case <-s.facts.Cache.OnVanish:
 			loop.Sleep(ctx, restoreDelay)
 		}
 	}
@@ -64,13 +64,13 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 func (s *Supervisor) compareMarkers(
 	ctx context.Context, services []nova.Service, vanished []record.Stored, foreign map[string]record.NovaMarker,
 ) error {
-	cloud := s.cloud(services)
+	cloud := s.facts.Directory(services)
 	lastSeen := cloud.ByHost(vanished)
 	// If the cached records agree with Nova, the store need not be queried.
-	if len(lostRecords(services, cloud.ByHost(s.cache.all()), lastSeen)) == 0 {
+	if len(lostRecords(services, cloud.ByHost(s.facts.CachedRecords()), lastSeen)) == 0 {
 		return nil
 	}
-	s.reread() // the store may not have reported that the records have changed
+	s.facts.Reread() // the store may not have reported that the records have changed
 	all, err := s.Records.Query(ctx)
 	if err != nil {
 		return err
@@ -80,19 +80,19 @@ func (s *Supervisor) compareMarkers(
 		if r := lost.stored; r != nil && lost.marker.SameFencing(r.NovaMarker()) {
 			next := r.Record
 			next.Node, next.Updated = lost.marker.Node, s.Now()
-			if err := s.change(ctx, *r, next); err != nil {
+			if err := s.facts.Change(ctx, *r, next); err != nil {
 				return err
 			}
 			continue
 		}
-		view, err := s.viewNow(ctx)
+		view, err := s.facts.ViewNow(ctx)
 		switch {
 		case err != nil:
 			return err
 		case !view.Quorum:
-			return errNoQuorum
+			return facts.ErrNoQuorum
 		}
-		if lost.lastSeen == nil && !ownMarker(lost.marker, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
+		if lost.lastSeen == nil && !facts.OwnMarker(lost.marker, lost.host, slices.Collect(maps.Keys(view.Nodes))) {
 			if foreign[lost.host] != lost.marker {
 				foreign[lost.host] = lost.marker
 				log.Warnf("nova-evac of another cluster has forced this host down (%s), and is evacuating it. "+
@@ -110,16 +110,6 @@ func (s *Supervisor) compareMarkers(
 		log.Warnf("the record of fencing no. %d was lost; it was restored", lost.marker.Gen)
 	}
 	return nil
-}
-
-// ownMarker reports whether a Nova marker belongs to this cluster: the host, or the controller of the owner that
-// claimed it, is one of nodes. Several clusters may share one Nova. A host that another cluster evacuates has no record
-// here, and none was lost.
-func ownMarker(marker record.NovaMarker, host string, nodes []string) bool {
-	owner, _, _ := strings.Cut(marker.Claim, "/")
-	ownerNode, _ := record.OwnerNode(owner)
-	return slices.Contains(nodes, ownerNode) || marker.Node != "" && slices.Contains(nodes, marker.Node) ||
-		hostname.NodeOf(nodes, host) != ""
 }
 
 // lostRecord is a record that is missing from the store, or is behind its Nova marker.
@@ -228,12 +218,39 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	if err != nil {
 		return err
 	}
-	m := s.cloud(services).Named(lost.host)
+	m := s.facts.Directory(services).Named(lost.host)
 	if m.State != hostname.Unique {
 		return m.Err()
 	}
 	if !m.Service.ForcedDown && lost.lastSeen == nil || m.Service.DisabledReason != lost.service.DisabledReason {
 		return errReturned
+	}
+	return nil
+}
+
+// deleteReappeared deletes the records that a rollback of the CIB has brought back after their hosts returned to
+// service. A host that is still forced down, or disabled by nova-evac, has not returned, and keeps its record. So does
+// one whose record reports instances that are down: the watch deletes that once they run.
+func (s *Supervisor) deleteReappeared(ctx context.Context) error {
+	reappeared := s.facts.Cache.Reappeared()
+	if len(reappeared) == 0 {
+		return nil
+	}
+	services, err := s.Nova.Services(ctx)
+	if err != nil {
+		return err
+	}
+	for _, r := range reappeared {
+		outOfService := slices.ContainsFunc(facts.ServicesOf(s.facts.Directory(services), r.Record), nova.Service.OutOfService)
+		if r.ReportsGuestsDown() || outOfService {
+			s.facts.Cache.ForgetReturn(r.Record)
+			s.facts.Reread()
+			continue
+		}
+		s.Log.WithField("host", r.Host).Warn("the record reappeared although the host is back in service: deleted")
+		if err := s.Records.Delete(ctx, r); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // A supervisor runs as a daemon or in an operator's shell, and either in a cluster or on a records file. wire chooses a
@@ -62,7 +60,7 @@ func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
 
 func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 	w.maintenanceErrors.Observe(w.endMaintenance(ctx), s.Log, "end expired maintenance windows")
-	recorded := s.cache.all()
+	recorded := s.facts.CachedRecords()
 	if err := s.deleteReappeared(ctx); err != nil {
 		return nil, err
 	}
@@ -78,15 +76,17 @@ func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 // shell is part of an operator's command. It handles only that command's hosts, and ends with it.
 type shell struct{ *Supervisor }
 
-func (s shell) handles(r record.Record) bool                            { return s.Only(r) }
-func (s shell) returnsToService(r record.Record) bool                   { return r.Request != "" && s.Only(r) }
-func (shell) takesTurns() bool                                          { return false }
-func (shell) outlastsBoots() bool                                       { return false }
-func (shell) disarmed(context.Context) ([]record.Disarmed, error)       { return nil, nil }
-func (shell) tasks() []task                                             { return nil }
-func (shell) bannedRemotes(context.Context) ([]string, error)           { return nil, nil }
-func (s shell) tidyUp(context.Context, *watch) ([]record.Stored, error) { return s.cache.all(), nil }
-func (s shell) finish(ctx context.Context)                              { s.markLastReleases(ctx) }
+func (s shell) handles(r record.Record) bool                      { return s.Only(r) }
+func (s shell) returnsToService(r record.Record) bool             { return r.Request != "" && s.Only(r) }
+func (shell) takesTurns() bool                                    { return false }
+func (shell) outlastsBoots() bool                                 { return false }
+func (shell) disarmed(context.Context) ([]record.Disarmed, error) { return nil, nil }
+func (shell) tasks() []task                                       { return nil }
+func (shell) bannedRemotes(context.Context) ([]string, error)     { return nil, nil }
+func (s shell) tidyUp(context.Context, *watch) ([]record.Stored, error) {
+	return s.facts.CachedRecords(), nil
+}
+func (s shell) finish(ctx context.Context) { s.markLastReleases(ctx) }
 
 // backend is what differs between a cluster and a records file. Only a cluster knows the machines, and switches them.
 type backend interface {
@@ -94,14 +94,10 @@ type backend interface {
 	hasPower() bool
 	tasks() []task
 	bannedRemotes(ctx context.Context) ([]string, error)
-	// probeAll probes machines concurrently. nodes maps each node to its name in Nova, or to "".
-	probeAll(ctx context.Context, nodes map[string]string) (map[string]cluster.ProbeResult, error)
-	startProbes(ctx context.Context, r record.Record) <-chan probeRound
 	// watchNode and watchHost probe the machine of an evacuation until ctx ends, and close probed after the first round.
 	// Only one of them does so: watchNode needs only the record, and watchHost is called once the name in Nova is known.
 	watchNode(ctx context.Context, e *evacuator, probed chan struct{})
 	watchHost(ctx context.Context, e *evacuator, host string, probed chan struct{})
-	maybeRunning(cloud hostname.Directory) map[string]bool
 	takeWriteTurn(written time.Time) bool
 }
 
@@ -109,7 +105,7 @@ type backend interface {
 type inCluster struct{ *Supervisor }
 
 func (inCluster) hasPower() bool  { return true }
-func (s inCluster) tasks() []task { return []task{s.watchDestinations, s.watchHeartbeats} }
+func (s inCluster) tasks() []task { return []task{s.watchDestinations, s.facts.WatchHeartbeats} }
 
 func (s inCluster) bannedRemotes(ctx context.Context) ([]string, error) {
 	return s.Cluster.BannedRemotes(ctx)
@@ -131,17 +127,6 @@ func (onFile) hasPower() bool                                       { return fal
 func (onFile) tasks() []task                                        { return nil }
 func (onFile) bannedRemotes(context.Context) ([]string, error)      { return nil, nil }
 func (onFile) watchNode(context.Context, *evacuator, chan struct{}) {}
-func (onFile) maybeRunning(hostname.Directory) map[string]bool      { return map[string]bool{} }
-
-func (onFile) probeAll(context.Context, map[string]string) (map[string]cluster.ProbeResult, error) {
-	return nil, cluster.ErrUnavailable
-}
-
-func (onFile) startProbes(context.Context, record.Record) <-chan probeRound {
-	none := make(chan probeRound)
-	close(none)
-	return none
-}
 
 func (onFile) watchHost(ctx context.Context, e *evacuator, host string, probed chan struct{}) {
 	e.watchAddress(ctx, host, probed)

@@ -15,7 +15,7 @@ import (
 
 func (s *Supervisor) newNetworkWatcher() *hostnetwork.Watcher {
 	return hostnetwork.New(hostnetwork.Options{
-		Nova: s.Nova, Records: s.cache.all, IsOurs: s.isOurHost, Enable: s.enableWithNetwork, Now: s.Now, Log: s.Log,
+		Nova: s.Nova, Records: s.facts.CachedRecords, IsOurs: s.isOurHost, Enable: s.enableWithNetwork, Now: s.Now, Log: s.Log,
 	})
 }
 
@@ -28,7 +28,7 @@ func (s *Supervisor) isOurHost(host string) bool {
 
 // enableWithNetwork enables a host that awaits its network.
 func (s *Supervisor) enableWithNetwork(ctx context.Context, host string) error {
-	if err := s.ensureQuorum(ctx); err != nil {
+	if err := s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	services, err := s.Nova.Services(ctx)

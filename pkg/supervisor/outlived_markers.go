@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file removes the markers of hosts that are up again and have no record. If an operator forced such a host down,
@@ -24,7 +25,7 @@ type removals map[string]time.Time
 // noted in sent, and its host is watched until the request has ended.
 func (s *Supervisor) removeOutlivedMarkers(ctx context.Context, services []nova.Service, sent removals) error {
 	// The return to service removes the marker of a host that has a record, and a vanished record may yet be restored.
-	recorded := s.cloud(services).ByHost(slices.Concat(s.cache.all(), s.cache.vanishedRecords()))
+	recorded := s.facts.Directory(services).ByHost(slices.Concat(s.facts.CachedRecords(), s.facts.Cache.Vanished()))
 	var failures []error
 	for _, service := range services {
 		if marker, outlived := service.OutlivedMarker(); outlived && len(recorded[service.Host]) == 0 {
@@ -44,15 +45,15 @@ func (s *Supervisor) removeOutlivedMarkers(ctx context.Context, services []nova.
 
 // removeMarker removes an outlived marker, unless it is another cluster's, or the host was fenced in the meantime.
 func (s *Supervisor) removeMarker(ctx context.Context, host string, marker record.NovaMarker, sent removals) error {
-	view, err := s.viewNow(ctx)
-	if err != nil || !view.Quorum || !ownMarker(marker, host, slices.Collect(maps.Keys(view.Nodes))) {
+	view, err := s.facts.ViewNow(ctx)
+	if err != nil || !view.Quorum || !facts.OwnMarker(marker, host, slices.Collect(maps.Keys(view.Nodes))) {
 		return err
 	}
 	service, records, err := s.rereadHost(ctx, host)
 	if _, outlived := service.OutlivedMarker(); err != nil || !outlived || len(records) > 0 {
 		return err
 	}
-	if err := s.ensureQuorum(ctx); err != nil {
+	if err := s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	err = s.Nova.Unmark(ctx, service)
@@ -75,10 +76,10 @@ func (s *Supervisor) repairMarker(ctx context.Context, host string) error {
 	if r.Err != nil || r.Request == record.RequestForget {
 		return nil
 	}
-	if err := s.ensureQuorum(ctx); err != nil {
+	if err := s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	reason, _ := service.HookUpdate(s.serviceFencingTime(r.Record, service).AddTo(r.NovaMarker()))
+	reason, _ := service.HookUpdate(s.facts.FencingTime(r.Record, service).AddTo(r.NovaMarker()))
 	return s.Nova.ForceDown(ctx, service, reason)
 }
 
@@ -92,7 +93,7 @@ func (s *Supervisor) rereadHost(ctx context.Context, host string) (nova.Service,
 	if err != nil {
 		return nova.Service{}, nil, err
 	}
-	cloud := s.cloud(services)
+	cloud := s.facts.Directory(services)
 	service, _ := history.ServiceOf(cloud.Services, host)
 	return service, cloud.ByHost(all)[host], nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -16,9 +17,7 @@ import (
 const (
 	// progressInterval is the minimum interval between two writes of one host's progress.
 	progressInterval = 5 * time.Second
-	// writeSpacing is how long no record of any host must have changed before progress is written.
-	writeSpacing = 3 * time.Second
-	// fileWriteShare replaces writeSpacing for records in a file, which each write replaces as a whole.
+	// fileWriteShare replaces facts.WriteSpacing for records in a file, which each write replaces as a whole.
 	fileWriteShare = 250 * time.Millisecond
 	// maxProgressDelay is the time after which changed progress is written regardless, before status calls it overdue.
 	maxProgressDelay = 90 * time.Second
@@ -31,7 +30,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 	for delay := progressInterval; loop.Sleep(ctx, delay); {
 		old, next := e.pendingProgress()
 		delay = progressInterval
-		if next == old.Record || e.s.CheckQuorum() != nil {
+		if next == old.Record || e.s.facts.CheckQuorum() != nil {
 			changed = time.Time{}
 			continue
 		}
@@ -54,7 +53,7 @@ func (e *evacuator) writeProgress(ctx context.Context) {
 func (e *evacuator) storeProgress(ctx context.Context) {
 	for range 2 { // writeProgress may be writing older progress
 		old, next := e.pendingProgress()
-		if next == old.Record || !old.Status.Pages() || e.s.CheckQuorum() != nil {
+		if next == old.Record || !old.Status.Pages() || e.s.facts.CheckQuorum() != nil {
 			return
 		}
 		if err := e.replace(ctx, old, next); !errors.Is(err, store.ErrConflict) {
@@ -88,10 +87,10 @@ func isUrgent(old, next record.Record) bool {
 // evacuation take turns.
 func (s inCluster) takeWriteTurn(written time.Time) bool {
 	hosts := 0
-	for _, r := range s.cache.all() {
+	for _, r := range s.facts.CachedRecords() {
 		if r.Owner != "" && r.Unfinished() {
 			hosts++
 		}
 	}
-	return s.Now().Sub(written) >= time.Duration(hosts)*writeSpacing && s.cache.reserveWrite(s.Now())
+	return s.Now().Sub(written) >= time.Duration(hosts)*facts.WriteSpacing && s.facts.ReserveWrite()
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -18,14 +19,14 @@ const (
 	// connection has ended by then. One on a node that is down is counted until that node returns.
 	confirmationTimeout = timing.BrokerDisconnect + time.Minute
 	// urgentPurgeInterval is the interval between purges during that time, and while a start waits for one. Afterwards
-	// it is purgeInterval until every node has confirmed, and then idlePollInterval: a host may be off for months.
+	// it is purgeInterval until every node has confirmed, and then facts.IdlePollInterval: a host may be off for months.
 	urgentPurgeInterval, purgeInterval = 10 * time.Second, time.Minute
 )
 
 // purgeHistory remembers this supervisor's purges of RPC queues. It is safe for concurrent use.
 type purgeHistory struct {
 	mu        sync.Mutex
-	byFencing map[fencing]purgeState
+	byFencing map[facts.Fencing]purgeState
 }
 
 // purgeState is what a supervisor knows about the queue of a fenced host. Its times are on this machine's clock.
@@ -73,15 +74,15 @@ func (p purgeState) isFutile() bool {
 func (h *purgeHistory) of(r record.Record) purgeState {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return h.byFencing[fencingOf(r)]
+	return h.byFencing[facts.FencingOf(r)]
 }
 
 func (h *purgeHistory) update(r record.Record, change func(*purgeState)) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p := h.byFencing[fencingOf(r)]
+	p := h.byFencing[facts.FencingOf(r)]
 	change(&p)
-	h.byFencing[fencingOf(r)] = p
+	h.byFencing[facts.FencingOf(r)] = p
 }
 
 // markStale notes that the queue of r's host, whose name in Nova is host, has to be kept empty.
@@ -107,7 +108,7 @@ func (h *purgeHistory) begin(r record.Record, fencedAt, now time.Time) (due bool
 		case now.Sub(fencedAt) < confirmationTimeout, now.Sub(p.awaitedSince) < settlingTimeout:
 			interval = urgentPurgeInterval
 		case p.confirmation == broker.ByAllNodes && !r.Unfinished():
-			interval = idlePollInterval
+			interval = facts.IdlePollInterval
 		}
 		due = p.isKnownStale(r) && !p.running && now.Sub(p.tried) >= interval
 		p.running = p.running || due
@@ -145,11 +146,11 @@ func (h *purgeHistory) observe(r record.Record, began time.Time, c broker.Confir
 
 // keepOnly forgets the fencings that have none of the records.
 func (h *purgeHistory) keepOnly(records []record.Stored) {
-	current := map[fencing]bool{}
+	current := map[facts.Fencing]bool{}
 	for _, r := range records {
-		current[fencingOf(r.Record)] = true
+		current[facts.FencingOf(r.Record)] = true
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	maps.DeleteFunc(h.byFencing, func(f fencing, _ purgeState) bool { return !current[f] })
+	maps.DeleteFunc(h.byFencing, func(f facts.Fencing, _ purgeState) bool { return !current[f] })
 }

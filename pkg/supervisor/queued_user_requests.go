@@ -20,7 +20,7 @@ func (s *Supervisor) queuedRPC(
 		check.PurgedAt = history.ClockOf(s.Nova.Skew()).Time(emptyUpTo).Timestamp()
 	}
 	if r.Skipped > 0 { // Nova still has a live-migrated instance on the host
-		check.Died = s.serviceFencingTime(r, service).LiveMigrationsSince()
+		check.Died = s.facts.FencingTime(r, service).LiveMigrationsSince()
 	}
 	found, err := check.Run(ctx, s.Nova)
 	if err != nil || found.IsZero() {

@@ -29,14 +29,14 @@ func (e *evacuator) mayRefence() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	r, now := e.record.Record, e.s.Now()
-	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.fencedAt(r)) < timing.MinBoot
+	quick := e.claimed.Power == record.PowerOff && now.Sub(e.s.facts.FencedAt(r)) < timing.MinBoot
 	progress := e.progress
 	// The guard or Nova may delay the first poll for longer than a boot takes, and a dead owner's requests do not wait
 	// for that poll.
 	if e.claimed.Unconfirmed && progress.Total == 0 && e.power.probes >= 2*cluster.MinProbes {
 		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
-	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.probes.justOff(r, now), quick) &&
+	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.facts.Probes.JustOff(r, now), quick) &&
 		e.s.vetoesOf(r).Allow(refenceAction(r, progress))
 }
 
@@ -92,7 +92,7 @@ func (e *evacuator) refence(ctx context.Context) {
 	}
 	e.log.Warn("the host is on before its instances have moved: it is fenced again")
 	// The decision is recorded, so the fencing continues even if the evacuation ends.
-	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Cluster, e.s.viewNow, e.node())
+	disconnected, err := Fence(context.WithoutCancel(ctx), e.s.Cluster, e.s.facts.ViewNow, e.node())
 	if !disconnected {
 		e.log.Warn("the cluster is still connected to the host, and may power it on again")
 	}

@@ -18,18 +18,12 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 	if err != nil {
 		return false
 	}
-	cloud, r := e.s.cloud(services), e.current()
+	cloud, r := e.s.facts.Directory(services), e.current()
 	cause, _, err := e.s.queuedRebuild(e.ctx, host, cloud)
 	if err == nil && cause.IsZero() && !e.purged {
 		cause, err = e.s.queuedRPC(e.ctx, r, cloud.Of(r).Service, new(nova.Migration))
 	}
 	return err == nil && cause.IsZero()
-}
-
-// gateWaits runs QueryGate.
-func (s *Supervisor) gateWaits(ctx context.Context, r record.Record) (bool, error) {
-	gate, err := s.Cluster.Gate(ctx, r.NodeName())
-	return gateKeeps(r, gate), err
 }
 
 // powerOn powers the claimed host on and releases the claim. host is its name in Nova, and ifOff is as in
@@ -44,7 +38,7 @@ func (c *claim) powerOn(host string, ifOff record.Message) {
 			return
 		}
 	}
-	err := cmp.Or(context.Cause(c.ctx), c.s.CheckQuorum())
+	err := cmp.Or(context.Cause(c.ctx), c.s.facts.CheckQuorum())
 	if err == nil {
 		why := "its instances have moved"
 		if c.stored().IsColdStart() {

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -21,7 +22,7 @@ import (
 
 // releaseKey identifies one release of a host. A reopened record has another claim.
 type releaseKey struct {
-	fencing fencing
+	fencing facts.Fencing
 	claim   string
 }
 
@@ -29,13 +30,13 @@ type releaseKey struct {
 func (s *Supervisor) watchReleases(ctx context.Context) {
 	due := map[releaseKey]time.Time{}
 	var failures loop.FailureLog
-	for range loop.Every(ctx, watchInterval, loop.AfterInterval) {
+	for range loop.Every(ctx, facts.WatchInterval, loop.AfterInterval) {
 		next := map[releaseKey]time.Time{}
-		for _, r := range s.released(s.cache.all()) {
-			key := releaseKey{fencingOf(r.Record), r.Claim}
+		for _, r := range s.released(s.facts.CachedRecords()) {
+			key := releaseKey{facts.FencingOf(r.Record), r.Claim}
 			at, known := due[key]
 			if !known { // the supervisors take turns: a repeated write would look like a heartbeat
-				at = s.Now().Add(time.Duration(supervisorsBefore(s.Owner, s.cluster.last())) * markerInterval)
+				at = s.Now().Add(time.Duration(s.facts.Rank(s.facts.Views.Last())) * markerInterval)
 			}
 			if !s.Now().Before(at) {
 				err := s.markRelease(ctx, r.Record)
@@ -83,7 +84,7 @@ func (s *Supervisor) markRelease(ctx context.Context, r record.Record) error {
 	if err != nil {
 		return err
 	}
-	before := s.cloud(services).Of(r)
+	before := s.facts.Directory(services).Of(r)
 	marker, marked := record.ParseMarker(before.Service.DisabledReason)
 	if before.State != hostname.Unique || !before.Service.ForcedDown || marker.Released ||
 		!stillCurrent(r, before.Service) {
@@ -106,7 +107,7 @@ func (s *Supervisor) markRelease(ctx context.Context, r record.Record) error {
 	if current, err := s.isStillReleased(ctx, r, before.Service); err != nil || !current {
 		return err
 	}
-	if err := s.ensureQuorum(ctx); err != nil {
+	if err := s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	reason, _ := before.Service.ForceDownUpdate(marker.DisabledReason())
@@ -124,7 +125,7 @@ func (s *Supervisor) isStillReleased(ctx context.Context, r record.Record, servi
 	if err != nil {
 		return false, err
 	}
-	cloud := s.cloud(services)
+	cloud := s.facts.Directory(services)
 	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
 	busy := slices.ContainsFunc(records, func(r record.Stored) bool {

@@ -79,7 +79,7 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 	if !found {
 		return "", nil
 	}
-	if err := s.CheckQuorum(); err != nil {
+	if err := s.facts.CheckQuorum(); err != nil {
 		return "", err
 	}
 	return next.Host, s.Nova.Enable(ctx, next)
@@ -98,7 +98,7 @@ func (s *Supervisor) keepReserve(ctx context.Context) {
 // disableIdleReserve disables the enabled reserved hosts that have no instances. It disables none while a host is
 // fenced, or is still being evacuated although an operator has run forget for it.
 func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
-	if slices.ContainsFunc(s.cache.all(), func(r record.Stored) bool { return r.Err != nil || r.Unfinished() }) {
+	if slices.ContainsFunc(s.facts.CachedRecords(), func(r record.Stored) bool { return r.Err != nil || r.Unfinished() }) {
 		return nil
 	}
 	services, err := s.Nova.Services(ctx)
@@ -117,7 +117,7 @@ func (s *Supervisor) disableIdleReserve(ctx context.Context) error {
 		if len(instances) > 0 {
 			continue
 		}
-		if view, err := s.viewNow(ctx); err != nil || !view.Quorum {
+		if view, err := s.facts.ViewNow(ctx); err != nil || !view.Quorum {
 			return err
 		}
 		if err := s.Nova.HoldInReserve(ctx, host); err != nil {

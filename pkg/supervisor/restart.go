@@ -24,13 +24,10 @@ const (
 
 // inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
 func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remedy.Inspection {
-	return remedy.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.novaNow,
+	return remedy.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.facts.NovaNow,
 		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{},
 		GuestReports: s.guestReports}
 }
-
-// novaNow returns the time by Nova's clock.
-func (s *Supervisor) novaNow() history.Time { return history.ClockOf(s.Nova.Skew()).Time(s.Now()) }
 
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. An instance gets another request only after Nova has put it in error: a second reboot could hit a
@@ -71,7 +68,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remedy
 			case tried:
 				down[n] = i.AfterAttempt(result)
 			case slices.Contains(next, i.ID):
-				if err := c.s.CheckQuorum(); err != nil {
+				if err := c.s.facts.CheckQuorum(); err != nil {
 					return nil, err
 				}
 				switch err := c.apply(i); {
@@ -171,7 +168,7 @@ func (c *claim) apply(i remedy.Instance) error {
 func (s *Supervisor) stillDown(
 	ctx context.Context, r record.Record, service nova.Service, settled map[string]bool,
 ) ([]remedy.Instance, error) {
-	in := s.inspect(r, service.Host, s.serviceFencingTime(r, service), false)
+	in := s.inspect(r, service.Host, s.facts.FencingTime(r, service), false)
 	in.Settled = settled
 	return in.Down(ctx, map[string]bool{})
 }
@@ -191,7 +188,7 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	if err != nil {
 		return lifecycle.Result{}, err
 	}
-	startable, now := "", w.s.novaNow()
+	startable, now := "", w.s.facts.NovaNow()
 	pauses := slices.ContainsFunc(down, func(i remedy.Instance) bool { return i.HasJustFailed(now) })
 	for _, i := range down {
 		if i.Remedy.Automatic() && !pauses {

@@ -117,7 +117,7 @@ func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
 	if err != nil {
 		return service, err
 	}
-	if err := c.s.CheckQuorum(); err != nil {
+	if err := c.s.facts.CheckQuorum(); err != nil {
 		return service, err
 	}
 	if len(inMaintenance) > 0 || awaitsNetwork {
@@ -136,7 +136,7 @@ func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
 
 // unmark removes the marker from a host that is up, and stays disabled.
 func (c *claim) unmark(service nova.Service) error {
-	if err := c.s.CheckQuorum(); err != nil {
+	if err := c.s.facts.CheckQuorum(); err != nil {
 		return err
 	}
 	return c.s.Nova.Unmark(context.WithoutCancel(c.ctx), service)
@@ -144,7 +144,7 @@ func (c *claim) unmark(service nova.Service) error {
 
 // disown removes the marker from a forgotten host, and leaves it to the operator to enable it.
 func (c *claim) disown(service nova.Service) error {
-	if err := c.s.CheckQuorum(); err != nil {
+	if err := c.s.facts.CheckQuorum(); err != nil {
 		return err
 	}
 	return c.s.Nova.Disown(context.WithoutCancel(c.ctx), service)
@@ -153,7 +153,7 @@ func (c *claim) disown(service nova.Service) error {
 // forceUp clears forced_down. If the response is lost, it waits until the request can no longer take effect: a late one
 // would undo the forced_down of the host's next fencing.
 func (c *claim) forceUp(service nova.Service) error {
-	if err := c.s.CheckQuorum(); err != nil {
+	if err := c.s.facts.CheckQuorum(); err != nil {
 		return err
 	}
 	err := c.s.Nova.ForceUp(context.WithoutCancel(c.ctx), service)
@@ -180,17 +180,7 @@ func (c *claim) clearForcedDown() {
 	}
 }
 
-func (c *claim) service() (nova.Service, error) { return c.s.serviceOf(c.ctx, c.stored().Record) }
-
-// serviceOf returns the service of r's host in Nova.
-func (s *Supervisor) serviceOf(ctx context.Context, r record.Record) (nova.Service, error) {
-	services, err := s.Nova.Services(ctx)
-	if err != nil {
-		return nova.Service{}, err
-	}
-	m := s.cloud(services).Of(r)
-	return m.Service, m.Err()
-}
+func (c *claim) service() (nova.Service, error) { return c.s.facts.ServiceOf(c.ctx, c.stored().Record) }
 
 // awaitService polls the host's service until ready accepts it, for at most serviceUpdateTimeout. problem describes the
 // unmet condition in the error.

@@ -13,7 +13,7 @@ import (
 func (s *Supervisor) share(host string, destinations int) (slots, burst int) {
 	var wants []int
 	own := -1
-	for _, r := range s.cache.all() {
+	for _, r := range s.facts.CachedRecords() {
 		if r.Err != nil || !r.Unfinished() || r.OnHold() {
 			continue
 		}

@@ -6,6 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file finds the evacuations that are in progress anywhere in the cloud, whoever has requested them.
@@ -26,8 +27,8 @@ func (s *Supervisor) sourcesFor(host string, cloud hostname.Directory) []source 
 	var all []source
 	recorded := map[string]bool{}
 	own, _ := history.ServiceOf(cloud.Services, host)
-	for _, r := range s.cache.all() {
-		for _, service := range servicesOf(cloud, r.Record) {
+	for _, r := range s.facts.CachedRecords() {
+		for _, service := range facts.ServicesOf(cloud, r.Record) {
 			recorded[service.Host] = true
 			if r.Err == nil && r.Unfinished() && (!service.Partial || own.Partial) {
 				all = append(all, source{r.Host, service.Host, r.OnHold()})

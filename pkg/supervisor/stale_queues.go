@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -27,7 +28,7 @@ const (
 	settlingTimeout = history.MaxTransitTime + lateConfirmationTimeout
 	// purgeTurnsBegin is how long after a fencing the other supervisors begin to wait for their turns. The second's comes
 	// when the first has had an attempt since the dead host's connection has ended, and before the first calls an operator.
-	purgeTurnsBegin = timing.BrokerDisconnect + urgentPurgeInterval + watchInterval - loop.TurnDelay
+	purgeTurnsBegin = timing.BrokerDisconnect + urgentPurgeInterval + facts.WatchInterval - loop.TurnDelay
 )
 
 // errAnotherPurges ends the watch's decision on a host whose start depends on another supervisor's purges.
@@ -40,13 +41,13 @@ func (w *watch) takesOverPurges(r record.Record) bool {
 	if w.purgeTurns.Rank = s.purgeRank(); w.purgeTurns.Rank == 0 || s.purges.of(r).isAwaited(r) {
 		return true
 	}
-	return s.Now().Sub(s.fencedBy(r)) >= purgeTurnsBegin && w.purgeTurns.IsOurTurn(r.Host, fencingOf(r), s.Now())
+	return s.Now().Sub(s.facts.FencedBy(r)) >= purgeTurnsBegin && w.purgeTurns.IsOurTurn(r.Host, facts.FencingOf(r), s.Now())
 }
 
 // purgeProgress runs QueryPurge. Its error may be errAnotherPurges.
 func (w *watch) purgeProgress(ctx context.Context, h *lifecycle.State) (lifecycle.Purge, error) {
 	s, r := w.s, h.Record
-	if s.Broker == nil || !s.isSwitchable(r.NodeName()) {
+	if s.Broker == nil || !s.facts.IsSwitchable(r.NodeName()) {
 		return lifecycle.NoPurge, nil
 	}
 	if stale, err := s.isQueueStale(ctx, r, h.Match.Service); !stale {
@@ -57,7 +58,7 @@ func (w *watch) purgeProgress(ctx context.Context, h *lifecycle.State) (lifecycl
 	}
 	p := s.purges.await(r, s.Now())
 	waited := s.Now().Sub(p.awaitedSince)
-	expected := s.Now().Sub(s.fencedBy(r)) < confirmationTimeout || waited < lateConfirmationTimeout
+	expected := s.Now().Sub(s.facts.FencedBy(r)) < confirmationTimeout || waited < lateConfirmationTimeout
 	switch {
 	case p.confirmation == broker.ByAllNodes:
 		return lifecycle.PurgeComplete, nil
@@ -78,10 +79,10 @@ func (c *claim) purgeBeforeStart(host string) (mayStart, purged bool) {
 	s, r := c.s, c.stored().Record
 	// If the queue is stale, the decision to start has found that, or rests on the record and has not asked.
 	attested := lifecycle.IsPurgeAttested(r)
-	if s.Broker == nil || !s.isSwitchable(r.NodeName()) || s.purges.of(r).host == "" && !attested {
+	if s.Broker == nil || !s.facts.IsSwitchable(r.NodeName()) || s.purges.of(r).host == "" && !attested {
 		return true, false
 	}
-	if s.isComputeStopped(c.ctx, r) {
+	if s.facts.IsComputeStopped(c.ctx, r) {
 		if confirmation, _ := s.callBroker(c.ctx, r, host, broker.AllQueues); confirmation == broker.ByAllNodes {
 			return true, true
 		}
@@ -120,7 +121,7 @@ func (e *evacuator) purgeAtEnd(host string) bool {
 		return false
 	}
 	confirmation, _ := s.callBroker(e.ctx, r, host, broker.AllQueues)
-	return confirmation == broker.ByAllNodes && (!s.role.outlastsBoots() || !s.isSwitchable(r.NodeName()))
+	return confirmation == broker.ByAllNodes && (!s.role.outlastsBoots() || !s.facts.IsSwitchable(r.NodeName()))
 }
 
 // isQueueStale reports whether the queue of r's host is stale. If so, keepQueuesEmpty purges it from now on.

@@ -130,7 +130,7 @@ func (o *startOrder) pace(waiting []remedy.Instance, starting int) (next []remed
 // slots returns how many guests of one host may be starting. The hosts share the limits, each as its own destination.
 func (o *startOrder) slots() int {
 	hosts := 0
-	for _, r := range o.s.cache.all() {
+	for _, r := range o.s.facts.CachedRecords() {
 		if r.Err == nil && r.StartsAllGuests() && r.Failed == 0 {
 			hosts++
 		}

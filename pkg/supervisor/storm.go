@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // outage counts the compute hosts that are down.
@@ -38,15 +39,15 @@ func (o outage) storm(g settings.Guard) blocker {
 // host is long gone, but its service was never deleted.
 const abandonedAfter = 24 * time.Hour
 
-// down returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator has
+// countDown returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator has
 // disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
 // although they are forced down.
-func (n snapshot) down(alive map[string]bool, now time.Time) outage {
+func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) outage {
 	var o outage
-	c := n.census(alive)
+	c := takeCensus(n, alive)
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() &&
-			n.cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
+			n.Cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
 		return !s.TakenOutOfUse() && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	downInNova := func(s nova.Service) bool {
@@ -55,7 +56,7 @@ func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	// c.mapped down nodes have names in Nova that only a host map knows, and Nova may not have detected their failure
 	// yet. They are among the hosts unknown to the cluster and the records: first those down in Nova, then any other.
 	mapped, unseen := c.mapped, 0
-	for _, s := range n.cloud.Services {
+	for _, s := range n.Cloud.Services {
 		if !counts(s) {
 			continue
 		}
@@ -74,11 +75,11 @@ func (n snapshot) down(alive map[string]bool, now time.Time) outage {
 	return o
 }
 
-// withHostsUp returns a snapshot for down, in which Nova has these hosts as up.
-func (n snapshot) withHostsUp(hosts []string) snapshot {
-	n.cloud.Services = slices.Clone(n.cloud.Services)
-	for at, s := range n.cloud.Services {
-		n.cloud.Services[at].Up = s.Up || slices.Contains(hosts, s.Host)
+// withHostsUp returns a snapshot for countDown, in which Nova has these hosts as up.
+func withHostsUp(n facts.Snapshot, hosts []string) facts.Snapshot {
+	n.Cloud.Services = slices.Clone(n.Cloud.Services)
+	for at, s := range n.Cloud.Services {
+		n.Cloud.Services[at].Up = s.Up || slices.Contains(hosts, s.Host)
 	}
 	return n
 }
@@ -92,23 +93,23 @@ type census struct {
 	mapped int
 }
 
-// census finds the hosts that are fenced and still off, and those that are not live members of the cluster. When many
-// hosts die together, the cluster detects it long before Nova does. alive is as for down.
-func (n snapshot) census(alive map[string]bool) census {
+// takeCensus finds the hosts that are fenced and still off, and those that are not live members of the cluster. When many
+// hosts die together, the cluster detects it long before Nova does. alive is as for countDown.
+func takeCensus(n facts.Snapshot, alive map[string]bool) census {
 	c := census{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
 	maps.Copy(c.on, alive)
-	off, hosts := n.keptOff(), n.hostsOfNodes()
-	for name, node := range n.view.Nodes {
+	off, hosts := keptOff(n), hostsOfNodes(n)
+	for name, node := range n.View.Nodes {
 		host, is := hosts[name]
-		switch live := (node.Live() || n.heard[name]) && !off[name]; {
+		switch live := (node.Live() || n.Heard[name]) && !off[name]; {
 		case is:
 			c.known[host], c.on[host] = true, live
 		case node.Remote && !live:
 			c.mapped++
 		}
 	}
-	for _, r := range n.records {
-		if m := n.cloud.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
+	for _, r := range n.Records {
+		if m := n.Cloud.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
 			c.known[m.Service.Host], c.recorded[m.Service.Host] = true, true
 		}
 	}
@@ -116,15 +117,15 @@ func (n snapshot) census(alive map[string]bool) census {
 }
 
 // hostsOfNodes maps the cluster's nodes to their names in Nova, where a record has both names or the names match.
-func (n snapshot) hostsOfNodes() map[string]string {
+func hostsOfNodes(n facts.Snapshot) map[string]string {
 	hosts := map[string]string{}
-	for name := range n.view.Nodes {
-		if m := n.cloud.Named(name); m.State == hostname.Unique {
+	for name := range n.View.Nodes {
+		if m := n.Cloud.Named(name); m.State == hostname.Unique {
 			hosts[name] = m.Service.Host
 		}
 	}
-	for _, r := range n.records {
-		if m := n.cloud.Of(r.Record); m.State == hostname.Unique && r.Node != "" {
+	for _, r := range n.Records {
+		if m := n.Cloud.Of(r.Record); m.State == hostname.Unique && r.Node != "" {
 			hosts[r.Node] = m.Service.Host
 		}
 	}
@@ -133,10 +134,10 @@ func (n snapshot) hostsOfNodes() map[string]string {
 
 // keptOff returns the remote nodes that are off as far as the records know. The cluster shows such a node as online
 // while it tries to connect to it.
-func (n snapshot) keptOff() map[string]bool {
+func keptOff(n facts.Snapshot) map[string]bool {
 	off := map[string]bool{}
-	for _, r := range n.records {
-		off[r.NodeName()] = r.Err == nil && r.Power == record.PowerOff && n.view.Nodes[r.NodeName()].Remote
+	for _, r := range n.Records {
+		off[r.NodeName()] = r.Err == nil && r.Power == record.PowerOff && n.View.Nodes[r.NodeName()].Remote
 	}
 	return off
 }

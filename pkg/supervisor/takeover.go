@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -25,6 +26,8 @@ const (
 	// claimHeadStart is how long the other supervisors wait for a host's first claimant; see firstClaimant.
 	claimHeadStart = time.Second
 )
+
+var errQuorumGoing = errors.New("quorum was lost while it claimed a host")
 
 // takeover claims the records of hosts that have to be evacuated and have no live owner. Only the supervisor's loop
 // uses it.
@@ -52,7 +55,7 @@ type freeRecord struct {
 // cut short.
 func (t *takeover) consider(ctx context.Context, records []record.Stored) time.Duration {
 	t.viewFresh = false
-	delay, free := idlePollInterval, map[string]freeRecord{}
+	delay, free := facts.IdlePollInterval, map[string]freeRecord{}
 	for _, r := range records {
 		o, err := t.judge(ctx, r)
 		t.viewErrors.Observe(err, t.s.Log, "ask the cluster about the hosts' owners")
@@ -64,7 +67,7 @@ func (t *takeover) consider(ctx context.Context, records []record.Stored) time.D
 				t.note(ctx, r, o)
 			}
 			if r.Owner != "" {
-				delay = min(delay, max(minRoundInterval, t.s.cluster.validFor(busyPollInterval, t.s.Now())))
+				delay = min(delay, max(minRoundInterval, t.s.facts.Views.ValidFor(facts.BusyPollInterval, t.s.Now())))
 			}
 			continue
 		}
@@ -79,7 +82,7 @@ func (t *takeover) consider(ctx context.Context, records []record.Stored) time.D
 		delay = min(delay, retryTick)
 		log := t.s.Log.WithField("host", r.Host)
 		log.Info(s.Log)
-		if err := t.s.change(ctx, r, s.Next); err != nil {
+		if err := t.s.facts.Change(ctx, r, s.Next); err != nil {
 			log.Warn(err)
 		}
 	}
@@ -100,7 +103,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	if len(all) == 1 || !t.s.role.takesTurns() {
 		return all
 	}
-	view, err := t.s.view(ctx, idlePollInterval)
+	view, err := t.s.facts.View(ctx, facts.IdlePollInterval)
 	if err != nil {
 		return all
 	}
@@ -144,8 +147,8 @@ func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 // claim claims a record and begins the evacuation of its host.
 func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
-	read, _ := s.cache.lastRead()
-	probes := s.backend.startProbes(ctx, f.step.Next)
+	read, _ := s.facts.Cache.LastRead()
+	probes := s.facts.StartProbes(ctx, f.step.Next)
 	c, err := s.claim(ctx, r, f.step.Next)
 	if c == nil {
 		return err
@@ -160,7 +163,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 
 // compareClocks warns if the clock that stamped a fencing differs from this machine's.
 func (t *takeover) compareClocks(r record.Stored) {
-	ahead := t.s.cache.firstSeen(r.Record).Ahead(r.Since)
+	ahead := t.s.facts.Cache.FirstSeen(r.Record).Ahead(r.Since)
 	if ahead == 0 || r.StampedBy == "" || r.StampedBy == t.s.Machine {
 		return
 	}
@@ -180,19 +183,19 @@ func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Owners
 	if r.Owner == "" || o.State == lifecycle.Claimable || o.State == lifecycle.Orphaned {
 		return o, nil // the result does not depend on the cluster
 	}
-	view, err := t.s.view(ctx, busyPollInterval)
+	view, err := t.s.facts.View(ctx, facts.BusyPollInterval)
 	if err != nil {
 		return o, err
 	}
 	if o = t.s.ownership(r.Record, view); o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
 		return o, nil
 	}
-	view, err = t.s.viewNow(ctx)
+	view, err = t.s.facts.ViewNow(ctx)
 	switch {
 	case err != nil:
 		return o, err
 	case !view.Quorum:
-		return o, errNoQuorum
+		return o, facts.ErrNoQuorum
 	}
 	t.viewFresh = true
 	return t.s.ownership(r.Record, view), nil
@@ -213,7 +216,7 @@ func (t *takeover) note(ctx context.Context, r record.Stored, o lifecycle.Owners
 	log.Warn(why)
 	next := r.Record
 	next.Status, next.Updated = why, t.s.Now()
-	if err := t.s.change(ctx, r, next); err != nil {
+	if err := t.s.facts.Change(ctx, r, next); err != nil {
 		log.Warn(err)
 	}
 }
@@ -230,22 +233,13 @@ func (s *Supervisor) claim(ctx context.Context, r record.Stored, next record.Rec
 	}
 	// If the cluster splits during a write, each partition applies the write. Only the partition that has quorum
 	// afterwards has the claim.
-	if _, err := s.quorum.get(ctx); err != nil {
-		s.revokeLease(ctx, errQuorumGoing)
+	if err := s.facts.ConfirmQuorum(ctx); err != nil {
+		s.facts.RevokeLease(ctx, errQuorumGoing)
 		return nil, nil
 	}
 	c := newClaim(s, claimed, r.Claim)
 	c.priorStatus = r.Status
 	s.claims.add(c)
-	s.reread() // from now on the loop compares the record with the claim
+	s.facts.Reread() // from now on the loop compares the record with the claim
 	return c, nil
-}
-
-// change replaces r by next without a claim. If the record has changed meanwhile, change does nothing: the next round
-// sees it.
-func (s *Supervisor) change(ctx context.Context, r record.Stored, next record.Record) error {
-	if _, err := s.Records.Replace(ctx, r, next); err != nil && !errors.Is(err, store.ErrConflict) {
-		return err
-	}
-	return nil
 }

@@ -4,26 +4,25 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 	"github.com/nova-evac/nova-evac/test/support/inequality"
 )
 
 func TestTiming(t *testing.T) {
-	inequality.Less(t, probeMaxAge+purgeTimeout, timing.MinBoot,
+	inequality.Less(t, facts.ProbeMaxAge+purgeTimeout, timing.MinBoot,
 		"a host could boot between the probe and the purge, and lose requests to its running nova-compute")
 	inequality.Less(t, timing.BrokerDisconnect+lateConfirmationTimeout, confirmationTimeout,
 		"a host would stop waiting for a purge that is about to be confirmed")
 	inequality.Less(t, probeInterval+disconnectTime+refenceMin, timing.MinBoot,
 		"a host that is powered on early would start its guests before it can be fenced again")
-	inequality.Less(t, 2*leaseRenewInterval, leaseDuration,
-		"one slow query of quorum would stop all evacuations")
-	inequality.Less(t, 2*destinationPollInterval, gateEvidenceMaxAge,
+	inequality.Less(t, 2*destinationPollInterval, facts.GateEvidenceMaxAge,
 		"a closed gate would count as open between two polls")
 	inequality.Less(t, 2*tools.Timeout, stuckAfter,
 		"Pacemaker would restart a supervisor that only waits for its tools")
 	inequality.Less(t, beatTick, stuckAfter,
 		"Pacemaker would restart an idle supervisor")
-	inequality.Less(t, 2*watchInterval, loop.MaxTurnGap,
+	inequality.Less(t, 2*facts.WatchInterval, loop.MaxTurnGap,
 		"after one slow poll, the turn of a later supervisor would start over")
 }

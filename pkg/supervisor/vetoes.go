@@ -14,7 +14,7 @@ import (
 func (s *Supervisor) vetoesOf(r record.Record) permit.Vetoes {
 	node := r.NodeName()
 	monitored := s.account().Vetoes[node] & (permit.Disarmed | permit.ConnectionStopped | permit.Disabled)
-	return lifecycle.VetoesOf(r, s.Settings, permit.OfView(s.cluster.last(), node)|monitored)
+	return lifecycle.VetoesOf(r, s.Settings, permit.OfView(s.facts.Views.Last(), node)|monitored)
 }
 
 // readVetoes runs QueryVetoes. host is the name of r's host in Nova.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file carries out the actions of plan.go.
@@ -77,7 +78,7 @@ func (m *Monitor) act(ctx context.Context) error {
 		return nil
 	}
 	if slices.Contains(slices.Collect(maps.Values(due)), fence) { // before the last probes, because Nova may take long
-		held, err := m.State.GuardHolds(ctx)
+		held, err := m.GuardHolds(ctx)
 		if err != nil {
 			return err
 		}
@@ -135,7 +136,7 @@ func (m *Monitor) dueActions() map[string]action {
 		if a != h.attempt.action {
 			h.attempt = attempt{action: a, next: now}
 			if a == fence || a == fenceUnhealthy { // nothing else keeps two supervisors from requesting it
-				h.attempt.next = now.Add(m.State.TurnDelay(m.facts.View))
+				h.attempt.next = now.Add(time.Duration(m.State.Rank(m.facts.View)) * loop.TurnDelay)
 			}
 		}
 		if a != nothing && !now.Before(h.attempt.next) && !h.attempt.query.isRunning() {
@@ -157,7 +158,7 @@ func (m *Monitor) startFencing(ctx context.Context, h host) {
 	log.Warnf("the host has been gone for %d minutes with running instances: it is fenced, so that they can be evacuated",
 		int(h.now.Sub(cmp.Or(h.series.First, h.sparedAt)).Minutes()))
 	m.background.Go(func() {
-		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
+		if err := m.Fence(ctx, node); err != nil && ctx.Err() == nil {
 			log.Warnf("fence the host: %v", err)
 		}
 	})

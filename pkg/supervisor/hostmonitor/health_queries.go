@@ -76,7 +76,7 @@ func (m *Monitor) forecastEvacuation(ctx context.Context) (err error) {
 func (m *Monitor) forecast(ctx context.Context, h host) (veto, error) {
 	ctx, cancel := context.WithTimeout(ctx, forecastTime)
 	defer cancel()
-	held, err := m.State.GuardWouldHold(ctx, h.novaName())
+	held, err := m.GuardWouldHold(ctx, h.novaName())
 	switch {
 	case err != nil:
 		return vetoNoForecast, err
@@ -103,7 +103,7 @@ func (m *Monitor) startHealthFencing(ctx context.Context, h host) error {
 		h.fault().name, record.FormatDuration(h.healthFencing.after))
 	h.healthFencing.eligibleSince = time.Time{}
 	m.background.Go(func() {
-		if err := m.State.Fence(ctx, node); err != nil && ctx.Err() == nil {
+		if err := m.Fence(ctx, node); err != nil && ctx.Err() == nil {
 			log.Warnf("fence the host: %v", err)
 		}
 	})

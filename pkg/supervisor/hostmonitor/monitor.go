@@ -23,7 +23,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// State is what a Monitor shares with its supervisor.
+// State is what a Monitor shares with the other loops. *facts.Facts implements it.
 type State interface {
 	// CachedRecords returns the records as they were last read. Reread has them read again.
 	CachedRecords() []record.Stored
@@ -41,20 +41,10 @@ type State interface {
 	// OnFencings receives the cluster's history at each poll, and ControllerLoss returns the value for Facts.
 	OnFencings(all []cluster.Fencing, coverage cluster.Coverage)
 	ControllerLoss() history.ControllerLoss
-	// Unparked returns the value of Facts.Unparked.
-	Unparked() []string
 	// EnsureQuorum returns an error unless this node has quorum.
 	EnsureQuorum(ctx context.Context) error
-	// GuardHolds reports whether a new evacuation would be held.
-	GuardHolds(ctx context.Context) (bool, error)
-	// GuardWouldHold is like GuardHolds, if a host that is up were down. host is its name in Nova.
-	GuardWouldHold(ctx context.Context, host string) (bool, error)
-	// TurnDelay returns how long this supervisor leaves a task to the others.
-	TurnDelay(view cluster.View) time.Duration
-	// Fence has a node fenced, and returns when it is off and recorded.
-	Fence(ctx context.Context, node string) error
-	// Ban keeps the cluster from connecting to a node that is off.
-	Ban(ctx context.Context, node string) error
+	// Rank returns how many live supervisors come before this one.
+	Rank(view cluster.View) int
 }
 
 // Nova is the part of the Nova API that a Monitor uses. It changes nothing.
@@ -91,6 +81,16 @@ type Observer interface {
 // Options are the dependencies of a Monitor.
 type Options struct {
 	State State
+	// Unparked returns the value of Facts.Unparked.
+	Unparked func() []string
+	// GuardHolds reports whether a new evacuation would be held.
+	GuardHolds func(ctx context.Context) (bool, error)
+	// GuardWouldHold is like GuardHolds, if a host that is up were down. host is its name in Nova.
+	GuardWouldHold func(ctx context.Context, host string) (bool, error)
+	// Fence has a node fenced, and returns when it is off and recorded.
+	Fence func(ctx context.Context, node string) error
+	// Ban keeps the cluster from connecting to a node that is off.
+	Ban func(ctx context.Context, node string) error
 	// Records must refuse to write without quorum.
 	Records store.Store
 	// Nova must pass each result of Services, whoever asked for it, to OnServices.

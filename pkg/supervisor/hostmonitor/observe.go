@@ -173,7 +173,7 @@ func (m *Monitor) readState(ctx context.Context, age freshness) error {
 		records = m.State.CachedRecords()
 	}
 	f := &m.facts
-	f.Now, f.View, f.Records, f.Unparked = m.Now(), view, records, m.State.Unparked()
+	f.Now, f.View, f.Records, f.Unparked = m.Now(), view, records, m.Unparked()
 	f.Cloud, f.NovaErr, f.NovaFailedAt = m.State.Directory(last.services), last.err, last.failedAt
 	return nil
 }
@@ -313,7 +313,7 @@ func (m *Monitor) recordAsFenced(ctx context.Context, h host, c condition) error
 	}
 	m.Log.WithField("host", h.cover.Plug).Warn(proof + ", and it is unreachable: recorded as fenced")
 	m.noteRecord(stored)
-	return m.State.Ban(ctx, h.name)
+	return m.Ban(ctx, h.name)
 }
 
 // noteRecord adds a record that the monitor has written to the facts of this poll.

@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"testing"
@@ -8,9 +8,9 @@ import (
 )
 
 // cacheAt returns an empty cache, and a function that has it read a single record and reports whether that counts.
-func cacheAt(now time.Time) (k *recordCache, counts func(record.Record) bool) {
+func cacheAt(now time.Time) (k *RecordCache, counts func(record.Record) bool) {
 	k = newRecordCache()
-	return k, func(r record.Record) bool { return len(k.update([]record.Stored{{Record: r}}, now, now)) == 1 }
+	return k, func(r record.Record) bool { return len(k.Update([]record.Stored{{Record: r}}, now, now)) == 1 }
 }
 
 func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAFencingCountsThatTheHookAddsToARecordFromAnOlderCIB(t *testing.T) {
 	first := record.NewlyFenced("compute-1", "", record.Stamp{At: now})
 	counts(first)
 	counts(first.NextGeneration("", record.Stamp{At: now.Add(time.Minute)}).Finished(now))
-	k.update(nil, now, now) // the host has returned
+	k.Update(nil, now, now) // the host has returned
 	if counts(first) {
 		t.Error("the old record counts")
 	}

@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"testing"
@@ -22,7 +22,7 @@ func TestWhichNodeIsALostController(t *testing.T) {
 		"a member without a supervisor":   {fencing: cluster.Fencing{Target: "n"}},
 		"a remote node":                   {remote: true, after: cluster.Node{Remote: true}, fencing: cluster.Fencing{Target: "n"}},
 	} {
-		var losses controllerLosses
+		var losses ControllerLosses
 		now := time.Now()
 		if !c.newSupervisor {
 			losses.observeView(cluster.View{Nodes: map[string]cluster.Node{"n": {Online: true, Remote: c.remote}},
@@ -33,7 +33,7 @@ func TestWhichNodeIsALostController(t *testing.T) {
 			losses.observeView(cluster.View{Nodes: map[string]cluster.Node{"n": c.after}}, at)
 			losses.observeFencings([]cluster.Fencing{c.fencing}, cluster.Coverage{}, at)
 		}
-		fenced := losses.fencings()
+		fenced := losses.Fencings()
 		if losses.last().Last.Equal(now) != c.isLost || (len(fenced) == 1 && fenced[0].SeenAt.Equal(now)) != c.isFenced {
 			t.Errorf("%s: lost %+v, fenced %+v", name, losses.last(), fenced)
 		}

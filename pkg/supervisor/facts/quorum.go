@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"context"
@@ -22,9 +22,9 @@ const (
 
 // Reasons why this node has no lease, other than a failed query.
 var (
-	errNotSeenYet  = errors.New("it has not queried the cluster yet")
-	errNoQuorum    = errors.New("its partition has no quorum")
-	errQuorumGoing = errors.New("quorum was lost while it claimed a host")
+	errNotSeenYet = errors.New("it has not queried the cluster yet")
+	// ErrNoQuorum means that the cluster has answered, and this node is in a minority.
+	ErrNoQuorum = errors.New("its partition has no quorum")
 )
 
 // quorumLease is this node's permission to change the cloud, granted while its partition has quorum.
@@ -36,67 +36,72 @@ type quorumLease struct {
 
 // CheckQuorum returns an error unless quorum was confirmed within leaseDuration and not revoked since. It does no I/O,
 // and is called before every mutating request and every write.
-func (s *Supervisor) CheckQuorum() error {
-	s.lease.mu.Lock()
-	defer s.lease.mu.Unlock()
-	if s.lease.refusal != nil {
-		return fmt.Errorf("this node must not act: %w", s.lease.refusal)
+func (f *Facts) CheckQuorum() error {
+	f.lease.mu.Lock()
+	defer f.lease.mu.Unlock()
+	if f.lease.refusal != nil {
+		return fmt.Errorf("this node must not act: %w", f.lease.refusal)
 	}
-	if age := s.Now().Sub(s.lease.granted); age > leaseDuration {
+	if age := f.Now().Sub(f.lease.granted); age > leaseDuration {
 		return fmt.Errorf("this node must not act: the cluster has not responded for %v", age.Round(time.Second))
 	}
 	return nil
 }
 
-// ensureQuorum is like CheckQuorum, but queries the cluster if the lease is not valid. It is for work without a claim.
-func (s *Supervisor) ensureQuorum(ctx context.Context) error {
-	if s.CheckQuorum() == nil {
+// EnsureQuorum is like CheckQuorum, but queries the cluster if the lease is not valid. It is for work without a claim.
+func (f *Facts) EnsureQuorum(ctx context.Context) error {
+	if f.CheckQuorum() == nil {
 		return nil
 	}
-	_, err := s.quorum.get(ctx)
+	return f.ConfirmQuorum(ctx)
+}
+
+// ConfirmQuorum queries the cluster even if the lease is valid, and renews or revokes the lease by the answer.
+func (f *Facts) ConfirmQuorum(ctx context.Context) error {
+	_, err := f.quorum.Get(ctx)
 	return err
 }
 
-func (s *Supervisor) queryQuorum(ctx context.Context) (bool, error) {
-	queriedAt := s.Now()
-	quorum, err := s.Members.Quorum(ctx)
+func (f *Facts) queryQuorum(ctx context.Context) (bool, error) {
+	queriedAt := f.Now()
+	quorum, err := f.Members.Quorum(ctx)
 	if err == nil && !quorum {
-		err = errNoQuorum
+		err = ErrNoQuorum
 	}
 	if err != nil {
-		s.revokeLease(ctx, err)
+		f.RevokeLease(ctx, err)
 		return false, err
 	}
-	s.lease.mu.Lock()
-	regained := s.lease.refusal != nil
-	s.lease.granted, s.lease.refusal = queriedAt, nil
-	s.lease.mu.Unlock()
+	f.lease.mu.Lock()
+	regained := f.lease.refusal != nil
+	f.lease.granted, f.lease.refusal = queriedAt, nil
+	f.lease.mu.Unlock()
 	if regained {
-		s.Log.Info("this controller may act: the cluster has quorum")
+		f.Log.Info("this controller may act: the cluster has quorum")
 	}
 	return true, nil
 }
 
-// revokeLease revokes the lease, unless the failure is due to the supervisor stopping.
-func (s *Supervisor) revokeLease(ctx context.Context, why error) {
+// RevokeLease revokes the lease, unless the failure is due to the supervisor stopping.
+func (f *Facts) RevokeLease(ctx context.Context, why error) {
 	if ctx.Err() != nil {
 		return
 	}
-	s.lease.mu.Lock()
-	changed := s.lease.refusal == nil || s.lease.refusal.Error() != why.Error()
-	s.lease.refusal = why
-	s.lease.mu.Unlock()
+	f.lease.mu.Lock()
+	changed := f.lease.refusal == nil || f.lease.refusal.Error() != why.Error()
+	f.lease.refusal = why
+	f.lease.mu.Unlock()
 	if changed {
-		s.Log.Warnf("this controller must not act: %v", why)
+		f.Log.Warnf("this controller must not act: %v", why)
 	}
 }
 
-// renewLease queries quorum every second while this supervisor has claims. The main loop cannot do that, because it may
+// RenewLease queries quorum every second while this supervisor has claims. The main loop cannot do that, because it may
 // block for longer than a lease lasts.
-func (s *Supervisor) renewLease(ctx context.Context) {
+func (f *Facts) RenewLease(ctx context.Context) {
 	for range loop.Every(ctx, leaseRenewInterval, loop.AfterInterval) {
-		if s.claims.count() > 0 {
-			_, _ = s.quorum.get(ctx) // CheckQuorum reports the result
+		if f.Claims() > 0 {
+			_ = f.ConfirmQuorum(ctx) // CheckQuorum reports the result
 		}
 	}
 }
@@ -105,12 +110,12 @@ func (s *Supervisor) renewLease(ctx context.Context) {
 // writes without quorum. Concurrent callers of Query share one query.
 type quorateRecords struct {
 	store.Store
-	s       *Supervisor
-	queries *sharedQuery[[]record.Stored]
+	f       *Facts
+	queries *SharedQuery[[]record.Stored]
 }
 
 func (p quorateRecords) Create(ctx context.Context, r record.Record) (record.Stored, error) {
-	if err := p.s.ensureQuorum(ctx); err != nil {
+	if err := p.f.EnsureQuorum(ctx); err != nil {
 		return record.Stored{}, err
 	}
 	created, err := p.Store.Create(ctx, r)
@@ -118,7 +123,7 @@ func (p quorateRecords) Create(ctx context.Context, r record.Record) (record.Sto
 }
 
 func (p quorateRecords) Replace(ctx context.Context, old record.Stored, r record.Record) (record.Stored, error) {
-	if err := p.s.ensureQuorum(ctx); err != nil {
+	if err := p.f.EnsureQuorum(ctx); err != nil {
 		return record.Stored{}, err
 	}
 	replaced, err := p.Store.Replace(ctx, old, r)
@@ -126,7 +131,7 @@ func (p quorateRecords) Replace(ctx context.Context, old record.Stored, r record
 }
 
 func (p quorateRecords) Delete(ctx context.Context, old record.Stored) error {
-	if err := p.s.ensureQuorum(ctx); err != nil {
+	if err := p.f.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	return p.outdated(p.Store.Delete(ctx, old))
@@ -135,15 +140,24 @@ func (p quorateRecords) Delete(ctx context.Context, old record.Stored) error {
 // outdated returns err, and triggers a read of the records if err shows that they have changed.
 func (p quorateRecords) outdated(err error) error {
 	if errors.Is(err, store.ErrConflict) || errors.Is(err, store.ErrExists) {
-		p.s.reread()
+		p.f.Reread()
 	}
 	return err
 }
 
 func (p quorateRecords) Query(ctx context.Context) ([]record.Stored, error) {
-	records, err := p.queries.get(ctx)
+	records, err := p.queries.Get(ctx)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("%w: %w", store.ErrUnavailable, err)
 	}
 	return slices.Clone(records), err
+}
+
+// Change replaces r by next without a claim. If the record has changed meanwhile, change does nothing: the next round
+// sees it.
+func (f *Facts) Change(ctx context.Context, r record.Stored, next record.Record) error {
+	if _, err := f.Records.Replace(ctx, r, next); err != nil && !errors.Is(err, store.ErrConflict) {
+		return err
+	}
+	return nil
 }

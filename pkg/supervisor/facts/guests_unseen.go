@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"sync"
@@ -17,8 +17,8 @@ import (
 // A supervisor knows of a gate only if it has seen the host in the cluster. So one that has started after the failure,
 // and may have missed a boot, takes no host for unseen.
 
-// sightings has the signs of life of hosts, by node. It is safe for concurrent use.
-type sightings struct {
+// Sightings has the signs of life of hosts, by node. It is safe for concurrent use.
+type Sightings struct {
 	// seenAt has the time.Time of the last sign of life, and silences the silence of each host that has one.
 	seenAt, silences sync.Map
 }
@@ -26,10 +26,10 @@ type sightings struct {
 // silence is the watch's finding that nothing is heard from a fenced host.
 type silence struct{ fencedBy, foundAt time.Time }
 
-func (g *sightings) noteLife(node string, now time.Time) { g.seenAt.Store(node, now) }
+func (g *Sightings) noteLife(node string, now time.Time) { g.seenAt.Store(node, now) }
 
-// observe takes the state of a host that has a record. fencedBy is the latest time at which it can have been fenced.
-func (g *sightings) observe(h *lifecycle.State, fencedBy time.Time) {
+// Observe takes the state of a host that has a record. FencedBy is the latest time at which it can have been fenced.
+func (g *Sightings) Observe(h *lifecycle.State, fencedBy time.Time) {
 	node := h.NodeName()
 	isOnlineMember := h.View.Nodes[node].Live() && !h.View.Nodes[node].Remote
 	if h.ComputeProven || isOnlineMember && h.Power != record.PowerOff {
@@ -42,8 +42,8 @@ func (g *sightings) observe(h *lifecycle.State, fencedBy time.Time) {
 	}
 }
 
-// unseenSince returns when a host was fenced, if it is silent now and has not been seen since, or else zero.
-func (g *sightings) unseenSince(node string, now time.Time) time.Time {
+// UnseenSince returns when a host was fenced, if it is silent now and has not been seen since, or else zero.
+func (g *Sightings) UnseenSince(node string, now time.Time) time.Time {
 	found, _ := g.silences.Load(node)
 	seen, _ := g.seenAt.Load(node)
 	last, _ := found.(silence)

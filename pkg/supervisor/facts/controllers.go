@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"cmp"
@@ -15,9 +15,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// controllerLosses remembers when controllers were lost and fenced, and what Nova's heartbeats have shown since. It is
+// ControllerLosses remembers when controllers were lost and fenced, and what Nova's heartbeats have shown since. It is
 // safe for concurrent use.
-type controllerLosses struct {
+type ControllerLosses struct {
 	mu      sync.Mutex
 	tracker history.GapTracker
 	members map[string]member
@@ -36,7 +36,7 @@ func (m member) mayBeController() bool { return m.hasRunSupervisor || !m.wasLive
 
 // observeView notes each controller that has become unclean, or has gone offline. One that was fenced between two views
 // looks like one that has left cleanly.
-func (c *controllerLosses) observeView(view cluster.View, now time.Time) {
+func (c *ControllerLosses) observeView(view cluster.View, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	members := map[string]member{}
@@ -56,7 +56,7 @@ func (c *controllerLosses) observeView(view cluster.View, now time.Time) {
 }
 
 // observeFencings takes the cluster's history, which also has the fencings from before this supervisor's start.
-func (c *controllerLosses) observeFencings(all []cluster.Fencing, coverage cluster.Coverage, now time.Time) {
+func (c *ControllerLosses) observeFencings(all []cluster.Fencing, coverage cluster.Coverage, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var fenced []history.ControllerFencing
@@ -78,25 +78,27 @@ func (c *controllerLosses) observeFencings(all []cluster.Fencing, coverage clust
 	c.fenced = fenced
 }
 
-func (c *controllerLosses) observeServices(services []nova.Service, clock history.Clock, now time.Time) {
+func (c *ControllerLosses) observeServices(services []nova.Service, clock history.Clock, now time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.tracker.Observe(hostname.Distinct(services), clock, now)
 }
 
-func (c *controllerLosses) gap(services []nova.Service, clock history.Clock, now time.Time) history.Gap {
+// Gap returns the state of Nova's messaging, given a list of services that Nova's clock has stamped.
+func (c *ControllerLosses) Gap(services []nova.Service, clock history.Clock, now time.Time) history.Gap {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.tracker.Gap(services, clock, now)
 }
 
-func (c *controllerLosses) last() history.ControllerLoss {
+func (c *ControllerLosses) last() history.ControllerLoss {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.tracker.Loss()
 }
 
-func (c *controllerLosses) fencings() []history.ControllerFencing {
+// Fencings returns the fencings that have cut the power of a controller. The caller must not modify them.
+func (c *ControllerLosses) Fencings() []history.ControllerFencing {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.fenced
@@ -105,18 +107,26 @@ func (c *controllerLosses) fencings() []history.ControllerFencing {
 // heartbeatPollInterval is short enough to see each heartbeat.
 const heartbeatPollInterval = timing.ReportInterval / 4
 
-// watchHeartbeats lists Nova's services after a controller's loss, until ctx ends. An evacuation's own polls can be too
+// WatchHeartbeats lists Nova's services after a controller's loss, until ctx ends. An evacuation's own polls can be too
 // far apart, and one that begins later should not have to watch from the start. The other loops log Nova's errors.
-func (s *Supervisor) watchHeartbeats(ctx context.Context) {
+func (f *Facts) WatchHeartbeats(ctx context.Context) {
 	for range loop.Every(ctx, heartbeatPollInterval, loop.AfterInterval) {
-		age := s.Now().Sub(s.controllers.last().Last)
-		if age < history.MaxGap || age < history.MaxOverdue && s.claims.count() > 0 {
-			_, _ = s.Nova.Services(ctx) // see notifyingLoops
+		age := f.Now().Sub(f.Controllers.last().Last)
+		if age < history.MaxGap || age < history.MaxOverdue && f.Claims() > 0 {
+			_, _ = f.Services(ctx) // see queryServices
 		}
 	}
 }
 
-// gap returns the state of Nova's messaging for the destinations among services.
-func (s *Supervisor) gap(services []nova.Service) history.Gap {
-	return s.controllers.gap(services, history.ClockOf(s.Nova.Skew()), s.Now())
+// Gap returns the state of Nova's messaging for the destinations among services.
+func (f *Facts) Gap(services []nova.Service) history.Gap {
+	return f.Controllers.Gap(services, history.ClockOf(f.Nova.Skew()), f.Now())
 }
+
+// OnFencings takes the cluster's history of fencings, to learn which controllers were fenced.
+func (f *Facts) OnFencings(all []cluster.Fencing, coverage cluster.Coverage) {
+	f.Controllers.observeFencings(all, coverage, f.Now())
+}
+
+// ControllerLoss returns what is known about the latest loss of a controller.
+func (f *Facts) ControllerLoss() history.ControllerLoss { return f.Controllers.last() }

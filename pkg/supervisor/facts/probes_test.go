@@ -1,4 +1,4 @@
-package supervisor
+package facts
 
 import (
 	"testing"
@@ -28,12 +28,12 @@ func TestWhatTheAnswersOfAFencedHostProve(t *testing.T) {
 		m := newProbeHistory()
 		r := record.Record{Host: "compute-1", Gen: 1, Power: c.back}
 		for n, answer := range c.answers {
-			now := time.Unix(0, 0).Add(time.Duration(n) * watchInterval)
+			now := time.Unix(0, 0).Add(time.Duration(n) * WatchInterval)
 			m.observe(r.Host, answer, now)
-			m.observeFenced(r, answer.On(), m.isOff(r.Host, now), n < 3, now)
+			m.ObserveFenced(r, answer.On(), m.IsOff(r.Host, now), n < 3, now)
 		}
-		if m.wasOff(r) != c.wasOff || m.neverOff(r) != c.neverOff {
-			t.Errorf("%s: was off %v, was never off %v", c.name, m.wasOff(r), m.neverOff(r))
+		if m.WasOff(r) != c.wasOff || m.NeverOff(r) != c.neverOff {
+			t.Errorf("%s: was off %v, was never off %v", c.name, m.WasOff(r), m.NeverOff(r))
 		}
 	}
 }
@@ -45,7 +45,7 @@ func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 			now = now.Add(gap)
 			m.observe("compute-1", cluster.Unreachable, now)
 		}
-		if m.isOff("compute-1", now) != off {
+		if m.IsOff("compute-1", now) != off {
 			t.Errorf("probes %v apart: off is %v", gap, !off)
 		}
 	}
@@ -54,8 +54,8 @@ func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	s := &Supervisor{cache: newRecordCache(), Options: Options{Now: func() time.Time { return now }}}
-	s.cluster.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
+	f := &Facts{Cache: newRecordCache(), Options: Options{Cluster: &cluster.Power{}, Now: func() time.Time { return now }}}
+	f.Views.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {
 		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.NovaMarker{Gen: 1, FencedAt: at, Claim: claim}.DisabledReason()}
 	}
@@ -71,28 +71,18 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 		{"another cluster has just fenced it", down("rack-1", "rackctl1/a", lately), true},
 		{"an operator has forced it down", nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: "broken"}, false},
 	} {
-		if may := (inCluster{s}).maybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
+		if may := f.MaybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
 			t.Errorf("%s: %v", c.name, may)
 		}
 	}
 }
 
-func TestAGateThatHoldsProvesThatTheHostHasBooted(t *testing.T) {
-	e := &evacuator{claim: &claim{s: &Supervisor{cache: newRecordCache(), backend: inCluster{}}}}
-	if !e.neverOff() {
-		t.Error("nobody has seen it off")
-	}
-	if e.power.gate = cluster.GateHolds; e.neverOff() {
-		t.Error("the gate says that it has booted")
-	}
-}
-
 func TestProbesOfAReturnedHostAreForgotten(t *testing.T) {
-	m := newProbeHistory()
+	m, t0 := newProbeHistory(), time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	gone, other := record.NewlyFenced("compute-1", "", record.Stamp{At: t0}), record.NewlyFenced("compute-2", "", record.Stamp{At: t0})
-	m.observeFenced(gone, false, true, false, t0)
-	m.observeFenced(other, false, true, false, t0)
-	if m.forget([]record.Stored{{Record: gone}}); m.wasOff(gone) || !m.wasOff(other) {
+	m.ObserveFenced(gone, false, true, false, t0)
+	m.ObserveFenced(other, false, true, false, t0)
+	if m.Forget([]record.Stored{{Record: gone}}); m.WasOff(gone) || !m.WasOff(other) {
 		t.Errorf("%v", m.off)
 	}
 }
