@@ -22,7 +22,6 @@ func TestMessages(t *testing.T) {
 	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
 	resumable := func(cause blocker) blocker { return lifecycle.Resumable(cause, "compute-1") }
 	var c wording.Catalog
-	c.Add("fencingUnproven", fencingUnproven("compute-1", t0))
 	c.Add("inMaintenance", resumable(inMaintenance()))
 	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
 	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))

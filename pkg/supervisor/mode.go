@@ -49,9 +49,9 @@ func (s daemon) disarmed(ctx context.Context) ([]record.Disarmed, error) {
 
 func (s daemon) tasks() []task {
 	if s.Reserve == "" {
-		return []task{s.watchMarkers}
+		return []task{s.markers.Run}
 	}
-	return []task{s.watchMarkers, s.keepReserve}
+	return []task{s.markers.Run, s.keepReserve}
 }
 
 func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
@@ -61,7 +61,7 @@ func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
 func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 	w.maintenanceErrors.Observe(w.endMaintenance(ctx), s.Log, "end expired maintenance windows")
 	recorded := s.facts.CachedRecords()
-	if err := s.deleteReappeared(ctx); err != nil {
+	if err := s.markers.DeleteReappeared(ctx); err != nil {
 		return nil, err
 	}
 	if s.backend.hasPower() && len(recorded)+len(w.configuration.banned) > 0 {
@@ -86,7 +86,7 @@ func (shell) bannedRemotes(context.Context) ([]string, error)     { return nil, 
 func (s shell) tidyUp(context.Context, *watch) ([]record.Stored, error) {
 	return s.facts.CachedRecords(), nil
 }
-func (s shell) finish(ctx context.Context) { s.markLastReleases(ctx) }
+func (s shell) finish(ctx context.Context) { s.markers.MarkLastReleases(ctx) }
 
 // backend is what differs between a cluster and a records file. Only a cluster knows the machines, and switches them.
 type backend interface {

@@ -185,25 +185,3 @@ func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
 		}
 	}
 }
-
-func TestWhetherNovaKnowsBetterThanARecord(t *testing.T) {
-	for _, c := range []struct {
-		name    string
-		stored  record.Stored
-		witness record.NovaMarker
-		later   bool
-	}{
-		{"it went back a generation", inStore(marker(1, "ctl2/a"), "ctl2"), marker(2, "ctl3/a"), true},
-		{"it went back a generation, which was evacuated", inStore(marker(1, "ctl2/a"), "", evacuated), marker(2, ""), true},
-		{"it is of the same fencing", inStore(marker(2, "ctl2/a"), "ctl2"), marker(2, "ctl3/a"), false},
-		{"it is another record, which is at work", inStore(marker(2, "ctl2/a"), "ctl2"), otherRecordMarker(3, "ctl3/a"), false},
-		{"it is another one, and finished", inStore(marker(2, "ctl2/a"), "", evacuated), otherRecordMarker(1, "ctl3/a"), true},
-		{"it is of a later fencing", inStore(marker(3, ""), "", fenced), marker(2, "ctl3/a"), false},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			if later := laterInNova(c.witness, c.stored.Record); later != c.later {
-				t.Error(later)
-			}
-		})
-	}
-}

@@ -12,6 +12,8 @@ import (
 )
 
 const (
+	// reserveIdleInterval is the interval at which enabled reserved hosts are checked for instances.
+	reserveIdleInterval = 30 * time.Second
 	// reservePollInterval is the interval at which an evacuation's progress is checked for lack of capacity.
 	reservePollInterval = time.Second
 	// reserveSettleTime is how long a newly enabled host is given to take the instances that lacked capacity. The
@@ -88,7 +90,7 @@ func (s *Supervisor) enableNext(ctx context.Context, dead string, lacking int, g
 // keepReserve periodically disables reserved hosts that are no longer needed, whoever enabled them, until ctx ends.
 func (s *Supervisor) keepReserve(ctx context.Context) {
 	var disableErrors loop.FailureLog
-	for loop.Sleep(ctx, markerInterval) {
+	for loop.Sleep(ctx, reserveIdleInterval) {
 		if err := s.disableIdleReserve(ctx); ctx.Err() == nil {
 			disableErrors.Observe(err, s.Log, "empty reserved hosts could not be disabled again")
 		}

@@ -1,4 +1,4 @@
-package supervisor
+package markers
 
 import (
 	"context"
@@ -23,18 +23,18 @@ type removals map[string]time.Time
 //
 // Nova's API has no preconditions, so a removal overwrites the marker of a fencing that overtakes it. Each is therefore
 // noted in sent, and its host is watched until the request has ended.
-func (s *Supervisor) removeOutlivedMarkers(ctx context.Context, services []nova.Service, sent removals) error {
+func (k *Keeper) removeOutlivedMarkers(ctx context.Context, services []nova.Service, sent removals) error {
 	// The return to service removes the marker of a host that has a record, and a vanished record may yet be restored.
-	recorded := s.facts.Directory(services).ByHost(slices.Concat(s.facts.CachedRecords(), s.facts.Cache.Vanished()))
+	recorded := k.Facts.Directory(services).ByHost(slices.Concat(k.Facts.CachedRecords(), k.Facts.Cache.Vanished()))
 	var failures []error
 	for _, service := range services {
 		if marker, outlived := service.OutlivedMarker(); outlived && len(recorded[service.Host]) == 0 {
-			failures = append(failures, s.removeMarker(ctx, service.Host, marker, sent))
+			failures = append(failures, k.removeMarker(ctx, service.Host, marker, sent))
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(sent)) {
-		ended := s.Now().After(sent[host])
-		err := s.repairMarker(ctx, host)
+		ended := k.Now().After(sent[host])
+		err := k.repairMarker(ctx, host)
 		if ended && err == nil {
 			delete(sent, host)
 		}
@@ -44,22 +44,22 @@ func (s *Supervisor) removeOutlivedMarkers(ctx context.Context, services []nova.
 }
 
 // removeMarker removes an outlived marker, unless it is another cluster's, or the host was fenced in the meantime.
-func (s *Supervisor) removeMarker(ctx context.Context, host string, marker record.NovaMarker, sent removals) error {
-	view, err := s.facts.ViewNow(ctx)
+func (k *Keeper) removeMarker(ctx context.Context, host string, marker record.NovaMarker, sent removals) error {
+	view, err := k.Facts.ViewNow(ctx)
 	if err != nil || !view.Quorum || !facts.OwnMarker(marker, host, slices.Collect(maps.Keys(view.Nodes))) {
 		return err
 	}
-	service, records, err := s.rereadHost(ctx, host)
+	service, records, err := k.rereadHost(ctx, host)
 	if _, outlived := service.OutlivedMarker(); err != nil || !outlived || len(records) > 0 {
 		return err
 	}
-	if err := s.facts.EnsureQuorum(ctx); err != nil {
+	if err := k.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	err = s.Nova.Unmark(ctx, service)
-	sent[host] = s.Now().Add(s.Policy.APITimeout)
+	err = k.Nova.Unmark(ctx, service)
+	sent[host] = k.Now().Add(k.APITimeout)
 	if err == nil {
-		s.Log.WithField("host", host).Warnf("the host is up and has no record: the marker of its last fencing was "+
+		k.Log.WithField("host", host).Warnf("the host is up and has no record: the marker of its last fencing was "+
 			"removed from its disabled_reason (%q)", service.DisabledReason)
 	}
 	return err
@@ -67,8 +67,8 @@ func (s *Supervisor) removeMarker(ctx context.Context, host string, marker recor
 
 // repairMarker writes the marker again if a host that is recorded and forced down has none. An owner writes it only
 // once. Without it the record could not be restored, and a gate that reaches only Nova would open.
-func (s *Supervisor) repairMarker(ctx context.Context, host string) error {
-	service, records, err := s.rereadHost(ctx, host)
+func (k *Keeper) repairMarker(ctx context.Context, host string) error {
+	service, records, err := k.rereadHost(ctx, host)
 	if _, marked := service.FencingMarker(); err != nil || marked || !service.ForcedDown || len(records) == 0 {
 		return err
 	}
@@ -76,24 +76,24 @@ func (s *Supervisor) repairMarker(ctx context.Context, host string) error {
 	if r.Err != nil || r.Request == record.RequestForget {
 		return nil
 	}
-	if err := s.facts.EnsureQuorum(ctx); err != nil {
+	if err := k.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	reason, _ := service.HookUpdate(s.facts.FencingTime(r.Record, service).AddTo(r.NovaMarker()))
-	return s.Nova.ForceDown(ctx, service, reason)
+	reason, _ := service.HookUpdate(k.Facts.FencingTime(r.Record, service).AddTo(r.NovaMarker()))
+	return k.Nova.ForceDown(ctx, service, reason)
 }
 
 // rereadHost returns a host's records and its service, which is read last, and is zero if it was deleted.
-func (s *Supervisor) rereadHost(ctx context.Context, host string) (nova.Service, []record.Stored, error) {
-	all, err := s.Records.Query(ctx)
+func (k *Keeper) rereadHost(ctx context.Context, host string) (nova.Service, []record.Stored, error) {
+	all, err := k.Facts.Records.Query(ctx)
 	if err != nil {
 		return nova.Service{}, nil, err
 	}
-	services, err := s.Nova.Services(ctx)
+	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return nova.Service{}, nil, err
 	}
-	cloud := s.facts.Directory(services)
+	cloud := k.Facts.Directory(services)
 	service, _ := history.ServiceOf(cloud.Services, host)
 	return service, cloud.ByHost(all)[host], nil
 }

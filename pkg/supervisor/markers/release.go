@@ -1,4 +1,4 @@
-package supervisor
+package markers
 
 import (
 	"context"
@@ -26,27 +26,27 @@ type releaseKey struct {
 	claim   string
 }
 
-// watchReleases marks the releases in Nova until ctx ends.
-func (s *Supervisor) watchReleases(ctx context.Context) {
+// WatchReleases marks the releases in Nova until ctx ends.
+func (k *Keeper) WatchReleases(ctx context.Context) {
 	due := map[releaseKey]time.Time{}
 	var failures loop.FailureLog
 	for range loop.Every(ctx, facts.WatchInterval, loop.AfterInterval) {
 		next := map[releaseKey]time.Time{}
-		for _, r := range s.released(s.facts.CachedRecords()) {
+		for _, r := range k.released(k.Facts.CachedRecords()) {
 			key := releaseKey{facts.FencingOf(r.Record), r.Claim}
 			at, known := due[key]
 			if !known { // the supervisors take turns: a repeated write would look like a heartbeat
-				at = s.Now().Add(time.Duration(s.facts.Rank(s.facts.Views.Last())) * markerInterval)
+				at = k.Now().Add(time.Duration(k.Facts.Rank(k.Facts.Views.Last())) * markerInterval)
 			}
-			if !s.Now().Before(at) {
-				err := s.markRelease(ctx, r.Record)
+			if !k.Now().Before(at) {
+				err := k.markRelease(ctx, r.Record)
 				// The check is repeated, because the gate cannot tell for which host a later request is queued.
-				at = s.Now().Add(lifecycle.ComputeStartTime)
+				at = k.Now().Add(lifecycle.ComputeStartTime)
 				if err != nil && ctx.Err() == nil {
-					at = s.Now().Add(markerInterval)
+					at = k.Now().Add(markerInterval)
 				}
 				if ctx.Err() == nil {
-					failures.Observe(err, s.Log.WithField("host", r.Host), "mark the release in Nova")
+					failures.Observe(err, k.Log.WithField("host", r.Host), "mark the release in Nova")
 				}
 			}
 			next[key] = at
@@ -55,42 +55,43 @@ func (s *Supervisor) watchReleases(ctx context.Context) {
 	}
 }
 
-// markLastReleases is for a command in a shell, which ends as soon as it has released its hosts.
-func (s *Supervisor) markLastReleases(ctx context.Context) {
+// MarkLastReleases marks the releases once, even if ctx has ended. It is for a command in a shell, which ends as soon
+// as it has released its hosts.
+func (k *Keeper) MarkLastReleases(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), markerInterval)
 	defer cancel()
-	all, err := s.Records.Query(ctx)
+	all, err := k.Facts.Records.Query(ctx)
 	if err != nil {
 		return // the command reports that the cluster does not respond
 	}
-	for _, r := range s.released(all) {
-		if err := s.markRelease(ctx, r.Record); err != nil {
-			s.Log.WithField("host", r.Host).Warnf("mark the release in Nova: %v. "+
+	for _, r := range k.released(all) {
+		if err := k.markRelease(ctx, r.Record); err != nil {
+			k.Log.WithField("host", r.Host).Warnf("mark the release in Nova: %v. "+
 				"If the host's gate stays closed, run: nova-evac admit %s", err, r.Host)
 		}
 	}
 }
 
 // released returns the records of this supervisor's hosts that are released. A rebooted host was never held.
-func (s *Supervisor) released(all []record.Stored) []record.Stored {
+func (k *Keeper) released(all []record.Stored) []record.Stored {
 	return slices.DeleteFunc(slices.Clone(all), func(r record.Stored) bool {
-		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !s.role.handles(r.Record)
+		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !k.Handles(r.Record)
 	})
 }
 
 // markRelease adds the release to the marker of r's host, if its gate needs that.
-func (s *Supervisor) markRelease(ctx context.Context, r record.Record) error {
-	services, err := s.Nova.Services(ctx)
+func (k *Keeper) markRelease(ctx context.Context, r record.Record) error {
+	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
-	before := s.facts.Directory(services).Of(r)
+	before := k.Facts.Directory(services).Of(r)
 	marker, marked := record.ParseMarker(before.Service.DisabledReason)
 	if before.State != hostname.Unique || !before.Service.ForcedDown || marker.Released ||
 		!stillCurrent(r, before.Service) {
 		return nil
 	}
-	hazard, err := nova.CheckStart(ctx, s.Nova, before.Service, services)
+	hazard, err := nova.CheckStart(ctx, k.Nova, before.Service, services)
 	if err != nil || hazard.IsZero() || hazard.Leaving != "" {
 		return err
 	}
@@ -99,33 +100,33 @@ func (s *Supervisor) markRelease(ctx context.Context, r record.Record) error {
 	}
 	marker.Released = true
 	if !before.Service.CanStore(marker.DisabledReason()) {
-		s.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release to it. " +
+		k.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release to it. " +
 			"If the host's gate reaches only Nova, shorten that reason, and keep the marker in brackets")
 		return nil
 	}
 	// The check may have taken a while, and the write must not replace a later claim or an operator's reason.
-	if current, err := s.isStillReleased(ctx, r, before.Service); err != nil || !current {
+	if current, err := k.isStillReleased(ctx, r, before.Service); err != nil || !current {
 		return err
 	}
-	if err := s.facts.EnsureQuorum(ctx); err != nil {
+	if err := k.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
 	reason, _ := before.Service.ForceDownUpdate(marker.DisabledReason())
-	return s.Nova.Disable(ctx, before.Service, reason)
+	return k.Nova.Disable(ctx, before.Service, reason)
 }
 
 // isStillReleased queries Nova and the records again. It reports whether the service has the same state and reason,
 // and none of the host's records has an owner or holds its gate.
-func (s *Supervisor) isStillReleased(ctx context.Context, r record.Record, service nova.Service) (bool, error) {
-	services, err := s.Nova.Services(ctx)
+func (k *Keeper) isStillReleased(ctx context.Context, r record.Record, service nova.Service) (bool, error) {
+	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return false, err
 	}
-	all, err := s.Records.Query(ctx)
+	all, err := k.Facts.Records.Query(ctx)
 	if err != nil {
 		return false, err
 	}
-	cloud := s.facts.Directory(services)
+	cloud := k.Facts.Directory(services)
 	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
 	busy := slices.ContainsFunc(records, func(r record.Stored) bool {

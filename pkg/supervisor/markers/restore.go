@@ -1,4 +1,4 @@
-package supervisor
+package markers
 
 import (
 	"context"
@@ -26,32 +26,32 @@ const (
 	restoreDelay = 2 * facts.ClaimTick
 )
 
-// watchMarkers restores records that the CIB has lost, from memory or from their Nova markers, and removes the markers
+// Run restores records that the CIB has lost, from memory or from their Nova markers, and removes the markers
 // that their hosts have outlived, until ctx ends.
-func (s *Supervisor) watchMarkers(ctx context.Context) {
+func (k *Keeper) Run(ctx context.Context) {
 	foreign, sent := map[string]record.NovaMarker{}, removals{}
 	var failures loop.FailureLog
 	for ctx.Err() == nil {
-		vanished := s.facts.Cache.Vanished()
-		services, err := s.Nova.Services(ctx)
+		vanished := k.Facts.Cache.Vanished()
+		services, err := k.Nova.Services(ctx)
 		if err == nil {
-			err = s.compareMarkers(ctx, services, vanished, foreign)
+			err = k.compareMarkers(ctx, services, vanished, foreign)
 		}
 		switch {
 		case err == nil:
-			s.facts.Cache.DropVanished(vanished)
-			s.facts.Probes.Forget(vanished)
-			err = s.removeOutlivedMarkers(ctx, services, sent)
+			k.Facts.Cache.DropVanished(vanished)
+			k.Facts.Probes.Forget(vanished)
+			err = k.removeOutlivedMarkers(ctx, services, sent)
 		case len(vanished) > 0:
-			s.facts.Cache.OnVanish.Signal()
+			k.Facts.Cache.OnVanish.Signal()
 		}
 		if ctx.Err() == nil {
-			failures.Observe(err, s.Log, "compare the records with Nova")
+			failures.Observe(err, k.Log, "compare the records with Nova")
 		}
 		select {
 		case <-ctx.Done():
 		case <-time.After(markerInterval):
-		case <-s.facts.Cache.OnVanish:
+		case <-k.Facts.Cache.OnVanish:
 			loop.Sleep(ctx, restoreDelay)
 		}
 	}
@@ -61,31 +61,31 @@ func (s *Supervisor) watchMarkers(ctx context.Context) {
 // after services were listed: the hook writes the record before the marker, so every marker in Nova had a record.
 // vanished are the records that this supervisor saw disappear. foreign holds, by host, the markers of other clusters
 // that were already logged.
-func (s *Supervisor) compareMarkers(
+func (k *Keeper) compareMarkers(
 	ctx context.Context, services []nova.Service, vanished []record.Stored, foreign map[string]record.NovaMarker,
 ) error {
-	cloud := s.facts.Directory(services)
+	cloud := k.Facts.Directory(services)
 	lastSeen := cloud.ByHost(vanished)
 	// If the cached records agree with Nova, the store need not be queried.
-	if len(lostRecords(services, cloud.ByHost(s.facts.CachedRecords()), lastSeen)) == 0 {
+	if len(lostRecords(services, cloud.ByHost(k.Facts.CachedRecords()), lastSeen)) == 0 {
 		return nil
 	}
-	s.facts.Reread() // the store may not have reported that the records have changed
-	all, err := s.Records.Query(ctx)
+	k.Facts.Reread() // the store may not have reported that the records have changed
+	all, err := k.Facts.Records.Query(ctx)
 	if err != nil {
 		return err
 	}
 	for _, lost := range lostRecords(services, cloud.ByHost(all), lastSeen) {
-		log := s.Log.WithField("host", lost.host)
+		log := k.Log.WithField("host", lost.host)
 		if r := lost.stored; r != nil && lost.marker.SameFencing(r.NovaMarker()) {
 			next := r.Record
-			next.Node, next.Updated = lost.marker.Node, s.Now()
-			if err := s.facts.Change(ctx, *r, next); err != nil {
+			next.Node, next.Updated = lost.marker.Node, k.Now()
+			if err := k.Facts.Change(ctx, *r, next); err != nil {
 				return err
 			}
 			continue
 		}
-		view, err := s.facts.ViewNow(ctx)
+		view, err := k.Facts.ViewNow(ctx)
 		switch {
 		case err != nil:
 			return err
@@ -100,7 +100,7 @@ func (s *Supervisor) compareMarkers(
 			}
 			continue
 		}
-		err = s.restore(ctx, lost, view, cloud.Clock)
+		err = k.restore(ctx, lost, view, cloud.Clock)
 		switch {
 		case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrConflict), errors.Is(err, errReturned):
 			continue // another supervisor was faster, or the host returned to service
@@ -187,24 +187,24 @@ func (l lostRecord) heldIfUnproven(r record.Record, clock history.Clock) record.
 	return r.Held(record.HeldByOperator, record.Join(fencingUnproven(r.Host, r.Since)), r.Updated)
 }
 
-func (s *Supervisor) restore(ctx context.Context, lost lostRecord, view cluster.View, clock history.Clock) error {
+func (k *Keeper) restore(ctx context.Context, lost lostRecord, view cluster.View, clock history.Clock) error {
 	if lost.stored != nil {
-		corrected := lost.stored.CorrectedFrom(lost.marker, s.Now())
-		_, err := s.Records.Replace(ctx, *lost.stored, lost.heldIfUnproven(corrected, clock))
+		corrected := lost.stored.CorrectedFrom(lost.marker, k.Now())
+		_, err := k.Facts.Records.Replace(ctx, *lost.stored, lost.heldIfUnproven(corrected, clock))
 		return err
 	}
-	if err := s.stillFenced(ctx, lost); err != nil {
+	if err := k.stillFenced(ctx, lost); err != nil {
 		return err
 	}
 	if lost.lastSeen != nil { // unlike the marker, it has any operator's hold and the power state
-		_, err := s.Records.Create(ctx, lost.lastSeen.Record)
+		_, err := k.Facts.Records.Create(ctx, lost.lastSeen.Record)
 		return err
 	}
-	r := record.FromMarker(lost.host, lost.marker, s.Now())
+	r := record.FromMarker(lost.host, lost.marker, k.Now())
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
 		r.Node = hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}
-	_, err := s.Records.Create(ctx, lost.heldIfUnproven(r, clock))
+	_, err := k.Facts.Records.Create(ctx, lost.heldIfUnproven(r, clock))
 	return err
 }
 
@@ -213,12 +213,12 @@ var errReturned = errors.New("the host has returned to service in the meantime")
 
 // stillFenced queries Nova again, and returns errReturned if the host has returned to service. That may have happened
 // between the first query of Nova and the read of the records, in which case the record was rightly deleted.
-func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
-	services, err := s.Nova.Services(ctx)
+func (k *Keeper) stillFenced(ctx context.Context, lost lostRecord) error {
+	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
-	m := s.facts.Directory(services).Named(lost.host)
+	m := k.Facts.Directory(services).Named(lost.host)
 	if m.State != hostname.Unique {
 		return m.Err()
 	}
@@ -228,27 +228,27 @@ func (s *Supervisor) stillFenced(ctx context.Context, lost lostRecord) error {
 	return nil
 }
 
-// deleteReappeared deletes the records that a rollback of the CIB has brought back after their hosts returned to
+// DeleteReappeared deletes the records that a rollback of the CIB has brought back after their hosts returned to
 // service. A host that is still forced down, or disabled by nova-evac, has not returned, and keeps its record. So does
 // one whose record reports instances that are down: the watch deletes that once they run.
-func (s *Supervisor) deleteReappeared(ctx context.Context) error {
-	reappeared := s.facts.Cache.Reappeared()
+func (k *Keeper) DeleteReappeared(ctx context.Context) error {
+	reappeared := k.Facts.Cache.Reappeared()
 	if len(reappeared) == 0 {
 		return nil
 	}
-	services, err := s.Nova.Services(ctx)
+	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return err
 	}
 	for _, r := range reappeared {
-		outOfService := slices.ContainsFunc(facts.ServicesOf(s.facts.Directory(services), r.Record), nova.Service.OutOfService)
+		outOfService := slices.ContainsFunc(facts.ServicesOf(k.Facts.Directory(services), r.Record), nova.Service.OutOfService)
 		if r.ReportsGuestsDown() || outOfService {
-			s.facts.Cache.ForgetReturn(r.Record)
-			s.facts.Reread()
+			k.Facts.Cache.ForgetReturn(r.Record)
+			k.Facts.Reread()
 			continue
 		}
-		s.Log.WithField("host", r.Host).Warn("the record reappeared although the host is back in service: deleted")
-		if err := s.Records.Delete(ctx, r); err != nil {
+		k.Log.WithField("host", r.Host).Warn("the record reappeared although the host is back in service: deleted")
+		if err := k.Facts.Records.Delete(ctx, r); err != nil {
 			return err
 		}
 	}
