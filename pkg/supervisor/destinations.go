@@ -97,7 +97,7 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
 		PoweredOn: s.facts.PoweredOn(cloud), MaybeRunning: s.facts.MaybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
-		QueuePurgeable: s.purgeableQueues(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.facts.Controllers.Fencings(),
+		QueuePurgeable: s.queues.Purgeable(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.facts.Controllers.Fencings(),
 		GuestReports: s.guestReports(),
 	}
 }

@@ -19,9 +19,9 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 		return false
 	}
 	cloud, r := e.s.facts.Directory(services), e.current()
-	cause, _, err := e.s.queuedRebuild(e.ctx, host, cloud)
+	cause, _, err := e.s.inbound.QueuedRebuild(e.ctx, host, cloud)
 	if err == nil && cause.IsZero() && !e.purged {
-		cause, err = e.s.queuedRPC(e.ctx, r, cloud.Of(r).Service, new(nova.Migration))
+		cause, err = e.s.queues.QueuedRPC(e.ctx, r, cloud.Of(r).Service, new(nova.Migration))
 	}
 	return err == nil && cause.IsZero()
 }

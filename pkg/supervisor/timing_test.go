@@ -11,10 +11,6 @@ import (
 )
 
 func TestTiming(t *testing.T) {
-	inequality.Less(t, facts.ProbeMaxAge+purgeTimeout, timing.MinBoot,
-		"a host could boot between the probe and the purge, and lose requests to its running nova-compute")
-	inequality.Less(t, timing.BrokerDisconnect+lateConfirmationTimeout, confirmationTimeout,
-		"a host would stop waiting for a purge that is about to be confirmed")
 	inequality.Less(t, probeInterval+disconnectTime+refenceMin, timing.MinBoot,
 		"a host that is powered on early would start its guests before it can be fenced again")
 	inequality.Less(t, 2*destinationPollInterval, facts.GateEvidenceMaxAge,

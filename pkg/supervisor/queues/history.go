@@ -1,4 +1,4 @@
-package supervisor
+package queues
 
 import (
 	"cmp"
@@ -41,7 +41,7 @@ type purgeState struct {
 	// emptyUpTo is a moment before which no request that is still queued was made; zero if none is known.
 	emptyUpTo time.Time
 
-	// running is true during an attempt of keepQueuesEmpty, and tried is when its last one ended.
+	// running is true during an attempt of Run, and tried is when its last one ended.
 	running bool
 	tried   time.Time
 	// awaitedSince is when a start first depended on a purge, after the evacuation under the claim awaitedUnder.

@@ -1,10 +1,7 @@
-package supervisor
+package inbound
 
 import (
-	"context"
-
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
@@ -23,11 +20,11 @@ type source struct {
 // those that are forced down without a record here, which another cluster or an operator evacuates. Hosts unknown to
 // Nova are omitted, since no evacuation from them can have been requested. So are those of another cell that is down:
 // no evacuation leaves its cell, and Nova would fail every query about them.
-func (s *Supervisor) sourcesFor(host string, cloud hostname.Directory) []source {
+func (f *Finder) sourcesFor(host string, cloud hostname.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
 	own, _ := history.ServiceOf(cloud.Services, host)
-	for _, r := range s.facts.CachedRecords() {
+	for _, r := range f.Facts.CachedRecords() {
 		for _, service := range facts.ServicesOf(cloud, r.Record) {
 			recorded[service.Host] = true
 			if r.Err == nil && r.Unfinished() && (!service.Partial || own.Partial) {
@@ -41,9 +38,4 @@ func (s *Supervisor) sourcesFor(host string, cloud hostname.Directory) []source 
 		}
 	}
 	return all
-}
-
-// evacuationsInProgress is nova.EvacuationsInProgress.
-func (s *Supervisor) evacuationsInProgress(ctx context.Context, host string) ([]nova.Migration, error) {
-	return nova.EvacuationsInProgress(ctx, s.Nova, host)
 }

@@ -1,4 +1,4 @@
-package supervisor
+package queues
 
 import (
 	"context"
@@ -11,20 +11,20 @@ import (
 // This file infers from the instances' actions whether a host's RPC queue holds a user's request that would do harm. It
 // is what remains to be done when not every node of the broker has confirmed a purge.
 
-// queuedRPC returns a blocker if nova.QueueCheck finds a request. emptyAt is its cache.
-func (s *Supervisor) queuedRPC(
+// QueuedRPC returns a blocker if nova.QueueCheck finds a request. emptyAt is its cache.
+func (q *Purger) QueuedRPC(
 	ctx context.Context, r record.Record, service nova.Service, emptyAt *nova.Migration,
-) (blocker, error) {
+) (record.Message, error) {
 	check := nova.QueueCheck{Host: service.Host, EmptyAt: emptyAt}
-	if emptyUpTo := s.purges.of(r).emptyUpTo; !emptyUpTo.IsZero() {
-		check.PurgedAt = history.ClockOf(s.Nova.Skew()).Time(emptyUpTo).Timestamp()
+	if emptyUpTo := q.purges.of(r).emptyUpTo; !emptyUpTo.IsZero() {
+		check.PurgedAt = history.ClockOf(q.Nova.Skew()).Time(emptyUpTo).Timestamp()
 	}
 	if r.Skipped > 0 { // Nova still has a live-migrated instance on the host
-		check.Died = s.facts.FencingTime(r, service).LiveMigrationsSince()
+		check.Died = q.Facts.FencingTime(r, service).LiveMigrationsSince()
 	}
-	found, err := check.Run(ctx, s.Nova)
+	found, err := check.Run(ctx, q.Nova)
 	if err != nil || found.IsZero() {
-		return blocker{}, err
+		return record.Message{}, err
 	}
 	return queuedUserRequest(r.Host, service.Host, found.Instance, found.Name), nil
 }
