@@ -9,9 +9,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/test/support/wording"
 )
+
+var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 
 // Each message tells an operator what is wrong, what happens next, and what to do.
 func TestMessages(t *testing.T) {
@@ -20,17 +21,11 @@ func TestMessages(t *testing.T) {
 	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
 	bmc := errors.New("the BMC does not answer")
 	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
-	resumable := func(cause blocker) blocker { return lifecycle.Resumable(cause, "compute-1") }
 	var c wording.Catalog
-	c.Add("inMaintenance", resumable(inMaintenance()))
-	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
-	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
-	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
 	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1"}, ""))
 	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}, "new fans"))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", ""))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "the disks are looked at"))
-	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))
 	c.Add("hostUnknown", hostUnknown("blade-17", nil))
 	c.Add("hostUnknown", hostUnknown("blade-17", []string{"compute-1"}))
 	c.Add("hostUnknown", hostUnknown("blade-17", []string{"compute-1", "compute-2"}))
@@ -40,9 +35,6 @@ func TestMessages(t *testing.T) {
 	c.Add("queryFailed", queryFailed(&nova.Error{Op: "list evacuations", Message: "HTTP 503"}))
 	c.Add("outboundEvacuations", outboundEvacuations(2, "compute-1"))
 	c.Add("delayed", delayed(90*time.Second))
-	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))
-	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{unreachable: 4, storm: true}, t0.Add(time.Minute)))
-	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{unreachable: 2}, t0.Add(time.Minute)))
 	c.Add("commandRuns", commandRuns("before_evacuation"))
 	c.Add("commandFails", commandFails("before_evacuation", errors.New("exit status 1")))
 	c.Add("ownerUnsure", ownerUnsure("compute-1", "ctl1", cluster.OwnerNodeUnfenced))
@@ -57,5 +49,5 @@ func TestMessages(t *testing.T) {
 	c.Add("noBootFencingFailed", noBootFencingFailed(burnt, bmc))
 	c.Add("staysOff", staysOff(burnt))
 	c.Add("notAdmitted", notAdmitted("compute-1", refused))
-	c.Check(t, "tooManyDown")
+	c.Check(t)
 }

@@ -1,4 +1,4 @@
-package supervisor
+package guard
 
 import (
 	"maps"
@@ -25,14 +25,14 @@ type outage struct {
 func (o outage) down() int { return len(o.hosts) + o.unnamed }
 
 // storm returns a blocker if the outage exceeds one of the guard's limits.
-func (o outage) storm(g settings.Guard) blocker {
+func (o outage) storm(g settings.Guard) record.Message {
 	switch {
 	case g.LimitsShare() && o.down()*100 > g.Share*o.all:
 		return tooLargeShare(o, g.Share)
 	case g.Hosts > 0 && o.down() > g.Hosts:
 		return tooManyHosts(o, g.Hosts)
 	}
-	return blocker{}
+	return record.Message{}
 }
 
 // abandonedAfter is how long a nova-compute must have sent no heartbeat until its host is no longer counted. Such a

@@ -1,4 +1,4 @@
-package supervisor
+package guard
 
 import (
 	"context"
@@ -125,13 +125,13 @@ func TestTheBoundsOfTheGuard(t *testing.T) {
 	for _, c := range []struct {
 		guard settings.Guard
 		down  int
-		want  blocker
+		want  record.Message
 	}{
-		{settings.Guard{}, 10, blocker{}},
-		{settings.Guard{Share: 100}, 10, blocker{}},
-		{settings.Guard{Share: 50}, 5, blocker{}},
+		{settings.Guard{}, 10, record.Message{}},
+		{settings.Guard{Share: 100}, 10, record.Message{}},
+		{settings.Guard{Share: 50}, 5, record.Message{}},
 		{settings.Guard{Share: 50}, 6, tooLargeShare(outage{unnamed: 6, all: 10}, 50)},
-		{settings.Guard{Hosts: 2}, 2, blocker{}},
+		{settings.Guard{Hosts: 2}, 2, record.Message{}},
 		{settings.Guard{Hosts: 2}, 3, tooManyHosts(outage{unnamed: 3, all: 10}, 2)},
 		{settings.Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(outage{unnamed: 3, all: 10}, 20)},
 	} {
@@ -154,29 +154,29 @@ func (n novaLackingServices) MissingServices(context.Context) ([]string, error) 
 func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 	for _, c := range []struct {
 		name  string
-		known func(*Supervisor, *facts.Snapshot) // changes a cloud with which all is well
-		waits blocker
+		known func(*Guard, *facts.Snapshot) // changes a cloud with which all is well
+		waits record.Message
 	}{
-		{"all is well", func(*Supervisor, *facts.Snapshot) {}, blocker{}},
-		{"the cluster is in maintenance mode", func(_ *Supervisor, now *facts.Snapshot) { now.View.Maintenance = true }, inMaintenance()},
-		{"too many hosts are down", func(s *Supervisor, now *facts.Snapshot) {
-			s.Guard.Share = 50
+		{"all is well", func(*Guard, *facts.Snapshot) {}, record.Message{}},
+		{"the cluster is in maintenance mode", func(_ *Guard, now *facts.Snapshot) { now.View.Maintenance = true }, inMaintenance()},
+		{"too many hosts are down", func(g *Guard, now *facts.Snapshot) {
+			g.Limits.Share = 50
 			now.Cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
 		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
-		{"too many were a moment ago", func(s *Supervisor, _ *facts.Snapshot) {
-			s.Guard.Cooldown = time.Minute
-			s.lastStorm.Store(t0.Add(-time.Second).UnixNano())
+		{"too many were a moment ago", func(g *Guard, _ *facts.Snapshot) {
+			g.Limits.Cooldown = time.Minute
+			g.lastStorm.Store(t0.Add(-time.Second).UnixNano())
 		}, stormCooldown(time.Minute)},
-		{"no conductor runs", func(s *Supervisor, _ *facts.Snapshot) {
-			s.Nova = novaLackingServices{services: []string{"nova-conductor"}}
+		{"no conductor runs", func(g *Guard, _ *facts.Snapshot) {
+			g.Nova = novaLackingServices{services: []string{"nova-conductor"}}
 		},
 			serviceMissing([]string{"nova-conductor"})},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s, now := &Supervisor{Options: Options{Nova: novaLackingServices{}, Now: func() time.Time { return t0 }}}, facts.Snapshot{}
-			s.aliveComputes.Store(&map[string]bool{})
-			c.known(s, &now)
-			if got, err := s.guardBlocker(t.Context(), now); got != c.waits || err != nil {
+			g := New(Options{Facts: &facts.Facts{}, Nova: novaLackingServices{}, Now: func() time.Time { return t0 }})
+			var now facts.Snapshot
+			c.known(g, &now)
+			if got, err := g.Blocker(t.Context(), now); got != c.waits || err != nil {
 				t.Errorf("%#v, %v; expected %#v", got, err, c.waits)
 			}
 		})
