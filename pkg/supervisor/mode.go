@@ -51,7 +51,7 @@ func (s daemon) tasks() []task {
 	if s.Reserve == "" {
 		return []task{s.markers.Run}
 	}
-	return []task{s.markers.Run, s.keepReserve}
+	return []task{s.markers.Run, s.reserve.Run}
 }
 
 func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
