@@ -17,7 +17,7 @@ import (
 
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	return guests.New(guests.Options{
-		State: guestHosts{s.facts, s.account, s.installedGates.has, s.readVetoes},
+		State: guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
 		Ask:   s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
 		OnStart: s.verifyStart, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})

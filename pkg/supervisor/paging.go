@@ -14,7 +14,7 @@ import (
 func (e *evacuator) statusOf(p evacuate.Progress) record.Status {
 	now := e.s.Now()
 	source := e.power.source(e.record.Record, e.canProbe())
-	gateDue := source == evacuate.SourceOn && !e.power.neverOff && e.s.installedGates.has(e.record.NodeName())
+	gateDue := source == evacuate.SourceOn && !e.power.neverOff && e.s.gates.Has(e.record.NodeName())
 	// An error of Nova's replaces the engine's other messages, so it must not delay the page for either of these.
 	dangerous := source.On() && !gateDue
 	failedForLong := !p.AlertAt.IsZero() && !now.Before(p.AlertAt)

@@ -1,4 +1,4 @@
-package supervisor
+package gates
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 // a restart of Pacemaker, the next announcement takes about as long as one interval between polls.
 const maxMissedAnnouncements = 2
 
-// gateNote updates the note. Only watchInstalledGates uses it.
+// gateNote updates the note. Only Run uses it.
 type gateNote struct {
-	s *Supervisor
+	g *Installed
 	// missed counts, by node, the consecutive polls that have found it in service without an announcement.
 	missed map[string]int
 	// wasEmpty spares a cluster without such members the query.
@@ -26,24 +26,24 @@ type gateNote struct {
 
 // update compares the note with the versions that the gates have announced.
 func (n *gateNote) update(ctx context.Context, versions map[string]string) error {
-	view, err := n.s.facts.View(ctx, facts.IdlePollInterval)
+	view, err := n.g.Facts.View(ctx, facts.IdlePollInterval)
 	if err != nil || !view.Quorum {
 		return err
 	}
-	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.s.facts.IsMember(node) })
+	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.g.Facts.IsMember(node) })
 	if len(gated) == 0 && n.wasEmpty {
 		return nil
 	}
-	noted, err := n.s.Cluster.GatedMembers(ctx)
+	noted, err := n.g.Cluster.GatedMembers(ctx)
 	if err != nil {
 		return err
 	}
 	missed := map[string]int{}
 	for _, node := range noted {
-		if versions[node] != "" || !n.s.facts.IsMember(node) {
+		if versions[node] != "" || !n.g.Facts.IsMember(node) {
 			continue
 		}
-		if n.s.isInService(ctx, node) {
+		if n.g.isInService(ctx, node) {
 			missed[node] = n.missed[node] + 1
 		}
 		if missed[node] <= maxMissedAnnouncements {
@@ -55,17 +55,17 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	if slices.Equal(gated, noted) {
 		return nil
 	}
-	if err := n.s.facts.EnsureQuorum(ctx); err != nil {
+	if err := n.g.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	return n.s.Cluster.NoteGatedMembers(ctx, gated)
+	return n.g.Cluster.NoteGatedMembers(ctx, gated)
 }
 
-// isGatedMember runs QueryGatedMember.
-func (s *Supervisor) isGatedMember(ctx context.Context, node string) (bool, error) {
-	if !s.does(NotingGates) {
+// IsGatedMember reports whether the note has a node. It answers lifecycle.QueryGatedMember.
+func (g *Installed) IsGatedMember(ctx context.Context, node string) (bool, error) {
+	if !g.KeepsNote {
 		return false, nil
 	}
-	noted, err := s.Cluster.GatedMembers(ctx)
+	noted, err := g.Cluster.GatedMembers(ctx)
 	return slices.Contains(noted, node), err
 }
