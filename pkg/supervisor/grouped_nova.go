@@ -43,7 +43,3 @@ func (n *groupedNova) Services(ctx context.Context) ([]nova.Service, error) {
 	}
 	return n.Nova.Services(ctx)
 }
-
-// listSpacing returns the value of groupedNova.spacing: a small part of the time by which the claims have lengthened
-// the interval between polls.
-func (s *Supervisor) listSpacing() time.Duration { return (s.novaPoll() - pollMin) / 5 }

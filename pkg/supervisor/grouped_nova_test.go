@@ -76,7 +76,7 @@ func TestOnlyManyClaimsSlowPollsAndWritesDown(t *testing.T) {
 		for n := range c.claims {
 			s.claims.byHost[string(rune('a'+n))] = nil
 		}
-		spacing, writes := s.listSpacing(), onFile{s}.takeWriteTurn(now.Add(-progressInterval))
+		spacing, writes := s.claims.listSpacing(), onFile{s}.takeWriteTurn(now.Add(-progressInterval))
 		if spacing != c.spacing || writes != c.writes {
 			t.Errorf("%d claims: lists %v apart, may write: %v", c.claims, spacing, writes)
 		}

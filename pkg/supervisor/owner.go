@@ -8,11 +8,18 @@ import (
 
 // This file decides ownership: whether a supervisor may claim a record, and whether its claim is still valid.
 
+// claimant is a supervisor as one who may claim records.
+type claimant struct {
+	// name is Options.Owner, and shellGone is Options.ShellGone.
+	name      string
+	shellGone func() bool
+}
+
 // ownership classifies a record on which this supervisor has no claim. Two concurrent owners would request the same
 // evacuations twice. So an owner counts as dead only if it was an earlier process on this node, or if the cluster is
 // certain of its death.
-func (s *Supervisor) ownership(r record.Record, view cluster.View) lifecycle.Ownership {
-	o := s.ownerOf(r, view)
+func (c claimant) ownership(r record.Record, view cluster.View) lifecycle.Ownership {
+	o := c.ownerOf(r, view)
 	if r.OnHold() && r.Unfinished() {
 		if o.State == lifecycle.Claimable && r.Owner != "" {
 			o.State = lifecycle.Orphaned
@@ -23,16 +30,16 @@ func (s *Supervisor) ownership(r record.Record, view cluster.View) lifecycle.Own
 	return o
 }
 
-func (s *Supervisor) ownerOf(r record.Record, view cluster.View) lifecycle.Ownership {
+func (c claimant) ownerOf(r record.Record, view cluster.View) lifecycle.Ownership {
 	node, shell := record.OwnerNode(r.Owner)
-	here, _ := record.OwnerNode(s.Owner)
+	here, _ := record.OwnerNode(c.name)
 	switch {
 	case r.Owner == "":
 		return lifecycle.Ownership{State: lifecycle.Claimable, Why: "no controller is evacuating it"}
-	case r.Owner == s.Owner:
+	case r.Owner == c.name:
 		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true,
 			Why: "the supervisor on this controller was restarted"}
-	case shell && node == here && s.ShellGone != nil && s.ShellGone():
+	case shell && node == here && c.shellGone != nil && c.shellGone():
 		return lifecycle.Ownership{State: lifecycle.Claimable, Unconfirmed: true,
 			Why: "the nova-evac command on this controller has ended"}
 	}

@@ -132,8 +132,8 @@ var views = map[cluster.OwnerState]cluster.View{
 
 func TestWhoMayClaimARecord(t *testing.T) {
 	const runs, gone, stopped = cluster.OwnerRuns, cluster.OwnerNodeGone, cluster.OwnerStopped
-	supervisor := func(shellGone bool) *Supervisor {
-		return &Supervisor{Options: Options{Owner: "ctl1", ShellGone: func() bool { return shellGone }}}
+	supervisor := func(shellGone bool) claimant {
+		return claimant{"ctl1", func() bool { return shellGone }}
 	}
 	for _, c := range []struct {
 		name      string
@@ -173,7 +173,7 @@ func TestWhoMayClaimARecord(t *testing.T) {
 
 // Two owners at once do harm, so this holds in every phase and under every hold.
 func TestNothingIsTakenOverFromAnOwnerThatMayAct(t *testing.T) {
-	s := &Supervisor{Options: Options{Owner: "ctl1"}}
+	s := claimant{name: "ctl1"}
 	for state, view := range views {
 		for _, phase := range []record.Phase{fenced, evacuating, evacuated, record.Returning} {
 			for _, hold := range []record.Hold{"", byGuard, byHuman, bySource, record.Resumed} {

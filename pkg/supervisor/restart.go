@@ -37,7 +37,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remedy
 	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	in.StartsFirst = true // the sweep takes two requests for each instance that has left
-	order, end := c.s.newStartOrder(c.stored().Record), c.s.Now().Add(restartWait)
+	order, end := newStartOrder(c.s.facts, c.s.Policy, c.stored().Record), c.s.Now().Add(restartWait)
 	for range loop.Every(c.ctx, restartPoll, loop.Immediately) {
 		request := c.stored().Request
 		in.RetryNow = in.RetryNow || request == record.RequestAdmit

@@ -4,32 +4,33 @@ import (
 	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 )
 
 // share returns how many evacuations from host may be in flight now, in a cloud with the given number of destinations,
 // and its share of evacuate.Burst. All supervisors compute the shares from the same records, so they need no
 // coordination. While the records change, the shares may briefly add up to more than the whole.
-func (s *Supervisor) share(host string, destinations int) (slots, burst int) {
+func share(records []record.Stored, p settings.Policy, host string, destinations int) (slots, burst int) {
 	var wants []int
 	own := -1
-	for _, r := range s.facts.CachedRecords() {
+	for _, r := range records {
 		if r.Err != nil || !r.Unfinished() || r.OnHold() {
 			continue
 		}
 		if r.Host == host {
 			own = len(wants)
 		}
-		want := s.Policy.MaxInFlight
+		want := p.MaxInFlight
 		if r.Total > 0 { // the owner has counted the instances
 			want = min(want, max(r.Total-r.Done-r.Skipped, 1))
 		}
 		wants = append(wants, want)
 	}
 	if own < 0 { // it was claimed a moment ago
-		own, wants = len(wants), append(wants, s.Policy.MaxInFlight)
+		own, wants = len(wants), append(wants, p.MaxInFlight)
 	}
-	return evacuate.Share(s.Policy.Limit(destinations), wants)[own], evacuate.ShareBurst(wants)[own]
+	return evacuate.Share(p.Limit(destinations), wants)[own], evacuate.ShareBurst(wants)[own]
 }
 
 // ledgers tracks the requests that this process has submitted, by the hosts' names in Nova. If an evacuation ends with

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file paces the start of the guests of a host that has kept all its instances. After a blackout every host starts
@@ -18,7 +20,8 @@ const maxFailedTrials = 3
 
 // startOrder selects the guests that a return to service starts next.
 type startOrder struct {
-	s *Supervisor
+	facts  *facts.Facts
+	policy settings.Policy
 	// paced is false after an evacuation, when few instances remain.
 	paced bool
 	// tier is the tier that is being started, and busyAt is when one of its guests was last seen starting.
@@ -30,8 +33,8 @@ type startOrder struct {
 	trials map[string]int
 }
 
-func (s *Supervisor) newStartOrder(r record.Record) *startOrder {
-	return &startOrder{s: s, paced: r.StartsAllGuests(), trials: map[string]int{}}
+func newStartOrder(f *facts.Facts, policy settings.Policy, r record.Record) *startOrder {
+	return &startOrder{facts: f, policy: policy, paced: r.StartsAllGuests(), trials: map[string]int{}}
 }
 
 // noteFirstGuest reports whether the first guest has started since the last call. requested is as in next.
@@ -95,7 +98,7 @@ func (o *startOrder) trial(waiting []remedy.Instance, wait bool) (next []remedy.
 			next = append(next, i)
 		}
 	}
-	o.busyAt = o.s.Now()
+	o.busyAt = o.facts.Now()
 	if wait || len(guests) == 0 {
 		return next
 	}
@@ -108,18 +111,18 @@ func (o *startOrder) trial(waiting []remedy.Instance, wait bool) (next []remedy.
 	return append(next, first)
 }
 
-func (o *startOrder) tierOf(i remedy.Instance) int { return o.s.Policy.Rules.Tiers.Of(i.Server) }
+func (o *startOrder) tierOf(i remedy.Instance) int { return o.policy.Rules.Tiers.Of(i.Server) }
 
 // pace returns the instances of the lowest tier for which there are slots, once the previous tier runs.
 func (o *startOrder) pace(waiting []remedy.Instance, starting int) (next []remedy.Instance, delayed bool) {
-	policy, now := o.s.Policy, o.s.Now()
+	now := o.facts.Now()
 	lowest := o.tierOf(slices.MinFunc(waiting, func(a, b remedy.Instance) int {
 		return cmp.Compare(o.tierOf(a), o.tierOf(b))
 	}))
 	if starting > 0 {
 		o.busyAt = now
 	}
-	if lowest > o.tier && !o.busyAt.IsZero() && (starting > 0 || now.Sub(o.busyAt) < policy.TierDelay) {
+	if lowest > o.tier && !o.busyAt.IsZero() && (starting > 0 || now.Sub(o.busyAt) < o.policy.TierDelay) {
 		return nil, starting == 0
 	}
 	o.tier, o.busyAt = lowest, now
@@ -130,11 +133,11 @@ func (o *startOrder) pace(waiting []remedy.Instance, starting int) (next []remed
 // slots returns how many guests of one host may be starting. The hosts share the limits, each as its own destination.
 func (o *startOrder) slots() int {
 	hosts := 0
-	for _, r := range o.s.facts.CachedRecords() {
+	for _, r := range o.facts.CachedRecords() {
 		if r.Err == nil && r.StartsAllGuests() && r.Failed == 0 {
 			hosts++
 		}
 	}
 	hosts = max(hosts, 1)
-	return max(1, min(o.s.Policy.MaxInFlight, o.s.Policy.Limit(hosts)/hosts))
+	return max(1, min(o.policy.MaxInFlight, o.policy.Limit(hosts)/hosts))
 }

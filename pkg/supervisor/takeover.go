@@ -179,7 +179,7 @@ func (t *takeover) compareClocks(r record.Stored) {
 // judge decides whether a record may be claimed. The cached cluster view may be older than the record: a supervisor
 // that has started since may have claimed the host. So the cluster is queried again before an owner counts as dead.
 func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Ownership, error) {
-	o := t.s.ownership(r.Record, cluster.View{})
+	o := t.s.claimant.ownership(r.Record, cluster.View{})
 	if r.Owner == "" || o.State == lifecycle.Claimable || o.State == lifecycle.Orphaned {
 		return o, nil // the result does not depend on the cluster
 	}
@@ -187,7 +187,7 @@ func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Owners
 	if err != nil {
 		return o, err
 	}
-	if o = t.s.ownership(r.Record, view); o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
+	if o = t.s.claimant.ownership(r.Record, view); o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
 		return o, nil
 	}
 	view, err = t.s.facts.ViewNow(ctx)
@@ -198,7 +198,7 @@ func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Owners
 		return o, facts.ErrNoQuorum
 	}
 	t.viewFresh = true
-	return t.s.ownership(r.Record, view), nil
+	return t.s.claimant.ownership(r.Record, view), nil
 }
 
 // note reports once, in the log and in the record, why a record whose owner may be dead is not taken over.
