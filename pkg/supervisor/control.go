@@ -91,6 +91,8 @@ func (s *Supervisor) observation(r record.Record, host string) evacuate.Observat
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.facts.FencingTimeBy(r, c, marker)
 		},
-		FencedHosts: func(services []nova.Service) evacuate.FencedHosts { return s.fencedHosts(s.facts.Directory(services)) },
+		FencedHosts: func(services []nova.Service) evacuate.FencedHosts {
+			return s.fencedHosts(s.facts.Directory(services))
+		},
 	}
 }

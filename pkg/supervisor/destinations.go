@@ -97,15 +97,17 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
 		PoweredOn: s.facts.PoweredOn(cloud), MaybeRunning: s.facts.MaybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
-		QueuePurgeable: s.queues.Purgeable(cloud), Unhealthy: s.avoidedHosts(), Controllers: s.facts.Controllers.Fencings(),
-		GuestReports: s.guestReports(),
+		QueuePurgeable: s.queues.Purgeable(cloud), Unhealthy: s.avoidedHosts(),
+		Controllers: s.facts.Controllers.Fencings(), GuestReports: s.guestReports(),
 	}
 }
 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
 // queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
 func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
-	return cloud.HostsWhereAll(s.facts.CachedRecords(), func(r record.Stored) bool { return s.isKeptByPower(r) || s.facts.IsKeptByGate(r) })
+	return cloud.HostsWhereAll(s.facts.CachedRecords(), func(r record.Stored) bool {
+		return s.isKeptByPower(r) || s.facts.IsKeptByGate(r)
+	})
 }
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.

@@ -20,7 +20,8 @@ func (n sharedNova) Services(ctx context.Context) ([]nova.Service, error) {
 }
 
 // groupedNova is the Nova of the evacuations' polls. With many claims, each list of services waits for the next of a
-// series of moments, so that many polls share one request. Every caller still gets a list that was begun after its call.
+// series of moments, so that many polls share one request. Every caller still gets a list that was begun after its
+// call.
 type groupedNova struct {
 	Nova
 	// first, if not nil, serves the first list, which reads the claim back. With many claims, that list is shared too,

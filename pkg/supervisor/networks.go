@@ -15,7 +15,8 @@ import (
 
 func (s *Supervisor) newNetworkWatcher() *hostnetwork.Watcher {
 	return hostnetwork.New(hostnetwork.Options{
-		Nova: s.Nova, Records: s.facts.CachedRecords, IsOurs: s.isOurHost, Enable: s.enableWithNetwork, Now: s.Now, Log: s.Log,
+		Nova: s.Nova, Records: s.facts.CachedRecords, IsOurs: s.isOurHost, Enable: s.enableWithNetwork,
+		Now: s.Now, Log: s.Log,
 	})
 }
 

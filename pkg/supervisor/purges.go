@@ -28,7 +28,8 @@ func (c *claim) purgeBeforeStart(host string) (mayStart, purged bool) {
 		return true, false
 	}
 	if s.facts.IsComputeStopped(c.ctx, r) {
-		if confirmation, _ := s.queues.PurgeStopped(c.ctx, r, host, broker.AllQueues); confirmation == broker.ByAllNodes {
+		confirmation, _ := s.queues.PurgeStopped(c.ctx, r, host, broker.AllQueues)
+		if confirmation == broker.ByAllNodes {
 			return true, true
 		}
 	}

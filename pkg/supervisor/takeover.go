@@ -187,7 +187,8 @@ func (t *takeover) judge(ctx context.Context, r record.Stored) (lifecycle.Owners
 	if err != nil {
 		return o, err
 	}
-	if o = t.s.claimant.ownership(r.Record, view); o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
+	o = t.s.claimant.ownership(r.Record, view)
+	if o.State == lifecycle.Busy || o.State == lifecycle.OnHold || t.viewFresh {
 		return o, nil
 	}
 	view, err = t.s.facts.ViewNow(ctx)

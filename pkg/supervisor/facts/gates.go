@@ -11,7 +11,7 @@ import (
 // This file observes the gates of fenced hosts, for the evacuations of other hosts that had chosen them as
 // destinations. A gate waits until those instances have moved, so their retry must not wait for the host in turn.
 
-// GateEvidenceMaxAge is how long the evidence about a gate is valid. watchDestinations renews it every second.
+// GateEvidenceMaxAge is how long the evidence about a gate is valid. ObserveGates runs every second under a claim.
 const GateEvidenceMaxAge = 5 * time.Second
 
 // ObserveGates queries the gates of the fenced hosts that are on.
@@ -43,7 +43,8 @@ func (f *Facts) IsKeptByGate(r record.Stored) bool {
 	return r.Err == nil && !MayStartSoon(r.Record) && f.Probes.IsGateClosed(r.Record, f.Now())
 }
 
-// GateWaits runs QueryGate.
+// GateWaits reports whether the gate of r's host holds nova-compute, and will for as long as r is unchanged. It answers
+// lifecycle.QueryGate.
 func (f *Facts) GateWaits(ctx context.Context, r record.Record) (bool, error) {
 	gate, err := f.Cluster.Gate(ctx, r.NodeName())
 	return gateKeeps(r, gate), err

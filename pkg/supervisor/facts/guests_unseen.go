@@ -10,9 +10,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// This file finds the evacuated hosts that have never booted again, although their records say that they are powered on.
-// Such a host hides no guest: the fencing has ended its guests, and its gate lets nova-compute start new ones only where
-// the cluster or Nova would notice.
+// This file finds the evacuated hosts that have never booted again, although their records say that they are powered
+// on. Such a host hides no guest: the fencing has ended its guests, and its gate lets nova-compute start new ones only
+// where the cluster or Nova would notice.
 //
 // A supervisor knows of a gate only if it has seen the host in the cluster. So one that has started after the failure,
 // and may have missed a boot, takes no host for unseen.
@@ -28,7 +28,7 @@ type silence struct{ fencedBy, foundAt time.Time }
 
 func (g *Sightings) noteLife(node string, now time.Time) { g.seenAt.Store(node, now) }
 
-// Observe takes the state of a host that has a record. FencedBy is the latest time at which it can have been fenced.
+// Observe takes the state of a host that has a record. fencedBy is the latest time at which it can have been fenced.
 func (g *Sightings) Observe(h *lifecycle.State, fencedBy time.Time) {
 	node := h.NodeName()
 	isOnlineMember := h.View.Nodes[node].Live() && !h.View.Nodes[node].Remote

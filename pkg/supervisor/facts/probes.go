@@ -142,8 +142,8 @@ func (f *Facts) StartProbes(ctx context.Context, r record.Record) <-chan ProbeRo
 	return first
 }
 
-// ProbeNode checks whether a node's machine is on, at the address that the cluster has for it. If the cluster has none, or
-// a name that does not resolve, it falls back to the hypervisor's address in Nova, unless host is empty.
+// ProbeNode checks whether a node's machine is on, at the address that the cluster has for it. If the cluster has none,
+// or a name that does not resolve, it falls back to the hypervisor's address in Nova, unless host is empty.
 func (f *Facts) ProbeNode(ctx context.Context, node, host string) (outcome cluster.ProbeResult, err error) {
 	defer func() {
 		if outcome.On() {

@@ -54,7 +54,8 @@ func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	f := &Facts{Cache: newRecordCache(), Options: Options{Cluster: &cluster.Power{}, Now: func() time.Time { return now }}}
+	f := &Facts{Cache: newRecordCache(), Options: Options{Cluster: &cluster.Power{}}}
+	f.Now = func() time.Time { return now }
 	f.Views.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {
 		return nova.Service{Host: host, ForcedDown: true, DisabledReason: record.NovaMarker{Gen: 1, FencedAt: at, Claim: claim}.DisabledReason()}
@@ -71,7 +72,8 @@ func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 		{"another cluster has just fenced it", down("rack-1", "rackctl1/a", lately), true},
 		{"an operator has forced it down", nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: "broken"}, false},
 	} {
-		if may := f.MaybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]; may != c.may {
+		may := f.MaybeRunning(hostname.Directory{Services: []nova.Service{c.service}})[c.service.Host]
+		if may != c.may {
 			t.Errorf("%s: %v", c.name, may)
 		}
 	}

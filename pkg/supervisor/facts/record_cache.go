@@ -36,10 +36,11 @@ type RecordCache struct {
 	returned   map[outageID]record.NovaMarker
 	reappeared []record.Stored // records that such a rollback has brought back
 	// vanished holds the last seen value of each record that has disappeared from the CIB, until it has been compared
-	// with Nova. OnVanish is signalled for each.
+	// with Nova.
 	vanished map[string]record.Stored
+	// OnVanish is signalled for each record that disappears.
 	OnVanish loop.Wakeup
-	// changedAt is when a record was last seen to change, or was about to; see reserveWrite.
+	// changedAt is when a record was last seen to change, or was about to; see Facts.ReserveWrite.
 	changedAt time.Time
 }
 
@@ -66,7 +67,7 @@ func FencingOf(r record.Record) Fencing { return Fencing{outageOf(r), r.Gen, r.S
 
 // Update stores freshly read records, and remembers those that have disappeared. queriedAt is when the query started,
 // and now is when it returned. The result omits reappeared records of hosts that have returned to service; see
-// deleteReappeared.
+// Reappeared.
 func (k *RecordCache) Update(records []record.Stored, queriedAt, now time.Time) []record.Stored {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -134,8 +134,8 @@ func (f *Facts) queryView(ctx context.Context) (cluster.View, error) {
 		f.Controllers.observeView(view, f.Now())
 	}
 	if err == nil && f.Views.update(view, queriedAt, f.Now()) {
-		f.Log.Warn("a controller joined or left, and no alert reported it; nova-evac now polls the cluster every second. " +
-			"To configure the alert: nova-evac setup")
+		f.Log.Warn("a controller joined or left, and no alert reported it; " +
+			"nova-evac now polls the cluster every second. To configure the alert: nova-evac setup")
 	}
 	return view, err
 }

@@ -38,7 +38,8 @@ type Installed struct {
 	nodes sync.Map
 }
 
-// Has reports whether a node's gate had announced itself when the node was last in service. It is false unless Run runs.
+// Has reports whether a node's gate had announced itself when the node was last in service. It is false unless Run
+// runs.
 func (g *Installed) Has(node string) bool {
 	_, found := g.nodes.Load(node)
 	return found
@@ -70,8 +71,8 @@ func (g *Installed) Run(ctx context.Context) {
 	}
 }
 
-// isInService reports whether a node is online and has no record. A remote node also seems online while the cluster tries
-// to connect to it.
+// isInService reports whether a node is online and has no record. A remote node also seems online while the cluster
+// tries to connect to it.
 func (g *Installed) isInService(ctx context.Context, node string) bool {
 	if slices.ContainsFunc(g.Facts.CachedRecords(), func(r record.Stored) bool { return r.NodeName() == node }) {
 		return false

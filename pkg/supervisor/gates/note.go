@@ -30,7 +30,9 @@ func (n *gateNote) update(ctx context.Context, versions map[string]string) error
 	if err != nil || !view.Quorum {
 		return err
 	}
-	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool { return !n.g.Facts.IsMember(node) })
+	gated := slices.DeleteFunc(slices.Collect(maps.Keys(versions)), func(node string) bool {
+		return !n.g.Facts.IsMember(node)
+	})
 	if len(gated) == 0 && n.wasEmpty {
 		return nil
 	}

@@ -225,7 +225,7 @@ type undetectedFailures struct {
 }
 
 // probeOtherHosts probes the other hosts after a recent fencing. Counting the unreachable ones, too many hosts may be
-// countDown. Nova may also schedule instances to a dead host that it still has as up, where they would wait until that host,
+// down. Nova may also schedule instances to a dead host that it still has as up, where they would wait until that host,
 // too, is evacuated and boots.
 func (g *Guard) probeOtherHosts(ctx context.Context, now facts.Snapshot) undetectedFailures {
 	fencedLately := func(r record.Record) bool { return g.Now().Sub(g.Facts.FencedBy(r)) < detectionTimeout }

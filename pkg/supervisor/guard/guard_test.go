@@ -68,7 +68,8 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := hostname.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
-			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: c.view}, map[string]bool{"a": c.awake}, t0)
+			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: c.view},
+				map[string]bool{"a": c.awake}, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
 			}
@@ -113,7 +114,8 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			cloud := hostname.NewDirectory(c.services, "", history.Clock{})
-			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: cluster.View{Nodes: c.nodes}}, nil, t0)
+			now := facts.Snapshot{Cloud: cloud, Records: c.records, View: cluster.View{Nodes: c.nodes}}
+			o := countDown(now, nil, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
 			}
@@ -158,7 +160,8 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 		waits record.Message
 	}{
 		{"all is well", func(*Guard, *facts.Snapshot) {}, record.Message{}},
-		{"the cluster is in maintenance mode", func(_ *Guard, now *facts.Snapshot) { now.View.Maintenance = true }, inMaintenance()},
+		{"the cluster is in maintenance mode", func(_ *Guard, now *facts.Snapshot) { now.View.Maintenance = true },
+			inMaintenance()},
 		{"too many hosts are down", func(g *Guard, now *facts.Snapshot) {
 			g.Limits.Share = 50
 			now.Cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})

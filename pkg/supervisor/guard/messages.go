@@ -66,7 +66,8 @@ func otherHostsUnreachable(others undetectedFailures, until time.Time) record.Me
 		)
 	}
 	return record.NoActionNeeded(record.ReasonStorm,
-		fmt.Sprintf("Other hosts are unreachable (%d), and Nova would still schedule instances there.", others.unreachable),
+		fmt.Sprintf("Other hosts are unreachable (%d), and Nova would still schedule instances there.",
+			others.unreachable),
 		fmt.Sprintf("Evacuation starts when they respond or are fenced, by %s at the latest.", by),
 	)
 }

@@ -14,12 +14,14 @@ func TestMessages(t *testing.T) {
 	resumable := func(cause record.Message) record.Message { return lifecycle.Resumable(cause, "compute-1") }
 	var c wording.Catalog
 	c.Add("inMaintenance", resumable(inMaintenance()))
-	c.Add("tooLargeShare", resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
+	c.Add("tooLargeShare",
+		resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
 	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
 	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
 	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))
-	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{unreachable: 4, storm: true}, t0.Add(time.Minute)))
+	c.Add("otherHostsUnreachable",
+		otherHostsUnreachable(undetectedFailures{unreachable: 4, storm: true}, t0.Add(time.Minute)))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{unreachable: 2}, t0.Add(time.Minute)))
 	c.Check(t, "tooManyDown")
 }

@@ -39,8 +39,8 @@ func (o outage) storm(g settings.Guard) record.Message {
 // host is long gone, but its service was never deleted.
 const abandonedAfter = 24 * time.Hour
 
-// countDown returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator has
-// disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
+// countDown returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator
+// has disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
 // although they are forced down.
 func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) outage {
 	var o outage
@@ -93,8 +93,8 @@ type census struct {
 	mapped int
 }
 
-// takeCensus finds the hosts that are fenced and still off, and those that are not live members of the cluster. When many
-// hosts die together, the cluster detects it long before Nova does. alive is as for countDown.
+// takeCensus finds the hosts that are fenced and still off, and those that are not live members of the cluster. When
+// many hosts die together, the cluster detects it long before Nova does. alive is as for countDown.
 func takeCensus(n facts.Snapshot, alive map[string]bool) census {
 	c := census{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
 	maps.Copy(c.on, alive)

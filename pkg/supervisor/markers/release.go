@@ -100,8 +100,8 @@ func (k *Keeper) markRelease(ctx context.Context, r record.Record) error {
 	}
 	marker.Released = true
 	if !before.Service.CanStore(marker.DisabledReason()) {
-		k.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release to it. " +
-			"If the host's gate reaches only Nova, shorten that reason, and keep the marker in brackets")
+		k.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release " +
+			"to it. If the host's gate reaches only Nova, shorten that reason, and keep the marker in brackets")
 		return nil
 	}
 	// The check may have taken a while, and the write must not replace a later claim or an operator's reason.

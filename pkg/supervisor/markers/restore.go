@@ -241,7 +241,8 @@ func (k *Keeper) DeleteReappeared(ctx context.Context) error {
 		return err
 	}
 	for _, r := range reappeared {
-		outOfService := slices.ContainsFunc(facts.ServicesOf(k.Facts.Directory(services), r.Record), nova.Service.OutOfService)
+		own := facts.ServicesOf(k.Facts.Directory(services), r.Record)
+		outOfService := slices.ContainsFunc(own, nova.Service.OutOfService)
 		if r.ReportsGuestsDown() || outOfService {
 			k.Facts.Cache.ForgetReturn(r.Record)
 			k.Facts.Reread()

@@ -17,7 +17,8 @@ func marker(id string, gen int, claim string) record.NovaMarker {
 // stored is a generation of the record "a".
 func stored(gen int, claim, owner string, phase record.Phase) record.Record {
 	m := marker("a", gen, claim)
-	return record.Record{Host: "compute-1", Phase: phase, Gen: gen, ID: m.ID, Since: m.Since, Claim: claim, Owner: owner}
+	return record.Record{Host: "compute-1", Phase: phase, Gen: gen, ID: m.ID, Since: m.Since,
+		Claim: claim, Owner: owner}
 }
 
 func TestWhetherNovaKnowsBetterThanARecord(t *testing.T) {

@@ -19,7 +19,8 @@ const (
 	// connection has ended by then. One on a node that is down is counted until that node returns.
 	confirmationTimeout = timing.BrokerDisconnect + time.Minute
 	// urgentPurgeInterval is the interval between purges during that time, and while a start waits for one. Afterwards
-	// it is purgeInterval until every node has confirmed, and then facts.IdlePollInterval: a host may be off for months.
+	// it is purgeInterval until every node has confirmed, and then facts.IdlePollInterval: a host may be off for
+	// months.
 	urgentPurgeInterval, purgeInterval = 10 * time.Second, time.Minute
 )
 

@@ -26,9 +26,9 @@ const PurgeTimeout = 10 * time.Second
 
 var errComputeMayRun = errors.New("its nova-compute may be running")
 
-// Run purges the queues that may hold a stale request, until ctx ends. A supervisor relies only on its own
-// results: nothing is lost in a failover, and nothing is written to the CIB. But two that verify a purge together take
-// each other for the dead host's consumer. So only the first purges, unless another has taken over (see takesOverPurges).
+// Run purges the queues that may hold a stale request, until ctx ends. A supervisor relies only on its own results:
+// nothing is lost in a failover, and nothing is written to the CIB. But two that verify a purge together take each
+// other for the dead host's consumer. So only the first purges, unless another has taken over (see takesOverPurges).
 func (q *Purger) Run(ctx context.Context) {
 	var attempts sync.WaitGroup
 	defer attempts.Wait()
@@ -101,8 +101,8 @@ func (q *Purger) gateStaysClosed(ctx context.Context, r record.Record) bool {
 	return err == nil && gate == cluster.GateHolds && now.HoldsGate() && !releasing
 }
 
-// PurgeStopped purges the queues of r's host, whose name in Nova is host, and remembers the result. The caller has checked
-// that its nova-compute does not run.
+// PurgeStopped purges the queues of r's host, whose name in Nova is host, and remembers the result. The caller has
+// checked that its nova-compute does not run.
 func (q *Purger) PurgeStopped(
 	ctx context.Context, r record.Record, host string, scope broker.Scope,
 ) (broker.Confirmation, error) {

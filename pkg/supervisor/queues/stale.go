@@ -20,14 +20,15 @@ import (
 // requests that users still wait for.
 
 const (
-	// lateConfirmationTimeout is how long a start waits for a purge after confirmationTimeout, as when a host reaches its
-	// gate only then. It covers two attempts.
+	// lateConfirmationTimeout is how long a start waits for a purge after confirmationTimeout, as when a host reaches
+	// its gate only then. It covers two attempts.
 	lateConfirmationTimeout = 2 * (urgentPurgeInterval + PurgeTimeout)
 	// settlingTimeout is how long it waits while a node of the broker is down. Every stale request was made before the
 	// wait began, so none is in transit by then.
 	settlingTimeout = history.MaxTransitTime + lateConfirmationTimeout
-	// purgeTurnsBegin is how long after a fencing the other supervisors begin to wait for their turns. The second's comes
-	// when the first has had an attempt since the dead host's connection has ended, and before the first calls an operator.
+	// purgeTurnsBegin is how long after a fencing the other supervisors begin to wait for their turns. The second's
+	// comes when the first has had an attempt since the dead host's connection has ended, and before the first calls an
+	// operator.
 	purgeTurnsBegin = timing.BrokerDisconnect + urgentPurgeInterval + facts.WatchInterval - loop.TurnDelay
 )
 

@@ -11,7 +11,8 @@ import (
 // This file infers from the instances' actions whether a host's RPC queue holds a user's request that would do harm. It
 // is what remains to be done when not every node of the broker has confirmed a purge.
 
-// QueuedRPC returns a blocker if nova.QueueCheck finds a request. emptyAt is its cache.
+// QueuedRPC returns a blocker if nova.QueueCheck finds a request. The caller may keep emptyAt, the
+// check's cache, between its calls for a host.
 func (q *Purger) QueuedRPC(
 	ctx context.Context, r record.Record, service nova.Service, emptyAt *nova.Migration,
 ) (record.Message, error) {
