@@ -10,7 +10,6 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/command/check"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -72,13 +71,11 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 
 // supervisorOptions connects a supervisor to the outside: the daemon, one in a shell, or a survey.
 func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
+	forecaster := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor)
 	options := supervisor.Options{
 		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Probe: cluster.Probe, AskMonitor: conn.monitorAsker(),
-		Forecast: forecast.NewForecaster(conn.nova, conn.cfg.Supervisor).Of,
-		WhyNotMovable: func(ctx context.Context, host string, unhealthy []string) (string, error) {
-			return check.WhyNotMovable(ctx, conn.nova, conn.cfg.Supervisor, host, unhealthy)
-		},
+		Forecast: forecaster.Of, WhyNotMovable: forecaster.WhyNotMovable,
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),

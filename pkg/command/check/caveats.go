@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
 
 // Caveats returns a sentence for each thing that a forecast or a rehearsal of the hosts cannot judge.
@@ -45,8 +46,8 @@ func Caveats(f Facts, hosts ...string) (caveats []string) {
 	if err := c.Groups.Err; err != nil {
 		caveats = append(caveats, "Server groups were not checked: "+oneLine(err))
 	}
-	for _, gap := range c.gaps() {
-		caveats = append(caveats, gap.sentence)
+	for _, gap := range c.Gaps() {
+		caveats = append(caveats, describeGap(gap))
 	}
 	return caveats
 }
@@ -64,32 +65,14 @@ func (ck *checker) checkFailedQueries(c *Cloud, set rules.Set) {
 			"Volume attachments cannot be read, so instances with both an image and volumes may wait",
 			"os_compute_api:os-volumes-attachments:index")
 	}
-	for _, gap := range c.gaps() {
-		if gap.subject != "images" || !set.Instances.Images() {
-			ck.add(Hint, Instances, gap.subject, gap.sentence, "")
+	for _, gap := range c.Gaps() {
+		if gap.Subject != "images" || !set.Instances.Images() {
+			ck.add(Hint, Instances, gap.Subject, describeGap(gap), "")
 		}
 	}
 }
 
-// gap is a failed query, without which some obstacles cannot be found.
-type gap struct{ subject, sentence string }
-
-func (c *Cloud) gaps() (gaps []gap) {
-	for _, query := range []struct {
-		subject, missed string
-		err             error
-	}{
-		{"images", "Deleted images and image properties", c.Images.Err},
-		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
-		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
-		{"attachments", "Incomplete attachments of volumes", c.Attachments.Err},
-		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
-		{"migrations", "Live migrations", c.Migrated.Err},
-		{"shares", "Manila shares", c.Shares.Err},
-	} {
-		if query.err != nil {
-			gaps = append(gaps, gap{query.subject, query.missed + " were not checked: " + oneLine(query.err)})
-		}
-	}
-	return gaps
+// describeGap returns a sentence about a failed query.
+func describeGap(gap forecast.Gap) string {
+	return gap.Missed + " were not checked: " + oneLine(gap.Err)
 }

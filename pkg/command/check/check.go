@@ -282,8 +282,6 @@ type Cloud struct {
 	MayChangeErr, MigrationsErr error
 	// ActionsErr is the error of reading the action log of one instance.
 	ActionsErr error
-	// Migrated holds the live migrations that may have left a guest on another host, by source and instance ID.
-	Migrated forecast.Result[map[string]map[string]nova.Migration]
 	// RecentEvacuations are the records of all hosts within flapping_time.
 	RecentEvacuations forecast.Result[[]nova.Migration]
 	// Dangling are the rules that name what the cloud does not have.

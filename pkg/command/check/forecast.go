@@ -51,8 +51,7 @@ type InstanceForecast struct {
 	Rule string `json:"rule"`
 	// DiskMayBeReplaced is true if it is evacuated with a local disk that is not declared as shared, or was given up.
 	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
-	// Outcome is the expected result. Obstacle is its cause, unless it is Recovered or Skipped. It is also nil if other
-	// hosts lack capacity, and if the result is unknown only because placement did not answer.
+	// Outcome and Obstacle are as in forecast.Prospect.
 	Outcome  forecast.Outcome   `json:"outcome"`
 	Obstacle *forecast.Obstacle `json:"obstacle,omitempty"`
 }
@@ -75,55 +74,39 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
-	f.Unhealthy = f.ForForecast().AvoidedHosts(host)
-	if len(f.Unhealthy) > 0 {
-		c.Notes = append(c.Notes, "A health check fails on "+abridged(f.Unhealthy)+
+	if avoided := f.ForForecast().AvoidedHosts(host); len(avoided) > 0 {
+		c.Notes = append(c.Notes, "A health check fails on "+abridged(avoided)+
 			". Capacity there is not counted, and is used only for instances that no other host accepts.")
 	}
 	if hosts := f.hostsWithoutNetwork(host); len(hosts) > 0 {
 		c.Notes = append(c.Notes, "Neutron has no live network agent on "+abridged(hosts)+". Capacity there is not counted.")
 	}
-	obstacleOf := forecast.Obstacles(&f.Cloud.Cloud, host)
-	var sent []string
-	for _, i := range predictions {
-		if i.Turn > 0 && !obstacleOf[i.ID].Prevents() {
-			sent = append(sent, i.ID)
-		}
-	}
-	c.Evacuated, c.Remaining = len(sent), len(predictions)-len(sent)
-	loss, hosts, ok := forecast.LossOf(f.ForForecast(), host, sent)
+	failure := forecast.FailureOf(f.ForForecast(), host, predictions)
 	var remaining []InstanceForecast
 	mayLoseDisk := diskRisk(f, host)
-	for _, i := range predictions {
-		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Rule: i.Rule,
-			Outcome: forecast.Skipped}
-		switch o := obstacleOf[i.ID]; {
-		case o.Prevents() && (i.Turn > 0 || i.Reason == evacuate.UnsupportedHypervisor):
-			p.Outcome, p.Obstacle, p.Rule = o.Outcome, o, "not recovered: "+o.Explanation()
+	for _, i := range failure.Prospects {
+		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Hosts: i.Hosts,
+			Rule: ruleOf(i, failure.Loss), Outcome: i.Outcome, Obstacle: i.Obstacle}
+		if !i.Moves {
 			remaining = append(remaining, p)
-		case i.Turn == 0:
-			remaining = append(remaining, p)
-		default:
-			p.Position, p.To, p.Hosts = len(c.Instances)+1, i.To, hosts[i.ID]
-			if p.Hosts != nil && !slices.Contains(p.Hosts, p.To) && i.MayRunOn == "" {
-				p.To = "" // the scheduler would refuse that host, and the next request names another
-			}
-			p.setOutcome(loss, o)
-			if i.MayRunOn != "" {
-				p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, guestElsewhere(i.MayRunOn, i.ID), i.Rule
-			}
-			if mayLoseDisk(i.Server) {
-				p.DiskMayBeReplaced, p.Rule = true, p.Rule+"; its local disk may be replaced by a blank one"
-			}
-			c.Instances = append(c.Instances, p)
+			continue
 		}
+		p.Position, p.To = len(c.Instances)+1, i.To
+		if p.Hosts != nil && !slices.Contains(p.Hosts, p.To) && i.MayRunOn == "" {
+			p.To = "" // the scheduler would refuse that host, and the next request names another
+		}
+		if mayLoseDisk(i.Server) {
+			p.DiskMayBeReplaced, p.Rule = true, p.Rule+"; its local disk may be replaced by a blank one"
+		}
+		c.Instances = append(c.Instances, p)
 	}
+	c.Evacuated, c.Remaining = len(c.Instances), len(remaining)
 	c.Instances = append(c.Instances, remaining...)
-	c.Notes = append(append(c.Notes, Caveats(f, host)...), strainNotes(loss)...)
-	if ok {
-		c.Capacity = &loss
+	c.Notes = append(append(c.Notes, Caveats(f, host)...), strainNotes(failure.Loss)...)
+	if failure.HasLoss {
+		c.Capacity = &failure.Loss
 	}
-	c.Time = estimate(c.tierSizes(c.Evacuated-loss.Unplaced), c.Concurrency, policy.TierDelay, durations)
+	c.Time = estimate(c.tierSizes(c.Evacuated-failure.Loss.Unplaced), c.Concurrency, policy.TierDelay, durations)
 	if c.Time != nil {
 		c.Time.Total += reports.Seconds(max(startDelay, f.Supervisor.EvacuateDelay))
 	}
@@ -142,20 +125,19 @@ func diskRisk(f Facts, host string) func(nova.Server) bool {
 	}
 }
 
-// setOutcome sets the outcome of an instance whose evacuation Nova would accept. o is its obstacle, or nil.
-func (p *InstanceForecast) setOutcome(loss forecast.Loss, o *forecast.Obstacle) {
-	switch missing, unplaced := loss.ShortagesByID[p.ID]; {
-	case unplaced:
-		p.Outcome, p.Rule = forecast.NoHost, "down until a host accepts it. Missing: "+forecast.JoinShortages(missing)
-	case o != nil && o.Outcome == forecast.Delayed:
-		p.Outcome, p.Obstacle, p.Rule = forecast.Delayed, o, "evacuated late: "+o.Explanation()
-	case o != nil:
-		p.Outcome, p.Obstacle, p.Rule = forecast.Unknown, o, "evacuated, but the result is unknown ("+o.ID+")"
-	case p.Hosts == nil:
-		p.Outcome = forecast.Unknown
-	default:
-		p.Outcome = forecast.Recovered
+// ruleOf describes why an instance is evacuated, or why not.
+func ruleOf(p forecast.Prospect, loss forecast.Loss) string {
+	switch {
+	case !p.Moves && p.Obstacle != nil:
+		return "not recovered: " + p.Obstacle.Explanation()
+	case p.Outcome == forecast.NoHost:
+		return "down until a host accepts it. Missing: " + forecast.JoinShortages(loss.ShortagesByID[p.ID])
+	case p.Outcome == forecast.Delayed:
+		return "evacuated late: " + p.Obstacle.Explanation()
+	case p.Obstacle != nil && p.MayRunOn == "": // the engine's own rule names a guest on another host
+		return "evacuated, but the result is unknown (" + p.Obstacle.ID + ")"
 	}
+	return p.Rule
 }
 
 const (

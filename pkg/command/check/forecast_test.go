@@ -1,6 +1,7 @@
 package check
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -55,7 +57,8 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	database, web, left := foreseen("db-1", "active", "", 1), foreseen("web-1", "active", "", 2),
 		foreseen("ci-1", "paused", "", 0)
 	database.Tier, web.Tier, left.Tier = 1, 500, 500
-	f := Facts{Cloud: &Cloud{}}
+	f := Facts{Cloud: &Cloud{Reached: true}}
+	f.Cloud.NoPlacement = true
 	f.Supervisor.Policy = settings.Policy{MaxInFlight: 16, TierDelay: time.Minute}
 	c := NewForecast(f, "compute-1", []evacuate.Prediction{database, web, left}, []time.Duration{10 * time.Second})
 	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      unknown\n2     500   web-1     unknown\n-     -     " +
@@ -89,6 +92,31 @@ func TestTheTimeIsThatOfTheEvacuationsBefore(t *testing.T) {
 		got := estimate(c.instances, c.atOnce, s, c.took)
 		if got == nil && c.want != 0 || got != nil && got.Total != reports.Seconds(c.want) {
 			t.Errorf("%s: %+v, expected %v", c.sentence, got, c.want)
+		}
+	}
+}
+
+func TestCapacityOfUnhealthyHosts(t *testing.T) {
+	for unhealthy, want := range map[string]struct {
+		fitsOn   string
+		unplaced int // by check
+		notes    int
+	}{
+		"":      {"b c", 0, 0},
+		"a":     {"b c", 0, 0},
+		"b":     {"c", 1, 1},
+		"a b c": {"b c", 0, 0},
+	} {
+		f := cloudOf("a", "b", "c")
+		f.Unhealthy = strings.Fields(unhealthy)
+		f.Cloud.boot("a", "db", 1, 2500)
+		f.Cloud.boot("a", "web", 1, 1000)
+		f.Cloud.boot("c", "other", 1, 1000)
+		plan := NewForecast(*f, "a", []evacuate.Prediction{foreseen("db", "active", "", 1)}, nil)
+		losses := forecast.Losses(f.ForForecast())
+		loss := losses[slices.IndexFunc(losses, func(l forecast.Loss) bool { return l.Host == "a" })]
+		if strings.Join(plan.Instances[0].Hosts, " ") != want.fitsOn || len(plan.Notes) != want.notes || loss.Unplaced != want.unplaced {
+			t.Errorf("with %q unhealthy: %+v, %q, and %+v; want %+v", unhealthy, plan.Instances[0], plan.Notes, loss, want)
 		}
 	}
 }

@@ -14,14 +14,6 @@ import (
 // progress every few seconds while it copies, but not while it cleans up afterwards.
 const migrationSilence = 10 * time.Minute
 
-// guestElsewhere is the obstacle of an instance whose guest a live migration may have left on dest.
-func guestElsewhere(dest, id string) *forecast.Obstacle {
-	return &forecast.Obstacle{ID: "guest-elsewhere", Outcome: forecast.Unknown, Evidence: []string{dest},
-		Cause: "a live migration may have moved its guest to " + dest + " without Nova's knowledge",
-		Remedy: "do not start or reboot it, and follow 'Live migrations' in the manual. To look for the guest, on " +
-			dest + ": virsh domstate " + id}
-}
-
 // checkMigratedGuests names each instance whose guest may run on another host than Nova says. It omits live migrations
 // that are making progress.
 func (ck *checker) checkMigratedGuests(c *Cloud, now time.Time) {
@@ -31,7 +23,7 @@ func (ck *checker) checkMigratedGuests(c *Cloud, now time.Time) {
 			if !found || m.Copying() && now.Sub(cmp.Or(m.Updated, m.Created)) < migrationSilence {
 				continue
 			}
-			o := guestElsewhere(m.Dest, i.ID)
+			o := forecast.GuestElsewhere(m.Dest, i.ID)
 			ck.add(Warning, Instances, o.ID,
 				"Nova has instance "+record.QuoteName(cmp.Or(i.Name, i.ID))+" on "+host+", but "+o.Cause+
 					". nova-evac would start it on no other host", o.Remedy)

@@ -1,5 +1,6 @@
 // Package forecast predicts what Nova's scheduler would do with the instances of a failed host: on which hosts they fit,
 // and which obstacles keep them from being evacuated at all. Drain predicts the same for live migrations.
+// Forecaster.WhyNotMovable decides from that whether a running host may be fenced for its health.
 //
 // Cloud.QueryInventory and the Forecaster query the cloud. Everything that is derived from the Facts is pure.
 package forecast
@@ -51,6 +52,9 @@ type Cloud struct {
 	Backends Result[[]nova.VolumeBackend]
 	// Attachments are those of all volumes, in any state. Only check queries them.
 	Attachments Result[[]nova.Attachment]
+	// Migrated holds the live migrations that may have left a guest on another host, by source and instance ID. Only
+	// check queries them.
+	Migrated Result[map[string]map[string]nova.Migration]
 	// NetworkAgents show the hosts that have no network, and so no capacity.
 	NetworkAgents Result[nova.NetworkAgents]
 	// Aggregates and server Groups further restrict where instances fit.
@@ -67,6 +71,26 @@ type Result[T any] struct {
 // ResultOf returns the Result of a call.
 func ResultOf[T any](value T, err error) Result[T] {
 	return Result[T]{Value: value, Err: err}
+}
+
+// Gap is a failed query, without which some obstacles cannot be found.
+type Gap struct {
+	// Subject is stable. Missed names what was not checked, and can begin a sentence.
+	Subject, Missed string
+	Err             error
+}
+
+// Gaps returns the failed queries that may hide an obstacle.
+func (c *Cloud) Gaps() []Gap {
+	return slices.DeleteFunc([]Gap{
+		{"images", "Deleted images and image properties", c.Images.Err},
+		{"volumes", "Volumes and the image metadata of boot volumes", c.Volumes.Err},
+		{"volume-services", "The states and clusters of Cinder's services", c.Backends.Err},
+		{"attachments", "Incomplete attachments of volumes", c.Attachments.Err},
+		{"ports", "SR-IOV and accelerator ports", c.VNICs.Err},
+		{"migrations", "Live migrations", c.Migrated.Err},
+		{"shares", "Manila shares", c.Shares.Err},
+	}, func(g Gap) bool { return g.Err == nil })
 }
 
 // ListedInstances returns the instances of all hosts, in the order of the hosts' names.

@@ -1,4 +1,4 @@
-package check
+package forecast
 
 import (
 	"cmp"
@@ -7,59 +7,52 @@ import (
 	"strings"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
 
 // WhyNotMovable returns what would go wrong if a running host were fenced now, as a clause that can follow "because".
 // It returns "" only if every running instance would be recovered on a host that is not among unhealthy, and no instance
-// would lose a disk. It changes nothing.
-func WhyNotMovable(
-	ctx context.Context, client *nova.Client, s settings.Settings, host string, unhealthy []string,
-) (string, error) {
-	predictions, err := evacuate.Predict(ctx, client, host, s.Policy, time.Now, evacuate.Destinations{Unhealthy: unhealthy})
+// would lose a disk. It changes nothing, and shares no query with other calls.
+func (f *Forecaster) WhyNotMovable(ctx context.Context, host string, unhealthy []string) (string, error) {
+	client, policy := f.client, f.settings.Policy
+	predictions, err := evacuate.Predict(ctx, client, host, policy, time.Now,
+		evacuate.Destinations{Unhealthy: unhealthy})
 	if err != nil {
 		return "", err
 	}
-	cloud := &Cloud{Reached: true}
-	cloud.Services = forecast.ResultOf(client.Services(ctx))
-	cloud.QueryInventory(ctx, client, s.Policy.Rules)
+	cloud := &Cloud{Services: ResultOf(client.Services(ctx))}
+	cloud.QueryInventory(ctx, client, policy.Rules)
 	mayBeOnVolume := map[string]nova.Server{}
 	for _, i := range predictions {
 		if i.Server.FromImage && len(i.Server.Volumes) > 0 {
 			mayBeOnVolume[i.ID] = i.Server
 		}
 	}
-	roots := forecast.QueryInstances(ctx, mayBeOnVolume, client.RootOnVolume)
+	roots := QueryInstances(ctx, mayBeOnVolume, client.RootOnVolume)
 	err = cmp.Or(cloud.Services.Err, cloud.Instances[host].Err, cloud.Placement.Err, cloud.Aggregates.Err,
 		cloud.Groups.Err, roots.Err, ctx.Err())
 	if err != nil {
 		return "", err
 	}
-	facts := Facts{Now: time.Now(), Cloud: cloud, Supervisor: s, Unhealthy: unhealthy}
+	facts := Facts{Cloud: cloud, Supervisor: f.settings, Unhealthy: unhealthy}
 	return whyNotMovable(facts, host, predictions, roots.Value), nil
 }
 
 // whyNotMovable is the decision of WhyNotMovable. rootOnVolume is as in rules.HostFacts.
 func whyNotMovable(f Facts, host string, predictions []evacuate.Prediction, rootOnVolume map[string]bool) string {
-	switch gaps := f.Cloud.gaps(); {
-	case !f.ForForecast().HasHealthyDestination(host):
+	switch {
+	case !f.HasHealthyDestination(host):
 		return "no healthy host could take its instances"
 	case !slices.ContainsFunc(predictions, func(i evacuate.Prediction) bool { return i.Server.Running() }):
 		return "Nova has no running instance on it"
-	case len(gaps) > 0:
+	case len(f.Cloud.Gaps()) > 0:
 		return "'nova-evac plan " + host + "' cannot judge all of its instances"
-	}
-	outcomes := map[string]forecast.Outcome{}
-	for _, i := range NewForecast(f, host, predictions, nil).Instances {
-		outcomes[i.ID] = i.Outcome
 	}
 	facts := f.Cloud.HostFacts()(host)
 	facts.RootOnVolume = rootOnVolume
-	for _, i := range predictions {
+	for _, i := range FailureOf(f, host, predictions).Prospects {
 		instance := "the instance " + record.QuoteName(cmp.Or(i.Name, i.ID))
 		hasDisk, _ := facts.HasDiskOf(i.Server)
 		switch task := i.Server.TaskState; {
@@ -67,8 +60,8 @@ func whyNotMovable(f Facts, host string, predictions []evacuate.Prediction, root
 			return instance + " would lose its local disk"
 		case task == "migrating", strings.HasPrefix(task, "resize"):
 			return instance + " is being migrated"
-		case !i.Server.Running() && !i.Server.HasGuest(), outcomes[i.ID] == forecast.Recovered:
-		case outcomes[i.ID] == forecast.NoHost:
+		case !i.Server.Running() && !i.Server.HasGuest(), i.Outcome == Recovered:
+		case i.Outcome == NoHost:
 			return instance + " fits on no healthy host"
 		default:
 			return "'nova-evac plan " + host + "' does not show " + instance + " as recovered"

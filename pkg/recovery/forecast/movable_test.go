@@ -1,15 +1,19 @@
-package check
+package forecast
 
 import (
 	"errors"
-	"slices"
-	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
+
+// predicted is the engine's prediction for an active instance.
+func predicted(id string, turn int) evacuate.Prediction {
+	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id},
+		Server: nova.Server{ID: id, VMState: "active"}, Turn: turn}
+}
 
 func TestWhyNotMovable(t *testing.T) {
 	type prediction = evacuate.Prediction
@@ -46,39 +50,15 @@ func TestWhyNotMovable(t *testing.T) {
 			"'nova-evac plan a' cannot judge all of its instances"},
 	} {
 		f := cloudOf("a", "b", "c")
+		f.Supervisor.Policy.Rules.LocalDisks = rules.Evacuate
 		f.Unhealthy = []string{"a"}
 		f.Cloud.boot("a", "db", 1, 2048)
 		f.Cloud.boot("a", "web", 1, 512)
 		f.Cloud.boot("c", "other", 1, 3000)
-		predictions := []prediction{foreseen("db", "active", "", 1), foreseen("web", "active", "", 2)}
+		predictions := []prediction{predicted("db", 1), predicted("web", 2)}
 		c.change(f, &predictions[0])
 		if got := whyNotMovable(*f, "a", predictions, map[string]bool{"db": true}); got != c.want {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestCapacityOfUnhealthyHosts(t *testing.T) {
-	for unhealthy, want := range map[string]struct {
-		fitsOn   string
-		unplaced int // by check
-		notes    int
-	}{
-		"":      {"b c", 0, 0},
-		"a":     {"b c", 0, 0},
-		"b":     {"c", 1, 1},
-		"a b c": {"b c", 0, 0},
-	} {
-		f := cloudOf("a", "b", "c")
-		f.Unhealthy = strings.Fields(unhealthy)
-		f.Cloud.boot("a", "db", 1, 2500)
-		f.Cloud.boot("a", "web", 1, 1000)
-		f.Cloud.boot("c", "other", 1, 1000)
-		plan := NewForecast(*f, "a", []evacuate.Prediction{foreseen("db", "active", "", 1)}, nil)
-		losses := forecast.Losses(f.ForForecast())
-		loss := losses[slices.IndexFunc(losses, func(l forecast.Loss) bool { return l.Host == "a" })]
-		if strings.Join(plan.Instances[0].Hosts, " ") != want.fitsOn || len(plan.Notes) != want.notes || loss.Unplaced != want.unplaced {
-			t.Errorf("with %q unhealthy: %+v, %q, and %+v; want %+v", unhealthy, plan.Instances[0], plan.Notes, loss, want)
 		}
 	}
 }
