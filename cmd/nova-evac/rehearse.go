@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/command/check"
+	"github.com/nova-evac/nova-evac/pkg/command/plan"
 	"github.com/nova-evac/nova-evac/pkg/command/rehearsal"
 	"github.com/nova-evac/nova-evac/pkg/command/report"
 	"github.com/nova-evac/nova-evac/pkg/config"
@@ -143,7 +144,7 @@ func cloudFacts(
 	ctx context.Context, client *nova.Client, configured settings.Settings, f *rehearsal.Facts,
 ) (caveats []string, err error) {
 	start := time.Now()
-	cloud := check.Cloud{Reached: true}
+	var cloud forecast.Cloud
 	if cloud.Services.Value, err = client.Services(ctx); err != nil {
 		return nil, err
 	}
@@ -159,7 +160,7 @@ func cloudFacts(
 		f.Instances[host] = instances.Value
 	}
 	f.Refusals, f.Faults = map[string]string{}, map[string]string{}
-	for id, o := range forecast.Obstacles(&cloud.Cloud, f.FailingHosts...) {
+	for id, o := range forecast.Obstacles(&cloud, f.FailingHosts...) {
 		switch o.Outcome {
 		case forecast.Refused:
 			f.Refusals[id] = o.Cause
@@ -167,8 +168,8 @@ func cloudFacts(
 			f.Faults[id] = o.Cause
 		}
 	}
-	facts := check.Facts{Cloud: &cloud, Supervisor: configured}
-	if s := forecast.NewScheduler(facts.ForForecast()); s != nil {
+	facts := forecast.Facts{Cloud: &cloud, Supervisor: configured}
+	if s := forecast.NewScheduler(facts); s != nil {
 		f.Fits = s.Fits
 	}
 	return check.Caveats(facts, f.FailingHosts...), nil
@@ -201,7 +202,7 @@ func rebuildTime(c *cli.Context, client *nova.Client) (time.Duration, string, er
 	if given := durationOf(c, "rebuild-time"); given > 0 {
 		return given, given.String() + ", as set by --rebuild-time", nil
 	}
-	durations, err := check.EvacuationDurations(c.Context, client)
+	durations, err := plan.EvacuationDurations(c.Context, client)
 	if err != nil {
 		return 0, "", err
 	}

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/command/check"
+	"github.com/nova-evac/nova-evac/pkg/command/plan"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -265,12 +265,12 @@ func (c storageLab) requirePlanAvoids(host, sick string) {
 	c.Helper()
 	out, err := c.execOnAnyController("nova-evac", "plan", "--output", "json", host)
 	c.must(err)
-	var plan struct{ Instances []check.InstanceForecast }
-	c.must(json.Unmarshal([]byte(out), &plan))
-	risks := func(i check.InstanceForecast) bool {
+	var planned struct{ Instances []plan.Instance }
+	c.must(json.Unmarshal([]byte(out), &planned))
+	risks := func(i plan.Instance) bool {
 		return i.To == "" || i.To == sick || slices.Contains(i.Hosts, sick)
 	}
-	if len(plan.Instances) == 0 || slices.ContainsFunc(plan.Instances, risks) {
+	if len(planned.Instances) == 0 || slices.ContainsFunc(planned.Instances, risks) {
 		c.Errorf("plan says: %s", out)
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/command/check"
+	"github.com/nova-evac/nova-evac/pkg/command/plan"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
@@ -59,8 +59,8 @@ func TestPlanComesTrue(t *testing.T) {
 		c.must(err)
 		c.must(json.Unmarshal([]byte(out), into))
 	}
-	var plan struct{ Instances []check.InstanceForecast }
-	predict("plan", &plan)
+	var planned struct{ Instances []plan.Instance }
+	predict("plan", &planned)
 	type arrival struct{ ID, On string }
 	var rehearsed []struct{ Instances []arrival }
 	predict("rehearse", &rehearsed)
@@ -81,15 +81,15 @@ func TestPlanComesTrue(t *testing.T) {
 	defer func() { stop(); <-ended }()
 	// nova-evac spends no attempt on a volume in error, so the test shows that one would fail.
 	untried := ids["volume-error"]
-	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(plan.Instances), func(p check.InstanceForecast) bool { return p.ID == untried }))
+	cloud.awaitOutcomes(slices.DeleteFunc(slices.Clone(planned.Instances), func(p plan.Instance) bool { return p.ID == untried }))
 	c.expectEqual("requests for the instance whose volume is in error", c.Actions(untried), 0)
 	cloud.post(cloud.novaAPI, "/servers/"+untried+"/action", object{"evacuate": object{}})
-	happened := cloud.awaitOutcomes(plan.Instances)
+	happened := cloud.awaitOutcomes(planned.Instances)
 
-	c.expectEqual("instances in the plan", len(plan.Instances), len(kinds))
+	c.expectEqual("instances in the plan", len(planned.Instances), len(kinds))
 	for _, kind := range kinds {
 		id := ids[kind.name]
-		p := plan.Instances[slices.IndexFunc(plan.Instances, func(p check.InstanceForecast) bool { return p.ID == id })]
+		p := planned.Instances[slices.IndexFunc(planned.Instances, func(p plan.Instance) bool { return p.ID == id })]
 		want := kind.want
 		if want == forecast.Unknown {
 			want = forecast.NoHost // placement has capacity for it, yet only its own host has huge pages
@@ -249,10 +249,10 @@ func (a planCloud) inNewProject(name string) novaAPI {
 }
 
 // awaitOutcomes waits until the evacuation has tried each instance, and returns what happened, by id.
-func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]forecast.Outcome {
+func (a planCloud) awaitOutcomes(planned []plan.Instance) map[string]forecast.Outcome {
 	c, happened := a.c, map[string]forecast.Outcome{}
 	c.must(lab.Wait(c.Context(), 3*time.Minute, "a result for each instance that Nova accepts", func(context.Context) (open error) {
-		for _, p := range plan {
+		for _, p := range planned {
 			var shown struct { // Nova's list may lack the fault
 				Server struct {
 					novaServer
@@ -277,7 +277,7 @@ func (a planCloud) awaitOutcomes(plan []check.InstanceForecast) map[string]forec
 		return open
 	}))
 	// A refusal leaves no trace in Nova, so the test asks for itself. Nova answers 409 for a state that nova-evac skips.
-	for _, p := range plan {
+	for _, p := range planned {
 		if happened[p.ID] != "" {
 			continue
 		}

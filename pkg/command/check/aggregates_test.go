@@ -49,8 +49,9 @@ func TestAggregatesRestrictTheDestination(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			_, plan := planOf(test.quirks...)
-			if p := plan.Instances[0]; (p.Outcome == forecast.Recovered) != (test.missing == "") || !strings.Contains(p.Rule, test.missing) {
-				t.Errorf("%+v", p)
+			p, missing := plan.Prospects[0], forecast.JoinShortages(plan.Loss.ShortagesByID["vm"])
+			if (p.Outcome == forecast.Recovered) != (test.missing == "") || !strings.Contains(missing, test.missing) {
+				t.Errorf("%+v lacks %q", p, missing)
 			}
 		})
 	}

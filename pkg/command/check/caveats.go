@@ -8,8 +8,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
 
-// Caveats returns a sentence for each thing that a forecast or a rehearsal of the hosts cannot judge.
-func Caveats(f Facts, hosts ...string) (caveats []string) {
+// Caveats returns a sentence for each thing that a plan or a rehearsal of the hosts cannot judge.
+func Caveats(f forecast.Facts, hosts ...string) (caveats []string) {
 	c := f.Cloud
 	factsOf, demandOf, local := c.HostFacts(), c.Demands(), c.Placement.Value.LocalDisks()
 	uncertain := byObstacle{}

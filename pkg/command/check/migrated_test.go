@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
 
 func TestAGuestThatMayHaveMigratedIsNamed(t *testing.T) {
@@ -40,14 +38,5 @@ func TestAGuestThatMayHaveMigratedIsNamed(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestAPlanPromisesNoRecoveryOfAGuestThatMayHaveMigrated(t *testing.T) {
-	p := foreseen("vm-compute-1", "active", "", 1)
-	p.To, p.MayRunOn = "compute-2", "compute-2"
-	got := NewForecast(sound(t, nil), "compute-1", []evacuate.Prediction{p}, nil).Instances[0]
-	if got.Outcome != forecast.Unknown || got.Obstacle == nil || got.Obstacle.ID != "guest-elsewhere" || got.To != "compute-2" {
-		t.Errorf("%+v", got)
 	}
 }

@@ -191,7 +191,7 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []record.Stored
 			fmt.Sprintf("if it is off: 'nova-evac host %s'; if it is running: "+
 				"'openstack compute service set --up %[1]s nova-compute'",
 				s.Host))
-	case f.lacksNetwork(s):
+	case f.Cloud.RunsWithoutNetwork(s):
 		ck.add(Warning, Down, s.Host,
 			"Neutron has no live network agent on it: its guests may have no network, and its capacity is not counted",
 			"start its agent, such as ovn-controller: 'openstack network agent list --host "+s.Host+"'")

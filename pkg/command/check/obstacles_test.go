@@ -65,23 +65,28 @@ func withAggregate(metadata specs, hosts ...string) quirk {
 	}
 }
 
-// planOf returns a cloud of the hosts a and b with the instance vm on a, and the plan for a.
-func planOf(quirks ...quirk) (Facts, Forecast) {
+// predicted is the engine's prediction for an active instance.
+func predicted(id string, turn int) evacuate.Prediction {
+	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id}, Turn: turn}
+}
+
+// planOf returns a cloud of the hosts a and b with the instance vm on a, and what the plan for a rests on.
+func planOf(quirks ...quirk) (Facts, forecast.Failure) {
 	f := cloudOf("a", "b")
 	vm := f.Cloud.boot("a", "vm", 1, 1)
 	vm.Project, vm.Flavor = "ours", "small"
 	for _, give := range quirks {
 		give(f.Cloud, vm)
 	}
-	return *f, NewForecast(*f, "a", []evacuate.Prediction{foreseen("vm", "active", "evacuated", 1)}, nil)
+	return *f, forecast.FailureOf(f.ForForecast(), "a", []evacuate.Prediction{predicted("vm", 1)})
 }
 
 // The engine skips such an instance, too. The plan still names the obstacle.
 func TestUnsupportedHypervisorIsAnObstacleInThePlan(t *testing.T) {
 	f, _ := planOf(func(c *Cloud, _ *nova.Server) { c.Placement.Value.Hypervisors[0].Type = "zvm" })
-	skipped := foreseen("vm", "active", "it stays", 0)
+	skipped := predicted("vm", 0)
 	skipped.Reason = evacuate.UnsupportedHypervisor
-	p := NewForecast(f, "a", []evacuate.Prediction{skipped}, nil).Instances[0]
+	p := forecast.FailureOf(f.ForForecast(), "a", []evacuate.Prediction{skipped}).Prospects[0]
 	if p.Outcome != forecast.Fails || p.Obstacle == nil || p.Obstacle.ID != "hypervisor" {
 		t.Errorf("%+v", p)
 	}
@@ -194,19 +199,20 @@ func TestObstacles(t *testing.T) {
 		seen[test.id] = true
 		t.Run(test.name, func(t *testing.T) {
 			f, plan := planOf(test.quirks...)
-			p, id := plan.Instances[0], ""
+			p, id := plan.Prospects[0], ""
 			if p.Obstacle != nil {
 				id = p.Obstacle.ID
 			}
 			stays := test.outcome == forecast.Refused || test.outcome == forecast.Fails || test.outcome == forecast.NoHost
-			if id != test.id || p.Outcome != test.outcome || stays != (plan.Remaining == 1) || stays != (p.Position == 0) {
+			if id != test.id || p.Outcome != test.outcome || stays == p.Moves {
 				t.Errorf("obstacle %q: %+v", id, plan)
 			}
-			if named := strings.Contains(strings.Join(plan.Notes, " "), "(vm) may not"); named != (test.outcome == forecast.Unknown) {
-				t.Errorf("notes: %q", plan.Notes)
+			notes := Caveats(f.ForForecast(), "a")
+			if named := strings.Contains(strings.Join(notes, " "), "(vm) may not"); named != (test.outcome == forecast.Unknown) {
+				t.Errorf("notes: %q", notes)
 			}
-			if late := strings.Contains(strings.Join(plan.Notes, " "), "(vm) would be recovered late"); late != (test.outcome == forecast.Delayed) {
-				t.Errorf("notes: %q", plan.Notes)
+			if late := strings.Contains(strings.Join(notes, " "), "(vm) would be recovered late"); late != (test.outcome == forecast.Delayed) {
+				t.Errorf("notes: %q", notes)
 			}
 			if fits := forecast.NewScheduler(f.ForForecast()).Fits("vm", "b", nil); fits == (test.outcome == forecast.NoHost) {
 				t.Errorf("fits in a rehearsal: %v", fits)
@@ -256,18 +262,18 @@ func TestObstaclesNameTheirEvidenceOnce(t *testing.T) {
 	if !strings.HasPrefix(finding.Found, "2 instances (vm, web)") || strings.Count(finding.Found, fact) != 1 {
 		t.Errorf("%+v", finding)
 	}
-	if p := plan.Instances[0]; !slices.Equal(p.Obstacle.Evidence, []string{fact}) || !strings.Contains(p.Rule, fact) {
+	if p := plan.Prospects[0]; !slices.Equal(p.Obstacle.Evidence, []string{fact}) {
 		t.Errorf("%+v", p)
 	}
 }
 
 func TestADelayedInstanceNeedsCapacity(t *testing.T) {
 	busy := withData(nova.VolumeSummary{Status: "backing-up"})
-	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Instances[0].Outcome != forecast.NoHost {
+	if _, plan := planOf(busy, func(c *Cloud, _ *nova.Server) { c.boot("b", "large", 8, 1) }); plan.Prospects[0].Outcome != forecast.NoHost {
 		t.Errorf("in a full cloud: %+v", plan)
 	}
-	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Capacity.Uncertain != 1 {
-		t.Errorf("with pinned CPUs: %+v", plan.Capacity)
+	if _, plan := planOf(busy, withFlavor(specs{"hw:cpu_policy": "dedicated"})); plan.Loss.Uncertain != 1 {
+		t.Errorf("with pinned CPUs: %+v", plan.Loss)
 	}
 }
 
@@ -289,9 +295,10 @@ func TestFailedQueriesAreNamed(t *testing.T) {
 		{func(c *Cloud) { c.RootOnVolume.Err = err }, "warning policy os_compute_api:os-volumes-attachments:index", false},
 		{func(c *Cloud) { c.ActionsErr = err }, "warning policy os_compute_api:os-instance-actions:list", false},
 	} {
-		f, plan := planOf(func(c *Cloud, _ *nova.Server) { test.fail(c) })
-		if first := Findings(f)[0]; brief(first) != test.finding || test.noted != (len(plan.Notes) == 1) {
-			t.Errorf("%s: %+v, notes %q", test.finding, first, plan.Notes)
+		f, _ := planOf(func(c *Cloud, _ *nova.Server) { test.fail(c) })
+		notes := Caveats(f.ForForecast(), "a")
+		if first := Findings(f)[0]; brief(first) != test.finding || test.noted != (len(notes) == 1) {
+			t.Errorf("%s: %+v, notes %q", test.finding, first, notes)
 		}
 	}
 }

@@ -58,8 +58,8 @@ func (ck *checker) checkStrains(losses []forecast.Loss) (found bool) {
 	return found
 }
 
-// strainNotes returns a sentence for each limit that the fit of one host exceeds.
-func strainNotes(loss forecast.Loss) (notes []string) {
+// StrainNotes returns a sentence for each limit that the fit of one host exceeds.
+func StrainNotes(loss forecast.Loss) (notes []string) {
 	for _, kind := range strainKinds {
 		if s := kind.of(loss); s.Excess() > 0 {
 			notes = append(notes, "The fit needs "+kind.describe(s)+".")

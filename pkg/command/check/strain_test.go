@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 )
 
 func TestNPlusOneSaysWhichLimitItsFitExceeds(t *testing.T) {
@@ -43,7 +44,7 @@ func TestNPlusOneSaysWhichLimitItsFitExceeds(t *testing.T) {
 				for k := range h.instances {
 					vm := f.Cloud.boot(name, fmt.Sprint(name, k), 1, 64)
 					if name == "a" {
-						onA = append(onA, foreseen(vm.ID, "active", "evacuated", k+1))
+						onA = append(onA, predicted(vm.ID, k+1))
 					}
 				}
 			}
@@ -55,7 +56,7 @@ func TestNPlusOneSaysWhichLimitItsFitExceeds(t *testing.T) {
 			if c.want == "" && Worst(got) != Fine || c.want != "" && !isHinted {
 				t.Errorf("findings: got %+v, want the hint %q", got, c.want)
 			}
-			notes := fmt.Sprint(NewForecast(*f, "a", onA, nil).Notes)
+			notes := fmt.Sprint(StrainNotes(forecast.FailureOf(f.ForForecast(), "a", onA).Loss))
 			if !strings.Contains(notes, c.want) || c.want == "" && strings.Contains(notes, "The fit needs") {
 				t.Errorf("the plan's notes: got %s, want %q", notes, c.want)
 			}

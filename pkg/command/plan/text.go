@@ -1,4 +1,4 @@
-package check
+package plan
 
 import (
 	"cmp"
@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
-// Text renders the forecast for a terminal.
-func (c Forecast) Text(terminal screen.Terminal) string {
+// Text renders the plan for a terminal.
+func (c Plan) Text(terminal screen.Terminal) string {
 	var b strings.Builder
 	b.WriteString(screen.Note(c.summary(), terminal))
 	if c.Evacuated > 0 {
@@ -51,7 +52,7 @@ func (c Forecast) Text(terminal screen.Terminal) string {
 	return b.String()
 }
 
-func (c Forecast) summary() string {
+func (c Plan) summary() string {
 	host := c.Host
 	if c.Node != "" {
 		host += " (node " + c.Node + ")"
@@ -70,7 +71,7 @@ func (c Forecast) summary() string {
 }
 
 // capacityNote describes whether the evacuated instances fit elsewhere.
-func (c Forecast) capacityNote() string {
+func (c Plan) capacityNote() string {
 	switch {
 	case c.Capacity == nil:
 		return "Capacity: unknown."
@@ -85,7 +86,7 @@ func (c Forecast) capacityNote() string {
 }
 
 // timeNote describes how long the evacuation would take, and the basis of that estimate.
-func (c Forecast) timeNote() string {
+func (c Plan) timeNote() string {
 	if c.Time == nil {
 		return "Time: unknown, because Nova has no record of a successful evacuation."
 	}
@@ -95,7 +96,7 @@ func (c Forecast) timeNote() string {
 }
 
 // fitsOn describes the hosts that have capacity for the instance.
-func (i InstanceForecast) fitsOn() string {
+func (i Instance) fitsOn() string {
 	switch {
 	case i.Position == 0:
 		return "-"
@@ -110,3 +111,19 @@ func (i InstanceForecast) fitsOn() string {
 	}
 	return fmt.Sprintf("%d hosts", len(i.Hosts))
 }
+
+// recordNote describes the record of a host that is already fenced.
+func recordNote(s record.Stored) string {
+	if s.Err != nil {
+		return "Its record cannot be read: " + s.Err.Error()
+	}
+	switch {
+	case s.OnHold():
+		return fmt.Sprintf("It was fenced, and its evacuation is held; 'nova-evac resume %s' starts it.", s.Host)
+	case s.Phase == record.Evacuating || s.Phase == record.Fenced:
+		return fmt.Sprintf("It was fenced, and is being evacuated: 'nova-evac status %s' shows the progress.", s.Host)
+	}
+	return fmt.Sprintf("It was fenced, and its record is %s.", s.Phase)
+}
+
+func count(n int, noun string) string { return screen.Plural(n, noun, noun+"s") }

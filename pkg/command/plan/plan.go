@@ -1,19 +1,24 @@
-package check
+// Package plan shows what would happen to the instances of a host if it failed now: the order of their evacuation,
+// where they fit, and how long it takes. Package evacuate predicts the requests, and package forecast what Nova does
+// with them. The caveats are those of package check.
+package plan
 
 import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/command/check"
 	reports "github.com/nova-evac/nova-evac/pkg/command/report"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
-// Forecast is what would happen to the instances of a host if it failed now.
-type Forecast struct {
+// Plan is what would happen to the instances of a host if it failed now.
+type Plan struct {
 	// Host is the host's name in Nova. Node is its name in the cluster, if that differs.
 	Host      string    `json:"host"`
 	Node      string    `json:"node,omitempty"`
@@ -24,7 +29,7 @@ type Forecast struct {
 	Remaining   int `json:"left"`
 	Concurrency int `json:"at_once"`
 	// Instances lists those that would be evacuated, in order, followed by those that would not.
-	Instances []InstanceForecast `json:"instances"`
+	Instances []Instance `json:"instances"`
 	// Capacity shows whether the evacuated instances fit elsewhere. It is nil if placement provides no data.
 	Capacity *forecast.Loss `json:"room"`
 	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
@@ -33,8 +38,8 @@ type Forecast struct {
 	Notes []string `json:"notes"`
 }
 
-// InstanceForecast is what would happen to one instance.
-type InstanceForecast struct {
+// Instance is what would happen to one instance.
+type Instance struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
 	// State is its vm_state.
@@ -65,27 +70,28 @@ type Estimate struct {
 	Samples int             `json:"evacuations"`
 }
 
-// NewForecast returns the forecast for a host. predictions are the engine's verdicts, and durations are those of the
+// newPlan returns the plan for a host. predictions are the engine's verdicts, and durations are those of the
 // cloud's latest evacuations, newest first.
-func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durations []time.Duration) Forecast {
+func newPlan(f forecast.Facts, host string, predictions []evacuate.Prediction, durations []time.Duration) Plan {
 	policy := f.Supervisor.Policy
-	c := Forecast{Host: host, CreatedAt: f.Now, Concurrency: policy.MaxInFlight, Instances: []InstanceForecast{},
+	c := Plan{Host: host, Concurrency: policy.MaxInFlight, Instances: []Instance{},
 		Notes: []string{}}
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
-	if avoided := f.ForForecast().AvoidedHosts(host); len(avoided) > 0 {
-		c.Notes = append(c.Notes, "A health check fails on "+abridged(avoided)+
+	if avoided := f.AvoidedHosts(host); len(avoided) > 0 {
+		c.Notes = append(c.Notes, "A health check fails on "+hostname.Abridged(avoided, maxNamed)+
 			". Capacity there is not counted, and is used only for instances that no other host accepts.")
 	}
-	if hosts := f.hostsWithoutNetwork(host); len(hosts) > 0 {
-		c.Notes = append(c.Notes, "Neutron has no live network agent on "+abridged(hosts)+". Capacity there is not counted.")
+	if hosts := hostsWithoutNetwork(f.Cloud, host); len(hosts) > 0 {
+		c.Notes = append(c.Notes, "Neutron has no live network agent on "+hostname.Abridged(hosts, maxNamed)+
+			". Capacity there is not counted.")
 	}
-	failure := forecast.FailureOf(f.ForForecast(), host, predictions)
-	var remaining []InstanceForecast
+	failure := forecast.FailureOf(f, host, predictions)
+	var remaining []Instance
 	mayLoseDisk := diskRisk(f, host)
 	for _, i := range failure.Prospects {
-		p := InstanceForecast{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Hosts: i.Hosts,
+		p := Instance{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Hosts: i.Hosts,
 			Rule: ruleOf(i, failure.Loss), Outcome: i.Outcome, Obstacle: i.Obstacle}
 		if !i.Moves {
 			remaining = append(remaining, p)
@@ -102,7 +108,7 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	}
 	c.Evacuated, c.Remaining = len(c.Instances), len(remaining)
 	c.Instances = append(c.Instances, remaining...)
-	c.Notes = append(append(c.Notes, Caveats(f, host)...), strainNotes(failure.Loss)...)
+	c.Notes = append(append(c.Notes, check.Caveats(f, host)...), check.StrainNotes(failure.Loss)...)
 	if failure.HasLoss {
 		c.Capacity = &failure.Loss
 	}
@@ -113,8 +119,21 @@ func NewForecast(f Facts, host string, predictions []evacuate.Prediction, durati
 	return c
 }
 
+// maxNamed is the most hosts that a note names.
+const maxNamed = 4
+
+// hostsWithoutNetwork returns the hosts that run without their network agent, except one.
+func hostsWithoutNetwork(cloud *forecast.Cloud, except string) (hosts []string) {
+	for _, s := range cloud.Services.Value {
+		if s.Host != except && cloud.RunsWithoutNetwork(s) {
+			hosts = append(hosts, s.Host)
+		}
+	}
+	return hosts
+}
+
 // diskRisk returns a function that reports whether an instance's evacuation from a host may replace its disk.
-func diskRisk(f Facts, host string) func(nova.Server) bool {
+func diskRisk(f forecast.Facts, host string) func(nova.Server) bool {
 	facts, local := f.Cloud.HostFacts()(host), f.Cloud.Placement.Value.LocalDisks()
 	isProtected := facts.SharesDisks() && !f.Supervisor.Policy.Rules.GivesUpDisks
 	hasPlacement := f.Cloud.Placement.Err == nil && !f.Cloud.NoPlacement
@@ -149,7 +168,7 @@ const (
 )
 
 // tierSizes returns the number of instances in each tier, in order. It counts only the first limit instances.
-func (c Forecast) tierSizes(limit int) []int {
+func (c Plan) tierSizes(limit int) []int {
 	var sizes []int
 	for n, i := range c.Instances {
 		if i.Position == 0 || n >= limit {
