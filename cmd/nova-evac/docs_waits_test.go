@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/depart"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -24,7 +24,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"three or more", spellWait(timing.GoneTime)},
 		{"only Nova", unexportedWait(t, "pkg/supervisor/hostmonitor/classify.go", "gracePeriod")},
 		{"has returned", unexportedWait(t, "pkg/supervisor/hostmonitor/spared.go", "stragglerTime")},
-		{"shuts down", spellWait(parking.AnswerTimeout)},
+		{"shuts down", spellWait(depart.AnswerTimeout)},
 		{"has left cleanly", spellWait(timing.GoneTime)},
 		{"a second host", spellWait(timing.DownDetection)},
 		{"api_timeout", spellWait(nova.DefaultTimeout)},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/command/maintenance"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -18,7 +19,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 func maintenanceCommand() *cli.Command {
@@ -49,7 +49,7 @@ func maintenanceCommand() *cli.Command {
 			if err := checkDrainFlags(c); err != nil {
 				return err
 			}
-			m := parking.Maintenance{
+			m := maintenance.Command{
 				Cluster: cluster.Parking{}, Disarmings: store.Pacemaker{}, Records: store.Pacemaker{},
 				View: cluster.Pacemaker{}.View, Coverage: cluster.Pacemaker{}.Coverage,
 				BeingSwitched: cluster.Pacemaker{}.BeingSwitched,
@@ -73,7 +73,7 @@ func maintenanceCommand() *cli.Command {
 }
 
 // maintenanceNova creates the client of Nova, and the means to resolve names against its services.
-func maintenanceNova(c *cli.Context) (parking.Nova, func([]nova.Service) hostname.Directory, error) {
+func maintenanceNova(c *cli.Context) (maintenance.Nova, func([]nova.Service) hostname.Directory, error) {
 	cfg, err := load(c)
 	if err != nil {
 		return nil, nil, err
@@ -105,7 +105,7 @@ func resolveMaintenanceName(c *cli.Context, name string) (string, error) {
 	return "", err
 }
 
-// maintenanceRequest is what an operator has asked for. nodes is as in parking.Maintenance.Begin.
+// maintenanceRequest is what an operator has asked for. nodes is as in maintenance.Command.Begin.
 type maintenanceRequest struct {
 	reason string
 	nodes  map[string]string
@@ -133,7 +133,7 @@ func readMaintenanceRequest(c *cli.Context, names []string) (maintenanceRequest,
 	return r, nil
 }
 
-func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {
+func beginMaintenance(c *cli.Context, m maintenance.Command, names []string) error {
 	r, err := readMaintenanceRequest(c, names)
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func beginMaintenance(c *cli.Context, m parking.Maintenance, names []string) err
 
 // announceMaintenance tells the operator that the maintenance has begun.
 func announceMaintenance(
-	c *cli.Context, out io.Writer, m parking.Maintenance, nodes map[string]string, inNova map[string]parking.InNova,
+	c *cli.Context, out io.Writer, m maintenance.Command, nodes map[string]string, inNova map[string]maintenance.InNova,
 ) error {
 	view, err := m.View(c.Context)
 	for _, host := range slices.Sorted(maps.Keys(nodes)) {
@@ -165,7 +165,7 @@ func announceMaintenance(
 }
 
 // warnOfQuorum warns if the cluster would lose its majority without the full members that are in maintenance.
-func warnOfQuorum(c *cli.Context, out io.Writer, m parking.Maintenance, view cluster.View) {
+func warnOfQuorum(c *cli.Context, out io.Writer, m maintenance.Command, view cluster.View) {
 	windows, _ := m.Disarmings.Disarmed(c.Context) // they have just been written
 	var leaving []string
 	for _, window := range windows {
@@ -180,7 +180,7 @@ func warnOfQuorum(c *cli.Context, out io.Writer, m parking.Maintenance, view clu
 	}
 }
 
-func endMaintenance(c *cli.Context, m parking.Maintenance, names []string) error {
+func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error {
 	all, err := m.Disarmings.Disarmed(c.Context)
 	if err != nil {
 		return err

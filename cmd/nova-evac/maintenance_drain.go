@@ -10,11 +10,11 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/command/drain"
+	"github.com/nova-evac/nova-evac/pkg/command/maintenance"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 // This file is 'nova-evac maintenance --migrate'.
@@ -68,7 +68,7 @@ type drainResult struct {
 }
 
 // drainHosts empties the hosts, and then begins their maintenance.
-func drainHosts(c *cli.Context, m parking.Maintenance, names []string) error {
+func drainHosts(c *cli.Context, m maintenance.Command, names []string) error {
 	format, err := drainFormats.selected(c)
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func drainHosts(c *cli.Context, m parking.Maintenance, names []string) error {
 // beginAfterDrain begins the maintenance of empty hosts. That takes seconds, in which a user may start an instance. The
 // hosts are then protected again.
 func beginAfterDrain(
-	c *cli.Context, m parking.Maintenance, r maintenanceRequest, d *drain.Drain, view *drainView,
+	c *cli.Context, m maintenance.Command, r maintenanceRequest, d *drain.Drain, view *drainView,
 ) error {
 	inNova, err := m.BeginIf(c.Context, r.window(), r.nodes, d.Confirm)
 	if errors.Is(err, drain.ErrNotEmpty) || errors.Is(err, drain.ErrHarm) {
@@ -140,7 +140,9 @@ func beginAfterDrain(
 }
 
 // drainOptions resolves the names, and reads the options.
-func (conn connections) drainOptions(c *cli.Context, m parking.Maintenance, names []string) (o drain.Options, err error) {
+func (conn connections) drainOptions(
+	c *cli.Context, m maintenance.Command, names []string,
+) (o drain.Options, err error) {
 	o.Limits, o.Now = drain.Limits{Parallel: c.Int("parallel"), Timeout: durationOf(c, "migration-timeout")}, time.Now
 	for _, text := range c.StringSlice("allow-down") {
 		selectors, err := rules.ParseSelectors(text)
@@ -168,7 +170,7 @@ func (conn connections) drainOptions(c *cli.Context, m parking.Maintenance, name
 }
 
 // monitors returns the instance monitors of the cluster's compute hosts, except those that are down.
-func (conn connections) monitors(ctx context.Context, m parking.Maintenance) (map[string]drain.Monitor, error) {
+func (conn connections) monitors(ctx context.Context, m maintenance.Command) (map[string]drain.Monitor, error) {
 	coverage, coverageErr := m.Coverage(ctx)
 	view, viewErr := conn.members.View(ctx)
 	services, servicesErr := conn.nova.Services(ctx)

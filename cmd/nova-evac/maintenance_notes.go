@@ -6,8 +6,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/command/maintenance"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -21,7 +21,7 @@ func printNotes(c *cli.Context, host string, notes []string) {
 }
 
 // notesAtBeginning returns what an operator has to know before switching a host off.
-func notesAtBeginning(host parking.InNova) (notes []string) {
+func notesAtBeginning(host maintenance.InNova) (notes []string) {
 	if host.Err != nil {
 		notes = append(notes, fmt.Sprintf("it could not be disabled in Nova, and may get instances until a supervisor "+
 			"has done that: %v", host.Err))
@@ -45,7 +45,7 @@ func notesAtBeginning(host parking.InNova) (notes []string) {
 const fencedInDrain = "it was fenced during its drain, and stays disabled in Nova: repeat this command when it is back"
 
 // notesAtEnd returns why a host is not enabled after its maintenance, if it is not.
-func notesAtEnd(host parking.InNova) []string {
+func notesAtEnd(host maintenance.InNova) []string {
 	switch s := host.Service; {
 	case host.Err != nil:
 		return []string{fmt.Sprintf("it could not be enabled in Nova; a supervisor does that later: %v", host.Err)}

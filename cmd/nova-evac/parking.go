@@ -12,9 +12,9 @@ import (
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/depart"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -43,13 +43,13 @@ func departCommand() *cli.Command {
 			}{}
 			// pacemaker_remote.service discards its standard error.
 			notify := func(text string) { fmt.Fprintf(c.App.Writer, "nova-evac depart: %s\n", text) }
-			leave := parking.Leave{Why: parking.DepartureOf(string(jobs)), Token: rand.Text(), Notify: notify}
-			if parking.IsShuttingDown(string(jobs)) {
+			leave := depart.Leave{Why: depart.DepartureOf(string(jobs)), Token: rand.Text(), Notify: notify}
+			if depart.IsShuttingDown(string(jobs)) {
 				leave.ShutdownAge = shutdownAge(c.Context)
 			}
-			node, err := parking.Depart(c.Context, host, leave)
+			node, err := depart.Run(c.Context, host, leave)
 			switch {
-			case errors.Is(err, parking.ErrNotConnected):
+			case errors.Is(err, depart.ErrNotConnected):
 				fmt.Fprintf(c.App.Writer, "nothing to do: %v\n", err)
 			case err != nil:
 				return fmt.Errorf("depart: this host may not be parked: %w", err)

@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/command/maintenance"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -43,9 +43,9 @@ func (s *site) mayMaintain(about string) {
 }
 
 // maintenanceCommand returns the command as it runs on a controller.
-func (s *site) maintenanceCommand() parking.Maintenance {
+func (s *site) maintenanceCommand() maintenance.Command {
 	p := &siteProcess{Direct: novasim.Direct{Cloud: s.cloud}, s: s, node: "ctl1", began: time.Now()}
-	m := parking.Maintenance{
+	m := maintenance.Command{
 		Cluster: p, Disarmings: siteWindows{s.records, s}, Records: s.records, View: p.View, Coverage: p.Coverage,
 		Probe: p.Probe, BeingSwitched: func(context.Context) ([]string, error) { return nil, nil }, Nova: p,
 		Directory: func(services []nova.Service) hostname.Directory {

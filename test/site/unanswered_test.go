@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // TestUnansweredShutdowns shuts down a host that is cut off. Maintenance mode keeps the cluster from fencing it.
@@ -45,7 +45,7 @@ func powerOffUnanswered(s *site) {
 	s.addLocalDisks(withPackage)
 	s.expectNoEvacuation(func() {
 		s.beginUnansweredPowerOff()
-		time.Sleep(parking.DepartTimeout + 10*time.Second) // the fault itself: the silence outlasts the wait for a ban
+		time.Sleep(timing.DepartTimeout + 10*time.Second) // the fault itself: the silence outlasts the wait for a ban
 		s.must(s.Reconnect(s.Context(), withPackage))
 		s.awaitWithin(8*time.Minute, "the host to shut down", func() error { return s.isDown(s.Context(), withPackage) })
 		s.awaitParked(withPackage)

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -29,6 +30,9 @@ type Coverage struct {
 	// and so shows that a host was off before the rest of its site.
 	Away []string
 }
+
+// PlugOf returns the name under which a host would be recorded. A host map may have given its node another one.
+func (c Coverage) PlugOf(host string) string { return cmp.Or(c.Nodes[host].Plug, host) }
 
 // Cover describes whether and how the fencing of one node is recorded.
 type Cover struct {

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 )
 
-// This file reads and writes what parking keeps in the CIB. Package parking says when.
+// This file reads and writes what parking keeps in the CIB. Packages parking, depart and maintenance say when.
 
 // Departure is what is known about why a remote node is parked.
 type Departure string
@@ -112,6 +113,18 @@ func (v View) CanUnpark(able map[string]string) bool {
 		found = true
 	}
 	return found
+}
+
+// CheckParkable returns an error unless a host may be parked in a cluster. canUnpark is Parking.CanUnpark.
+func CheckParkable(ctx context.Context, canUnpark func(context.Context, View) (bool, error), view View) error {
+	if !view.Quorum {
+		return errors.New("the cluster has no quorum")
+	}
+	able, err := canUnpark(ctx, view)
+	if err == nil && !able {
+		err = errors.New("no supervisor runs, or one is still starting")
+	}
+	return err
 }
 
 // Announce parks a node to which the cluster is connected. It writes only one constraint, so a compute host needs no

@@ -14,7 +14,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 const host, member = "compute-1", "ctl3"
@@ -23,7 +22,6 @@ const host, member = "compute-1", "ctl3"
 type fake struct {
 	*testing.T
 	cib    *store.Memory
-	cloud  *novasim.Cloud
 	keeper *Keeper
 
 	mu         sync.Mutex
@@ -36,7 +34,6 @@ type fake struct {
 	older      bool // a supervisor cannot unpark
 	packaged   bool // the host has the compute package
 	lists      map[cluster.NodeList][]string
-	novaHangs  bool
 	writes     []string
 	reads      int
 	probes     int
@@ -46,7 +43,6 @@ type fake struct {
 func simulate(t *testing.T, test func(f *fake)) {
 	synctest.Test(t, func(t *testing.T) {
 		test(&fake{T: t, cib: &store.Memory{}, probe: cluster.Connectable, lists: map[cluster.NodeList][]string{},
-			cloud:      novasim.New(novasim.Config{Hosts: []string{host, member}, RebuildTime: time.Minute}),
 			connection: cluster.Connection{State: cluster.Connected},
 			view: cluster.View{Quorum: true, Supervisors: map[string]bool{"ctl1": true},
 				Nodes: map[string]cluster.Node{"ctl1": {Online: true}, member: {Online: true}, host: {Online: true, Remote: true}}}})

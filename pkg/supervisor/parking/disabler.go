@@ -36,13 +36,13 @@ type DisablerOptions struct {
 	Log          *logrus.Entry
 }
 
-// strayReasonTime is how long a host keeps nova.MaintenanceReason although no window was seen for it. Maintenance.Begin
+// strayReasonTime is how long a host keeps nova.MaintenanceReason although no window was seen for it. The command
 // disables all its hosts before it writes the first window.
 const strayReasonTime = timing.DownDetection
 
 // Disabler keeps the hosts in maintenance disabled in Nova, and enables them afterwards. It catches up with what
-// Maintenance could not do, and with a maintenance that has ended in another way. It does not poll: it acts on the lists
-// of services that its supervisor fetches anyway. Every supervisor runs one.
+// the command could not do, and with a maintenance that has ended in another way. It does not poll: it acts on the
+// lists of services that its supervisor fetches anyway. Every supervisor runs one.
 type Disabler struct {
 	DisablerOptions
 	wake loop.Wakeup

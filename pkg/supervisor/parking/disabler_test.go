@@ -4,8 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
+
+func directory(services []nova.Service) hostname.Directory {
+	return hostname.NewDirectory(services, "", history.Clock{})
+}
 
 // Enabling a fenced host would erase its marker, and offer it to the scheduler before its return to service.
 func TestEndOfMaintenanceEnablesNoFencedHost(t *testing.T) {

@@ -17,7 +17,7 @@ const soon = reactionTime + pollInterval
 
 func TestTiming(t *testing.T) {
 	inequality.Less(t, 2*soon, timing.OperationTimeout, "a host would not be parked before its first start has failed")
-	inequality.Less(t, DepartTimeout, noDepartureTime, "a pacemaker_remote that is about to stop would be connected to")
+	inequality.Less(t, timing.DepartTimeout, noDepartureTime, "a pacemaker_remote that is about to stop would be connected to")
 }
 
 func TestWhichHostsAreParked(t *testing.T) {
@@ -287,7 +287,7 @@ func TestHostThatParksItselfAgainBetweenTwoPolls(t *testing.T) {
 			f.setState(cluster.Closed)
 			f.probe = cluster.Connectable
 		})
-		f.expectWrites(DepartTimeout)
+		f.expectWrites(timing.DepartTimeout)
 		f.expectWrites(noDepartureTime, "unpark")
 	})
 }
@@ -310,6 +310,17 @@ func TestHostInMaintenanceStaysParked(t *testing.T) {
 		_ = f.cib.Arm(f.Context(), window)
 		f.keeper.OnChange()
 		f.expectWrites(2*soon, "unpark", "back "+host)
+	})
+}
+
+func TestHostInMaintenanceIsNotParkedWhileSbdWouldResetIt(t *testing.T) {
+	simulate(t, func(f *fake) {
+		f.connection.FeedsWatchdog = true
+		_ = f.cib.Disarm(f.Context(), record.Disarmed{Host: host, Parks: true})
+		f.keep()
+		f.expectWrites(time.Minute)
+		f.set(func() { f.setState(cluster.Closed) })
+		f.expectWrites(time.Minute, "park")
 	})
 }
 

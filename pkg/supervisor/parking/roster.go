@@ -21,7 +21,7 @@ type Roster struct {
 func RosterOf(windows []record.Disarmed, coverage cluster.Coverage) (r Roster) {
 	for _, window := range windows {
 		if window.Parks {
-			r.inMaintenance = append(r.inMaintenance, plugOf(window.Host, coverage))
+			r.inMaintenance = append(r.inMaintenance, coverage.PlugOf(window.Host))
 		}
 	}
 	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
@@ -30,11 +30,6 @@ func RosterOf(windows []record.Disarmed, coverage cluster.Coverage) (r Roster) {
 		}
 	}
 	return r
-}
-
-// plugOf returns the name under which the host of a window would be recorded. A host map may have given it another one.
-func plugOf(host string, coverage cluster.Coverage) string {
-	return cmp.Or(coverage.Nodes[host].Plug, host)
 }
 
 // ReadRoster reads the current Roster.

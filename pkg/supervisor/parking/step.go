@@ -2,9 +2,10 @@
 //
 // Pacemaker tries to reconnect such a node at every transition, and fences it when that fails: in its firmware, or
 // while somebody works on it. A constraint therefore bans the connection until pacemaker_remote runs again. The host is
-// then parked. It parks itself if it has the compute package (Depart), and otherwise a supervisor does (Keeper).
+// then parked. It parks itself if it has the compute package (package depart), and otherwise a supervisor does
+// (Keeper).
 //
-// A host in an operator's Maintenance is parked too, and disabled in Nova (Disabler).
+// A host in an operator's maintenance (package maintenance) is parked too, and kept disabled in Nova (Disabler).
 //
 // Pacemaker does not watch a parked host. Package hostmonitor names it, and decides whether it is fenced.
 package parking
@@ -22,8 +23,8 @@ import (
 // This file decides what a supervisor does for one node. It does no I/O.
 
 // noDepartureTime is how long after its ban a pacemaker_remote that is being stopped may still listen. systemd ends it as
-// soon as Depart returns.
-const noDepartureTime = DepartTimeout + 15*time.Second
+// soon as depart.Run returns.
+const noDepartureTime = timing.DepartTimeout + 15*time.Second
 
 // step is what a node needs next.
 type step int
@@ -198,7 +199,7 @@ func (n node) awaitsConnection() bool {
 }
 
 // cannotAnnounce reports whether the node has lost its connection, or may have with a controller, and a veto keeps the
-// cluster from making another. That can outlast the wait of Depart.
+// cluster from making another. That can outlast the wait of depart.Run.
 func (n node) cannotAnnounce() bool {
 	isBeingFenced := n.state.Unclean || n.connection.Banned
 	if !n.state.Remote || isBeingFenced || n.vetoes.Allow(permit.Reconnect) {
@@ -250,7 +251,7 @@ func (n node) isBanSuspended() bool {
 }
 
 // isBack reports whether a parked host runs a pacemaker_remote that is not about to stop. An open port alone does not
-// prove that: after Depart's ban, the old daemon listens until the cluster has disconnected. Nor does a restart of the
+// prove that: after its own ban, the old daemon listens until the cluster has disconnected. Nor does a restart of the
 // cluster, which may take less time than that.
 func (n node) isBack() bool {
 	switch c := n.connection; {

@@ -48,6 +48,10 @@ const (
 	// AlertSettling is how long after an alert the cluster may not show the event's full effect yet. On a busy machine,
 	// Pacemaker 2.1.5 showed a fencing 0.7 s after its alert.
 	AlertSettling = 3 * time.Second
+	// DepartTimeout is how long a host that has parked itself waits for the ban's effect. The cluster acts on it only
+	// after its current transition, in which a start or a fencing may take a minute. pacemaker_remote before 2.1.6
+	// exits without waiting for the cluster, which then fences the host.
+	DepartTimeout = 90 * time.Second
 )
 
 // Machines. These are assumptions about a site's hardware.

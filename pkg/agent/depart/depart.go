@@ -1,4 +1,6 @@
-package parking
+// Package depart parks a compute host, on that host, just before its pacemaker_remote stops. Pacemaker then does not
+// fence it for leaving. Package parking explains the ban, and lifts it when the host is back.
+package depart
 
 import (
 	"context"
@@ -10,22 +12,17 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// This file is the part of a compute host: it parks itself just before its pacemaker_remote stops.
-
 const (
-	// AnswerTimeout is how far into a shutdown Depart waits for a silent cluster. A host that leaves unparked counts as
+	// AnswerTimeout is how far into a shutdown Run waits for a silent cluster. A host that leaves unparked counts as
 	// failed, so it waits nearly until systemd forces the shutdown.
 	AnswerTimeout = 25 * time.Minute
-	// closedTimeout is for how long Depart then hears only that the cluster is not connected before it believes that. A
+	// closedTimeout is for how long Run then hears only that the cluster is not connected before it believes that. A
 	// controller that takes the connection over needs less, also if the silent one is fenced first.
 	closedTimeout = 5 * time.Minute
-	// DepartTimeout is how long Depart then waits for the ban's effect. The cluster acts on it only after its current
-	// transition, in which a start or a fencing may take a minute. pacemaker_remote before 2.1.6 exits without waiting
-	// for the cluster, which then fences the host.
-	DepartTimeout = 90 * time.Second
-	// disconnectPoll is the interval at which Depart checks the connection.
+	// disconnectPoll is the interval at which Run checks the connection.
 	disconnectPoll = 200 * time.Millisecond
 	// reconnectPoll is the pause between its attempts to reach a cluster that was silent.
 	reconnectPoll = time.Second
@@ -49,25 +46,25 @@ var ErrNotConnected = errors.New("the cluster is not connected to this host")
 // errFullMember is a refusal that no wait ends.
 var errFullMember = errors.New("it is a full member of the cluster, and needs no parking")
 
-// Leave describes one call of Depart.
+// Leave describes one call of Run.
 type Leave struct {
 	Why cluster.Departure
 	// Token is unique to the call.
 	Token string
 	// ShutdownAge is how long the machine has been shutting down, for example to end its guests; zero if it is not.
 	ShutdownAge time.Duration
-	// Notify is told what Depart waits for.
+	// Notify is told what Run waits for.
 	Notify func(string)
 }
 
-// Depart parks this host, and returns its node's name when the cluster has disconnected. After an error, a supervisor
+// Run parks this host, and returns its node's name when the cluster has disconnected. After an error, a supervisor
 // may still park the host.
-func Depart(ctx context.Context, h Host, l Leave) (string, error) {
+func Run(ctx context.Context, h Host, l Leave) (string, error) {
 	node, view, err := awaitCluster(ctx, h, l)
 	if err != nil {
 		return node, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, DepartTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timing.DepartTimeout)
 	defer cancel()
 	// In maintenance mode the cluster keeps the connection, and takes its end for a clean stop.
 	staysConnected := view.Maintenance || view.Nodes[node].Maintenance
@@ -97,14 +94,14 @@ func Depart(ctx context.Context, h Host, l Leave) (string, error) {
 			return node, nil
 		}
 	}
-	return node, fmt.Errorf("the cluster has not disconnected from %s within %v", node, DepartTimeout)
+	return node, fmt.Errorf("the cluster has not disconnected from %s within %v", node, timing.DepartTimeout)
 }
 
 // awaitCluster is prepareDeparture, repeated if the connection is silent. Another controller connects once the silent
 // one is fenced or back, if not before. Until the cluster has settled, the connection may be closed, and any check may
 // fail. The wait ends early if the connection stays closed: the silent query may only have been slow.
 func awaitCluster(ctx context.Context, h Host, l Leave) (node string, view cluster.View, err error) {
-	deadline := time.Now().Add(max(AnswerTimeout-l.ShutdownAge, DepartTimeout))
+	deadline := time.Now().Add(max(AnswerTimeout-l.ShutdownAge, timing.DepartTimeout))
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	link := h.Link(ctx)
@@ -159,21 +156,7 @@ func prepareDeparture(ctx context.Context, h Host, token string) (node string, v
 	if !view.Nodes[node].Remote {
 		return node, view, fmt.Errorf("%s: %w", node, errFullMember)
 	}
-	return node, view, checkCluster(ctx, h.CanUnpark, view)
-}
-
-// checkCluster returns an error unless a host may be parked in a cluster.
-func checkCluster(
-	ctx context.Context, canUnpark func(context.Context, cluster.View) (bool, error), view cluster.View,
-) error {
-	if !view.Quorum {
-		return errors.New("the cluster has no quorum")
-	}
-	able, err := canUnpark(ctx, view)
-	if err == nil && !able {
-		err = errors.New("no supervisor runs, or one is still starting")
-	}
-	return err
+	return node, view, cluster.CheckParkable(ctx, h.CanUnpark, view)
 }
 
 // DepartureOf returns why a host leaves, given the output of 'systemctl list-jobs'.

@@ -1,4 +1,4 @@
-package parking
+package maintenance
 
 import (
 	"context"
@@ -150,12 +150,7 @@ func TestSbdKeepsAConnectedHostFromBeingParked(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "systemctl stop pacemaker_remote") || len(f.windows()) > 0 {
 			t.Errorf("got %v, and the windows %v", err, f.windows())
 		}
-		f.must(f.cib.Disarm(f.Context(), record.Disarmed{Host: host, Parks: true})) // as release 0.4.0 writes it
-		f.keep()
-		f.expectWrites(time.Minute)
-
-		f.set(func() { f.setState(cluster.Closed) })
-		f.expectWrites(time.Minute, "park")
+		f.expectWrites(0)
 		if f.begin(); !slices.Contains(f.writes, "disable") {
 			t.Errorf("writes: %q", f.writes)
 		}

@@ -1,4 +1,4 @@
-package parking
+package maintenance
 
 import (
 	"context"
@@ -12,8 +12,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-func (f *fake) maintenance(beingSwitched ...string) Maintenance {
-	return Maintenance{Cluster: f, Disarmings: f.cib, Records: f.cib, View: f.View, Coverage: f.Coverage, Probe: f.Probe,
+func (f *fake) maintenance(beingSwitched ...string) Command {
+	return Command{Cluster: f, Disarmings: f.cib, Records: f.cib, View: f.View, Coverage: f.Coverage, Probe: f.Probe,
 		BeingSwitched: func(context.Context) ([]string, error) { return beingSwitched, nil },
 		Nova:          fakeNova{novasim.Direct{Cloud: f.cloud}, f}, Directory: directory,
 		Now: time.Now, Notice: func(string) {}}
@@ -97,8 +97,9 @@ func TestMaintenanceEnds(t *testing.T) {
 			if _, err := m.Begin(f.Context(), record.Disarmed{}, map[string]string{host: host, member: member}); err != nil {
 				t.Fatal(err)
 			}
-			f.keep()
-			f.keeper.OnChange()
+			if probe == cluster.Connectable {
+				time.AfterFunc(time.Minute, f.unpark)
+			}
 			got, _, err := m.End(f.Context(), f.windows())
 			if err != nil || !slices.Equal(got, absent) || len(f.windows()) > 0 {
 				t.Errorf("absent: %v, %v; windows: %v", got, err, f.windows())

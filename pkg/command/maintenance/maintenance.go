@@ -1,4 +1,7 @@
-package parking
+// Package maintenance is an operator's way to work on machines. A host in maintenance has a window of disarm without an
+// end, which vetoes every automatic action. For as long as that lasts, it is parked, and disabled in Nova. The loops of
+// package parking keep it so.
+package maintenance
 
 import (
 	"context"
@@ -21,9 +24,14 @@ import (
 // maintenancePoll is the interval at which an operator's command checks the cluster.
 const maintenancePoll = time.Second
 
-// Maintenance is an operator's way to work on machines. A host in maintenance has a window of disarm without an end,
-// which vetoes every automatic action. For as long as that lasts, it is parked, and disabled in Nova.
-type Maintenance struct {
+// Cluster parks hosts. cluster.Parking implements it, and has the contracts.
+type Cluster interface {
+	CanUnpark(ctx context.Context, view cluster.View) (bool, error)
+	Park(ctx context.Context, node string) error
+}
+
+// Command begins and ends the maintenance of hosts.
+type Command struct {
 	Cluster       Cluster
 	Disarmings    store.Disarmings
 	Records       store.Records
@@ -44,13 +52,13 @@ type Maintenance struct {
 // Begin takes hosts into maintenance, and returns when nothing will switch their machines on or off. window has the
 // reason. nodes maps the name of each host's window to its node, or to "" for a host outside the cluster. The
 // result has the same keys. The maintenance stays in force if ctx ends first.
-func (m Maintenance) Begin(
+func (m Command) Begin(
 	ctx context.Context, window record.Disarmed, nodes map[string]string,
 ) (map[string]InNova, error) {
 	hosts := slices.Sorted(maps.Keys(nodes))
 	view, err := m.View(ctx)
 	if err == nil {
-		err = checkCluster(ctx, m.Cluster.CanUnpark, view)
+		err = cluster.CheckParkable(ctx, m.Cluster.CanUnpark, view)
 	}
 	if err == nil {
 		err = checkMembers(view, nodes)
@@ -89,8 +97,8 @@ func (m Maintenance) Begin(
 }
 
 // checkMembers returns an error if one of the nodes may have its connection on a member that is lost. Pacemaker fences a
-// remote node with resources if such a connection may start nowhere else (get_remote_node_state). Depart needs no such
-// check, because it writes through a connection that works.
+// remote node with resources if such a connection may start nowhere else (get_remote_node_state). depart.Run needs no
+// such check, because it writes through a connection that works.
 func checkMembers(view cluster.View, nodes map[string]string) error {
 	for _, node := range nodes {
 		if view.Nodes[node].Remote && view.HasLostMember() {
@@ -102,7 +110,7 @@ func checkMembers(view cluster.View, nodes map[string]string) error {
 }
 
 // checkWatchdogs returns an error if parking one of the hosts would have its watchdog reset it.
-func (m Maintenance) checkWatchdogs(ctx context.Context, hosts []string, nodes map[string]string) error {
+func (m Command) checkWatchdogs(ctx context.Context, hosts []string, nodes map[string]string) error {
 	coverage, err := m.Coverage(ctx)
 	if err != nil {
 		return err
@@ -119,7 +127,7 @@ func (m Maintenance) checkWatchdogs(ctx context.Context, hosts []string, nodes m
 }
 
 // obstacles returns what may still switch one of the hosts.
-func (m Maintenance) obstacles(ctx context.Context, nodes map[string]string) (found []string, err error) {
+func (m Command) obstacles(ctx context.Context, nodes map[string]string) (found []string, err error) {
 	view, viewErr := m.View(ctx)
 	coverage, coverageErr := m.Coverage(ctx)
 	switched, switchedErr := m.BeingSwitched(ctx)
@@ -155,7 +163,7 @@ func isBeingSwitched(r record.Stored) bool {
 
 // End ends the windows, and returns when the cluster is connected to each parked host whose pacemaker_remote runs.
 // absent are the other parked hosts, which the supervisors unpark later. inNova has no guests.
-func (m Maintenance) End(
+func (m Command) End(
 	ctx context.Context, windows []record.Disarmed,
 ) (absent []string, inNova map[string]InNova, err error) {
 	var hosts []string
@@ -174,7 +182,7 @@ func (m Maintenance) End(
 
 // unconnected returns the remote nodes whose pacemaker_remote does not run, and a phrase for each that the cluster is
 // about to connect to.
-func (m Maintenance) unconnected(ctx context.Context, hosts []string) (absent, waiting []string, err error) {
+func (m Command) unconnected(ctx context.Context, hosts []string) (absent, waiting []string, err error) {
 	view, viewErr := m.View(ctx)
 	coverage, coverageErr := m.Coverage(ctx)
 	if err := errors.Join(viewErr, coverageErr); err != nil {
@@ -201,7 +209,7 @@ func (m Maintenance) unconnected(ctx context.Context, hosts []string) (absent, w
 }
 
 // await returns when check has found nothing for a while, or with its first error.
-func (m Maintenance) await(ctx context.Context, lasting time.Duration, check func() ([]string, error)) error {
+func (m Command) await(ctx context.Context, lasting time.Duration, check func() ([]string, error)) error {
 	var clearSince time.Time
 	reported := ""
 	for range loop.Every(ctx, maintenancePoll, loop.Immediately) {

@@ -1,4 +1,4 @@
-package parking
+package maintenance
 
 import (
 	"context"
@@ -22,9 +22,11 @@ const (
 	novaConcurrency = 8
 )
 
-// Nova is the part of the Nova API that a Maintenance uses.
+// Nova is the part of the Nova API that a Command uses.
 type Nova interface {
-	Services
+	Services(ctx context.Context) ([]nova.Service, error)
+	Disable(ctx context.Context, service nova.Service, reason string) error
+	Enable(ctx context.Context, service nova.Service) error
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Server(ctx context.Context, id string) (nova.Server, error)
 	AllocationsOn(ctx context.Context, host string) ([]string, error)
@@ -43,7 +45,7 @@ type InNova struct {
 }
 
 // eachService calls do concurrently with the service of each host, which is named as its window is.
-func (m Maintenance) eachService(
+func (m Command) eachService(
 	ctx context.Context, hosts []string, do func(ctx context.Context, host *InNova),
 ) map[string]InNova {
 	ctx, cancel := context.WithTimeout(ctx, novaTimeout)
@@ -57,7 +59,7 @@ func (m Maintenance) eachService(
 	var group errgroup.Group
 	group.SetLimit(novaConcurrency)
 	for n, host := range hosts {
-		match := cloud.Named(plugOf(host, coverage))
+		match := cloud.Named(coverage.PlugOf(host))
 		results[n].Service = match.Service
 		switch {
 		case err != nil:
@@ -78,7 +80,7 @@ func (m Maintenance) eachService(
 	return byHost
 }
 
-func (m Maintenance) listServices(ctx context.Context) (hostname.Directory, error) {
+func (m Command) listServices(ctx context.Context) (hostname.Directory, error) {
 	if m.NovaErr != nil {
 		return hostname.Directory{}, m.NovaErr
 	}
@@ -86,20 +88,20 @@ func (m Maintenance) listServices(ctx context.Context) (hostname.Directory, erro
 	return m.Directory(services), err
 }
 
-func (m Maintenance) disable(ctx context.Context, host *InNova) {
+func (m Command) disable(ctx context.Context, host *InNova) {
 	if host.Service.NeedsMaintenanceReason() {
 		host.Err = m.Nova.Disable(ctx, host.Service, nova.MaintenanceReason)
 	}
 }
 
-func (m Maintenance) enable(ctx context.Context, host *InNova) {
+func (m Command) enable(ctx context.Context, host *InNova) {
 	if host.Service.AwaitsEndOfMaintenance() || host.Service.AwaitsEndOfDrain() {
 		host.Err = m.Nova.Enable(ctx, host.Service)
 	}
 }
 
 // findGuests sets Running and Arriving. A host that is forced down was fenced, and has no guests.
-func (m Maintenance) findGuests(ctx context.Context, host *InNova) {
+func (m Command) findGuests(ctx context.Context, host *InNova) {
 	if host.Service.ForcedDown {
 		return
 	}

@@ -1,4 +1,4 @@
-package parking
+package maintenance
 
 import (
 	"context"
@@ -15,7 +15,7 @@ import (
 // This file has the steps of a maintenance before and after a drain.
 
 // ServicesOf returns the service of each host. A name may be Nova's or the cluster's.
-func (m Maintenance) ServicesOf(ctx context.Context, names []string) ([]nova.Service, error) {
+func (m Command) ServicesOf(ctx context.Context, names []string) ([]nova.Service, error) {
 	coverage, err := m.Coverage(ctx)
 	if err != nil {
 		return nil, err
@@ -28,7 +28,7 @@ func (m Maintenance) ServicesOf(ctx context.Context, names []string) ([]nova.Ser
 	for _, name := range names {
 		match := cloud.Named(name)
 		if node := hostname.NodeOf(slices.Sorted(maps.Keys(coverage.Nodes)), name); node != "" {
-			match = cloud.Named(plugOf(node, coverage))
+			match = cloud.Named(coverage.PlugOf(node))
 		}
 		if err := match.ArgumentErr(); err != nil {
 			return nil, err
@@ -43,7 +43,7 @@ func (m Maintenance) ServicesOf(ctx context.Context, names []string) ([]nova.Ser
 
 // BeginIf is Begin for drained hosts. Unless confirm then finds them still empty, it takes the maintenance back: each
 // host gets its earlier window, if it had one, and remains disabled for its drain.
-func (m Maintenance) BeginIf(
+func (m Command) BeginIf(
 	ctx context.Context, window record.Disarmed, nodes map[string]string, confirm func(context.Context) error,
 ) (map[string]InNova, error) {
 	before, err := m.Disarmings.Disarmed(ctx)
@@ -64,7 +64,7 @@ func (m Maintenance) BeginIf(
 	return nil, fmt.Errorf("%w. The maintenance was taken back; repeat this command to continue", cause)
 }
 
-func (m Maintenance) takeBack(ctx context.Context, before []record.Disarmed, nodes map[string]string) error {
+func (m Command) takeBack(ctx context.Context, before []record.Disarmed, nodes map[string]string) error {
 	windows, err := m.Disarmings.Disarmed(ctx)
 	errs := []error{err}
 	var reopened []string

@@ -1,4 +1,4 @@
-package parking
+package depart
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 	"github.com/nova-evac/nova-evac/test/support/inequality"
 )
 
@@ -112,19 +113,19 @@ func TestDepart(t *testing.T) {
 		"the cluster disconnects":    {func(*departing) {}, true, 2 * time.Second, ""},
 		"a transition comes first":   {func(d *departing) { d.disconnectsAfter = time.Minute }, true, time.Minute, ""},
 		"the write gets no reply":    {func(d *departing) { d.hangs = true }, true, 2 * time.Second, ""},
-		"it never disconnects":       {func(d *departing) { d.disconnectsAfter = time.Hour }, true, DepartTimeout, "has not disconnected"},
+		"it never disconnects":       {func(d *departing) { d.disconnectsAfter = time.Hour }, true, timing.DepartTimeout, "has not disconnected"},
 		"maintenance mode":           {func(d *departing) { d.view.Maintenance, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
 		"its controller has failed":  {silentFor(time.Minute), true, 62 * time.Second, ""},
 		"it fails just then":         {func(d *departing) { d.failsAfterProbe = true }, true, 62 * time.Second, ""},
 		"the failover is slow":       {silentFor(24 * time.Minute), true, 24*time.Minute + 2*time.Second, ""},
 		"it is cut off":              {cutOffAfter(0), false, AnswerTimeout, "no answer"},
 		"its guests took their time": {cutOffAfter(10 * time.Minute), false, AnswerTimeout - 10*time.Minute, "no answer"},
-		"they took all the time":     {cutOffAfter(AnswerTimeout), false, DepartTimeout, "no answer"},
+		"they took all the time":     {cutOffAfter(AnswerTimeout), false, timing.DepartTimeout, "no answer"},
 		"it is closed for a while":   {closedFor(closedTimeout - time.Second), true, closedTimeout + time.Second, ""},
 		"it stays closed":            {closedFor(time.Hour), false, closedTimeout, "no controller has connected"},
 		"a silence interrupts that":  {silentAgainAfter(4 * time.Minute), false, 5*time.Minute + closedTimeout, "no controller has"},
 		"the write is refused":       {func(d *departing) { d.refuses = true }, false, 0, "permission denied"},
-		"it is not connected":        {func(d *departing) { d.setState(cluster.Closed) }, false, 0, "not connected"},
+		"it is not connected":        {func(d *departing) { d.connection.State = cluster.Closed }, false, 0, "not connected"},
 		"it listens on another port": {func(d *departing) { d.hasOtherPort = true }, false, 0, "PCMK_remote_port"},
 		"there is no quorum":         {func(d *departing) { d.view.Quorum = false }, false, 0, "no quorum"},
 		"a supervisor cannot unpark": {func(d *departing) { d.older = true }, false, 0, "still starting"},
@@ -135,7 +136,7 @@ func TestDepart(t *testing.T) {
 				d, began := &departing{fake: f, disconnectsAfter: 2 * time.Second}, time.Now()
 				c.change(d)
 				var notices []string
-				_, err := Depart(f.Context(), d, Leave{Why: cluster.Rebooting, Token: "token", ShutdownAge: d.shutdownAge,
+				_, err := Run(f.Context(), d, Leave{Why: cluster.Rebooting, Token: "token", ShutdownAge: d.shutdownAge,
 					Notify: func(text string) { notices = append(notices, text) }})
 				if waits := !d.silentUntil.IsZero(); waits != (len(notices) > 0) {
 					t.Errorf("it waits for a controller: %t; it says: %q", waits, notices)
@@ -155,7 +156,7 @@ func TestDepart(t *testing.T) {
 func TestDepartSaysWhatItWaitsFor(t *testing.T) {
 	simulate(t, func(f *fake) {
 		var notices []string
-		_, _ = Depart(f.Context(), &departing{fake: f, silentUntil: time.Now().Add(time.Hour)},
+		_, _ = Run(f.Context(), &departing{fake: f, silentUntil: time.Now().Add(time.Hour)},
 			Leave{ShutdownAge: AnswerTimeout - 2*time.Minute, Notify: func(text string) { notices = append(notices, text) }})
 		want := []string{"up to 2m0s for a controller", "up to 1m0s for a controller", "giving up"}
 		if !slices.EqualFunc(notices, want, strings.Contains) {
@@ -175,7 +176,7 @@ func TestDepartEndsBeforeSystemdEndsIt(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	inequality.Less(t, AnswerTimeout+DepartTimeout, limit, "under Kolla, systemd would end the wait")
+	inequality.Less(t, AnswerTimeout+timing.DepartTimeout, limit, "under Kolla, systemd would end the wait")
 	inequality.Less(t, limit, 30*time.Minute, "systemd would force the shutdown")
 }
 
