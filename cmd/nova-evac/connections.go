@@ -15,7 +15,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
-	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
@@ -106,11 +105,10 @@ type backend struct {
 	nodeOf func(ctx context.Context, names ...string) (string, error)
 }
 
-// store holds the records, the maintenance windows and the verifications.
+// recordStore holds the records, the maintenance windows and the verifications.
 type recordStore interface {
 	store.Store
-	// All reads the records and the windows together.
-	All(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
+	operator.Windows
 }
 
 // openBackend opens the records file at path, or the cluster if path is empty.

@@ -3,16 +3,15 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
 
@@ -53,33 +52,14 @@ func disarmCommand() *cli.Command {
 					}
 				}
 			}
-			recorded, windows, err := b.records.All(c.Context)
-			if err != nil {
-				return err
-			}
-			for _, window := range windows {
-				if window.Parks && slices.Contains(names, window.Host) { // the new window would end by itself
-					return fmt.Errorf("disarm: %s is in maintenance, and so disarmed until you run "+
-						"'nova-evac maintenance --end %[1]s'", window.Host)
-				}
-			}
-			for _, name := range names {
-				d.Host = name
-				if err := b.records.Disarm(c.Context, d); err != nil {
-					return err
-				}
-				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", displayName(name),
+			return operator.Disarm(c.Context, b.records, d, names, func(name string, continuing []string) {
+				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", operator.DisplayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
-				for _, r := range recorded {
-					if r.Err == nil && r.Unfinished() && !r.OnHold() &&
-						(name == record.AllHosts || hostname.Of(r.Record).Matches(name)) {
-						fmt.Fprintf(c.App.Writer, "%s: an evacuation that has started continues; "+
-							"'nova-evac hold %[1]s' pauses it\n",
-							r.Host)
-					}
+				for _, host := range continuing {
+					fmt.Fprintf(c.App.Writer, "%s: an evacuation that has started continues; "+
+						"'nova-evac hold %[1]s' pauses it\n", host)
 				}
-			}
-			return nil
+			})
 		},
 	}
 }
@@ -98,22 +78,15 @@ func armCommand() *cli.Command {
 				return err
 			}
 			for _, name := range disarmTargets(c) {
-				all, err := b.records.Disarmed(c.Context)
+				d, err := operator.Arm(c.Context, b.records, name)
 				if err != nil {
 					return err
 				}
-				d, err := findDisarmed(c.Command.Name, all, name, "is not disarmed")
-				if err != nil {
-					return err
-				}
-				if err := b.records.Arm(c.Context, d); err != nil {
-					return err
-				}
-				fmt.Fprintf(c.App.Writer, "%s: armed\n", displayName(d.Host))
+				fmt.Fprintf(c.App.Writer, "%s: armed\n", operator.DisplayName(d.Host))
 			}
 			remaining, err := b.records.Disarmed(c.Context)
 			for _, d := range remaining {
-				fmt.Fprintf(c.App.Writer, "%s: still disarmed. %s\n", displayName(d.Host), d.Message())
+				fmt.Fprintf(c.App.Writer, "%s: still disarmed. %s\n", operator.DisplayName(d.Host), d.Message())
 			}
 			return err
 		},
@@ -126,14 +99,6 @@ func disarmTargets(c *cli.Context) []string {
 		return c.Args().Slice()
 	}
 	return []string{record.AllHosts}
-}
-
-// displayName returns the name of a host, or of the whole cloud, for display.
-func displayName(host string) string {
-	if host == record.AllHosts {
-		return "the whole cloud"
-	}
-	return host
 }
 
 // parseUntil returns the end of a maintenance window. text is a duration from now, or an absolute time.
@@ -162,61 +127,18 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	return end, nil
 }
 
-// resolveDisarmName returns the name under which a host is disarmed: that of its remote node, or else Nova's. A
-// misspelt name thus fails now, and not when the host goes down. Nova is queried only if the cluster has no such node.
+// resolveDisarmName returns the name under which a host is disarmed. It logs in only if the cluster has no such node.
 func resolveDisarmName(c *cli.Context, members supervisor.Membership, name string) (string, error) {
 	view, err := members.View(c.Context)
 	if err != nil {
 		return "", err
 	}
-	var remote []string
-	for node, state := range view.Nodes {
-		if state.Remote {
-			remote = append(remote, node)
+	return operator.WindowName(view, name, func() (hostname.Directory, error) {
+		client, directory, err := maintenanceNova(c)
+		if err != nil {
+			return hostname.Directory{}, err
 		}
-	}
-	if node := hostname.NodeOf(remote, name); node != "" {
-		return node, nil
-	}
-	cfg, err := load(c)
-	if err != nil {
-		return "", err
-	}
-	client, err := connect(cfg, "shell")
-	if err != nil {
-		return "", err
-	}
-	services, err := client.Services(c.Context)
-	if err != nil {
-		return "", err
-	}
-	m := hostname.NewDirectory(services, cfg.Supervisor.Domain, history.ClockOf(client.Skew())).Named(name)
-	return m.Service.Host, m.ArgumentErr()
-}
-
-// findDisarmed returns the maintenance window that name refers to. command begins the errors, and lacksWindow is what
-// they say of a host without one.
-func findDisarmed(command string, all []record.Disarmed, name, lacksWindow string) (record.Disarmed, error) {
-	var names []hostname.Names
-	var hosts []string
-	for _, d := range all {
-		if d.Host == name {
-			return d, nil
-		}
-		names = append(names, hostname.Names{Host: d.Host})
-		hosts = append(hosts, d.Host)
-	}
-	wholeCloud := slices.ContainsFunc(all, func(d record.Disarmed) bool { return d.Host == record.AllHosts })
-	switch matches := hostname.Pick(names, name); {
-	case len(matches) == 1:
-		return all[matches[0]], nil
-	case len(matches) > 1:
-		return record.Disarmed{}, fmt.Errorf("%s: the name %s matches both %s and %s: use the full name", command, name,
-			all[matches[0]].Host, all[matches[1]].Host)
-	case wholeCloud:
-		return record.Disarmed{}, fmt.Errorf("%s: %s is disarmed because the whole cloud is: "+
-			"run 'nova-evac arm' to end that window", command, name)
-	}
-	return record.Disarmed{}, fmt.Errorf("%s: %s %s%s", command, displayName(name), lacksWindow,
-		hostname.Hint(name, hosts))
+		services, err := client.Services(c.Context)
+		return directory(services), err
+	})
 }

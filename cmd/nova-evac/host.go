@@ -1,28 +1,23 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"slices"
 	"strings"
-	"sync"
-	"time"
 
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 )
@@ -94,7 +89,7 @@ func evacuateManually(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	supervisorRuns := supervised(view)
+	supervisorRuns := operator.IsSupervised(view)
 	if c.Bool("detach") && !supervisorRuns {
 		return refused("no supervisor is running, so nothing would be evacuated with --detach; start the " +
 			"nova-evacuate resource, or omit --detach to evacuate from this shell")
@@ -102,15 +97,8 @@ func evacuateManually(c *cli.Context) error {
 	if err := checkPolicy(c, conn.cfg, supervisorRuns); err != nil {
 		return err
 	}
-	if err := conn.checkBeforeEvacuation(c, names, supervisorRuns); err != nil {
+	if err := conn.prepareEvacuation(c, view, names); err != nil {
 		return err
-	}
-	if c.Bool("fence") { // all of them first: each record waits for Nova
-		for _, name := range names {
-			if err := conn.fenceFirst(c, view, name); err != nil {
-				return err
-			}
-		}
 	}
 	manual := conn.manualEvacuation()
 	manual.PoweredOff = c.Bool("i-have-powered-it-off")
@@ -134,93 +122,42 @@ func evacuateManually(c *cli.Context) error {
 	return conn.evacuateLocally(c, f)
 }
 
-// fencingDelayLimit is how long `host --fence` waits for OpenStack in all before it fences. A host's guests may be
-// corrupting their disks meanwhile.
-const fencingDelayLimit = 10 * time.Second
-
-// checkBeforeEvacuation refuses if this command would have to evacuate and may not, and has the operator confirm the
-// disks at stake. It asks Nova about both at once, so that neither uses up the other's time.
-func (conn connections) checkBeforeEvacuation(c *cli.Context, hosts []string, supervisorRuns bool) error {
-	ctx := c.Context
-	if c.Bool("fence") {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, fencingDelayLimit)
-		defer cancel()
+// prepareEvacuation checks the hosts, has the operator confirm the disks at stake, and carries out --fence.
+func (conn connections) prepareEvacuation(c *cli.Context, view cluster.View, names []string) error {
+	p := operator.Preparation{
+		Commands: conn.operator(), Manual: conn.manualEvacuation(), Policy: conn.cfg.Supervisor.Policy,
+		MayEvacuate: conn.nova.MayEvacuate, View: view, Power: conn.power,
+		Off: func(ctx context.Context, node string) error {
+			fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
+			_, err := supervisor.Fence(ctx, conn.power, cluster.Pacemaker{}.View, node)
+			return err
+		},
+		Warn: func(text string) { fmt.Fprintf(c.App.ErrWriter, "nova-evac: %s\n", text) },
 	}
-	var stakes []diskStake
-	var listing sync.WaitGroup
-	listing.Go(func() { stakes = conn.manualDiskStakes(ctx, hosts) })
-	var refusal error
-	if !supervisorRuns {
-		refusal = conn.requirePermission(ctx, c.App.ErrWriter, hosts)
+	stakes, err := p.Check(c.Context, names, c.Bool("fence"))
+	if err != nil {
+		return withRefusalCode(err)
 	}
-	listing.Wait()
-	if err := cmp.Or(refusal, context.Cause(c.Context)); err != nil {
+	if err := confirmDiskStakes(c, stakes); err != nil || !c.Bool("fence") {
 		return err
 	}
-	return confirmDiskStakes(c, stakes)
-}
-
-// requirePermission refuses if Nova's policy does not let this command's user evacuate the hosts. If Nova does not say,
-// it only warns: a host may have to be fenced while Nova is down.
-func (conn connections) requirePermission(ctx context.Context, warnings io.Writer, hosts []string) error {
-	for _, host := range hosts {
-		err := conn.manualEvacuation().CheckPermission(ctx, host, conn.nova.MayEvacuate)
-		if nova.IsEvacuationForbidden(err) {
-			return refused("host: Nova's policy %s refuses this command's user, so nothing was fenced or changed. "+
-				"To use the credentials of the nova-evacuate resource, unset the OS_* variables and omit the login "+
-				"options. Otherwise %s", nova.EvacuationPolicy, nova.GrantAdvice)
-		}
-		if err != nil {
-			fmt.Fprintf(warnings, "nova-evac: it is unknown whether this user may evacuate: %v\n", err)
-			break // the other hosts would wait for the same timeout
+	if conn.power == nil {
+		return misuse("host: --fence needs a cluster, and cannot be used with a records file")
+	}
+	for _, name := range names { // all of them first: each record waits for Nova
+		if err := p.Fence(c.Context, name); err != nil {
+			return withRefusalCode(err)
 		}
 	}
 	return nil
 }
 
-// supervised reports whether a supervisor is running on any node.
-func supervised(view cluster.View) bool {
-	return slices.Contains(slices.Collect(maps.Values(view.Supervisors)), true)
-}
-
-// fenceFirst has the cluster fence the node of a host.
-func (conn connections) fenceFirst(c *cli.Context, view cluster.View, host string) error {
-	switch {
-	case conn.power == nil:
-		return misuse("host: --fence needs a cluster, and cannot be used with a records file")
-	case !view.Quorum:
-		return refused("host: %s was not fenced: this partition has no quorum, and could not evacuate it. Run this "+
-			"command on a controller that has quorum", host)
+// withRefusalCode has a refusal exit with exitFailed, also if the command is interrupted meanwhile.
+func withRefusalCode(err error) error {
+	if errors.As(err, new(operator.RefusalError)) {
+		return refused("%w", err)
 	}
-	all, err := conn.records.Query(c.Context)
-	if err != nil {
-		return err
-	}
-	names := []string{host}
-	if matches := hostname.Recorded(all, host); len(matches) == 1 {
-		names = []string{matches[0].NodeName(), host}
-	}
-	node, err := conn.nodeOf(c.Context, names...)
-	if err != nil {
-		return err
-	}
-	if node == "" {
-		return refused("host: the cluster has no node %s; fence the host by its node name: "+
-			"stonith_admin --fence NODE\nFor a spared host, that command and 'crm node fence' can succeed without "+
-			"cutting the power. Verify that 'nova-evac status' shows the host as off", host)
-	}
-	if err := conn.power.CheckUnshared(c.Context, node); err != nil { // before its connection is banned
-		return fmt.Errorf("host: %w", err)
-	}
-	fmt.Fprintf(c.App.Writer, "%s: being fenced\n", node)
-	if !supervised(view) { // a supervisor would do this when the node returns
-		defer func() { _ = conn.power.UnbanRemote(context.WithoutCancel(c.Context), node) }()
-	}
-	if _, err := supervisor.Fence(c.Context, conn.power, cluster.Pacemaker{}.View, node); err != nil {
-		return err
-	}
-	return conn.manualEvacuation().CheckFenced(c.Context, host, node)
+	return err
 }
 
 // evacuateLocally evacuates the followed hosts in this process.

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 )
 
 // With a records file, the step that fences refuses. That shows when the command has reached it.
@@ -32,7 +34,7 @@ func TestHostFenceWaitsOnlyOnceForAHangingOpenStack(t *testing.T) {
 	if !strings.Contains(string(out), "--fence needs a cluster") {
 		t.Fatalf("it has not reached the fencing: %v: %s", err, out)
 	}
-	if took := time.Since(began); took >= 2*fencingDelayLimit { // the rest is for a busy machine
-		t.Errorf("time until the fencing: got %v, want %v", took, fencingDelayLimit)
+	if took := time.Since(began); took >= 2*operator.FencingDelayLimit { // the rest is for a busy machine
+		t.Errorf("time until the fencing: got %v, want %v", took, operator.FencingDelayLimit)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 )
 
 func maintenanceCommand() *cli.Command {
@@ -188,7 +189,7 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 	var windows []record.Disarmed
 	var drained []nova.Service
 	for _, name := range names {
-		window, err := findDisarmed(c.Command.Name, all, name, "is not in maintenance")
+		window, err := operator.FindWindow(c.Command.Name, all, name, "is not in maintenance")
 		if err == nil {
 			windows = append(windows, window)
 			continue

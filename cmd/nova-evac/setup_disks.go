@@ -8,11 +8,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 )
 
 // noteLocalDisks ends a run with the hosts that stay unprotected until somebody chooses about their local disks.
 func (s *clusterSetup) noteLocalDisks(services []nova.Service) {
-	ctx, cancel := context.WithTimeout(s.ctx, diskQueryTimeout)
+	ctx, cancel := context.WithTimeout(s.ctx, operator.DiskQueryTimeout)
 	defer cancel()
 	hosts, err := s.disks.Find(ctx, services)
 	switch {

@@ -1,5 +1,5 @@
 // Package operator implements the commands with which an operator controls an evacuation: host, hold, resume, admit,
-// forget and retry. They write to the records, and the supervisors carry them out.
+// forget, retry, disarm and arm. They write to the records, and the supervisors carry them out.
 package operator
 
 import (

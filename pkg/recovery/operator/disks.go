@@ -4,19 +4,75 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
-// DisksAtStake returns the instances that an evacuation under r would move with a disk that may be replaced. host is
-// the name in Nova, and policy is the site's. It changes nothing.
-func (o Commands) DisksAtStake(
-	ctx context.Context, host string, r record.Record, policy settings.Policy,
+// This file finds the disks that a command can cost.
+
+// DiskQueryTimeout limits the queries for one warning about disks. Instances are down meanwhile, and Nova may be away.
+const DiskQueryTimeout = 10 * time.Second
+
+// DiskStake has the instances of one host whose disks its evacuation may replace.
+type DiskStake struct {
+	// Record is the one under which the host would be evacuated.
+	Record    record.Record
+	Instances []nova.Server
+	// Err is why the instances are unknown.
+	Err error
+}
+
+// DiskStakes asks Nova which disks the evacuations under these records may replace, and omits the hosts without any.
+// policy is the site's. If noNova is not nil, it says why o.Nova must not be used. DiskStakes changes nothing.
+func (o Commands) DiskStakes(
+	ctx context.Context, records []record.Record, policy settings.Policy, noNova error,
+) []DiskStake {
+	ctx, cancel := context.WithTimeout(ctx, DiskQueryTimeout)
+	defer cancel()
+	var services []nova.Service
+	err := noNova
+	if err == nil && len(records) > 0 {
+		services, err = o.Nova.Services(ctx)
+	}
+	stakes := make([]DiskStake, len(records))
+	var group errgroup.Group
+	group.SetLimit(verify.Concurrency)
+	for n, r := range records {
+		stakes[n] = DiskStake{Record: r, Err: err}
+		if err == nil {
+			group.Go(func() error {
+				stakes[n].Instances, stakes[n].Err = o.disksAtStake(ctx, services, r, policy)
+				return nil
+			})
+		}
+	}
+	_ = group.Wait() // stakes has the errors
+	return slices.DeleteFunc(stakes, func(s DiskStake) bool {
+		set := policy.For(s.Record).Rules
+		leavesDisks := set.LocalDisks != rules.Evacuate && !set.GivesUpDisks
+		return len(s.Instances) == 0 && (s.Err == nil || leavesDisks)
+	})
+}
+
+// disksAtStake returns the instances that an evacuation under r would move with a disk that may be replaced.
+func (o Commands) disksAtStake(
+	ctx context.Context, services []nova.Service, r record.Record, policy settings.Policy,
 ) ([]nova.Server, error) {
+	match := hostname.NewDirectory(services, o.Domain, history.ClockOf(o.Nova.Skew())).Of(r)
+	if match.State != hostname.Unique {
+		return nil, errors.New("the record matches no unique host in Nova")
+	}
+	host := match.Service.Host
 	servers, err := o.Nova.Servers(ctx, host)
 	if err != nil {
 		return nil, err
@@ -46,4 +102,16 @@ func (o Commands) DisksAtStake(
 		}
 	}
 	return atStake, nil
+}
+
+// WithOldDisks returns the verifications of those hosts whose admission deletes old disks: their nova-compute has yet
+// to start, and instances that have left them may have got blank disks.
+func WithOldDisks(all []verify.Verification, hosts []Host) []verify.Verification {
+	return slices.DeleteFunc(slices.Clone(all), func(v verify.Verification) bool {
+		holdsDisks := func(h Host) bool {
+			hasNotStarted := h.Record.Power == record.PowerOff || h.Record.HoldsGate()
+			return h.Recorded && h.Record.Host == v.Host && hasNotStarted
+		}
+		return len(v.ReplacedDisks()) == 0 || !slices.ContainsFunc(hosts, holdsDisks)
+	})
 }
