@@ -123,7 +123,7 @@ func (w *world) endDrains() {
 func (w *world) enable(host string) error {
 	h := w.cloud.Host(host)
 	s := nova.Service{DisabledReason: h.DisabledReason, ForcedDown: h.ForcedDown}
-	if s.DisabledForDrain() && !s.AwaitsEndOfDrain() {
+	if s.WhyDisabled() == nova.ForDrain && !s.MayEnable(nova.EndDrain) {
 		return errors.New("it was fenced during its drain")
 	}
 	w.drained.Delete(host)

@@ -52,7 +52,8 @@ func (e *evidence) NetworkAgents(ctx context.Context) (agents nova.NetworkAgents
 func (w *world) checkHasNetwork(s nova.Service) {
 	a, isExcused := &w.env.arrivals, false
 	a.update(func() { isExcused = s.Host != a.noUplink || time.Since(a.agentsFailedAt) < time.Minute })
-	if isExcused || !w.verifies() || !s.Marked() && !s.DisabledForNetwork() || !w.cloud.NetworkAgents().LacksNetwork(s.Host) {
+	isReturning := s.Marked() || s.WhyDisabled() == nova.ForNetwork
+	if isExcused || !w.verifies() || !isReturning || !w.cloud.NetworkAgents().LacksNetwork(s.Host) {
 		return
 	}
 	const noticed = 2 * time.Minute // Neutron may have had the agent as alive when the supervisor asked

@@ -1,7 +1,6 @@
 package chaos
 
 import (
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -32,7 +31,8 @@ func (w *world) isStandby(host string) bool {
 	services, _ := novasim.Direct{Cloud: w.cloud}.Services(w.t.Context())
 	for _, s := range services {
 		if s.Host == host {
-			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && rules.IsReserved(s)
+			isReserved := s.WhyDisabled() == nova.ForReserve || s.WhyDisabled() == nova.ForOperatorsReserve
+			return w.reserve != "" && host == w.hosts[len(w.hosts)-1] && isReserved
 		}
 	}
 	return false

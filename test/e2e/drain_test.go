@@ -202,7 +202,7 @@ func sourceDiesInDrain(c *cluster, options []string) {
 	}
 	services, err := c.client().Services(c.Context())
 	c.must(err)
-	if !slices.ContainsFunc(services, nova.Service.DisabledForDrain) {
+	if !slices.ContainsFunc(services, func(s nova.Service) bool { return s.WhyDisabled() == nova.ForDrain }) {
 		c.Errorf("the recovery has removed the drain's reason: %+v", services)
 	}
 }

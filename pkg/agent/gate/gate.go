@@ -361,7 +361,7 @@ func (g Gate) pollNova(ctx context.Context, joining bool) (gateState, error) {
 	case service.Partial:
 		return gateState{}, fmt.Errorf("the cell of %s is down, so Nova has no data about the host", service.Host)
 	}
-	if !service.ForcedDown || service.DisabledReason == nova.DisownedReason { // `forget` overrides the gate
+	if !service.ForcedDown || service.WhyDisabled() == nova.ByForget { // `forget` overrides the gate
 		return gateState{}, nil
 	}
 	if !service.Fenced() {

@@ -183,7 +183,7 @@ func (d *Drain) disable(ctx context.Context) error {
 			return err
 		}
 		n := slices.IndexFunc(services, func(s nova.Service) bool { return s.Host == host })
-		if n < 0 || !services[n].InUse() || services[n].DisabledForDrain() || services[n].ForcedDown {
+		if n < 0 || !services[n].MayReplace(nova.BeginDrain) {
 			continue
 		}
 		if err := d.Nova.Disable(ctx, services[n], nova.DrainReason); err != nil {

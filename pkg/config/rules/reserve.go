@@ -10,15 +10,9 @@ import (
 // Reserved hosts belong to one host aggregate, and are disabled in Nova until an evacuation runs out of capacity.
 // Whether a host is reserved or in use is stored only in Nova, so no state is lost when a supervisor dies.
 
-// IsReserved reports whether a host is disabled with a disabled_reason that contains "reserve", in any case.
-// nova-evac does not enable a host that an operator disabled for another reason.
-func IsReserved(s nova.Service) bool {
-	return s.DisabledByOperator() && strings.Contains(strings.ToLower(s.OperatorReason()), "reserve")
-}
-
-// InReserve reports whether a host is reserved and belongs to the named aggregate.
+// InReserve reports whether a host is reserved, may be enabled, and belongs to the named aggregate.
 func InReserve(name string, s nova.Service, aggregates []nova.Aggregate) bool {
-	return IsReserved(s) && inAggregate(name, s.Host, aggregates)
+	return s.MayEnable(nova.UseReserve) && inAggregate(name, s.Host, aggregates)
 }
 
 // NextReserve returns the reserved host to enable when there is no capacity for the instances of the host failed.
@@ -32,7 +26,8 @@ func NextReserve(name, failed string, services []nova.Service,
 	}
 	maxShared := 0
 	for _, s := range upIn(name, services, aggregates) {
-		if shared := commonAggregates(s.Host, failed, aggregates); IsReserved(s) && s.Zone == zone && (!found || shared > maxShared) {
+		shared := commonAggregates(s.Host, failed, aggregates)
+		if s.MayEnable(nova.UseReserve) && s.Zone == zone && (!found || shared > maxShared) {
 			next, found, maxShared = s, true, shared
 		}
 	}

@@ -393,7 +393,7 @@ func (r *reader) startedAfterFencing(e Evacuation) bool {
 	if !known {
 		// Another disabled_reason has replaced the fencing time. A host that is on consumes its queue before its first
 		// heartbeat. One that an operator had nova-evac forget has no record, so only its heartbeats show that it is on.
-		forgotten := r.services.Of(e.Dest).DisabledReason == nova.DisownedReason
+		forgotten := r.services.Of(e.Dest).WhyDisabled() == nova.ByForget
 		return r.PoweredOn[e.Dest] && e.begun() || forgotten && r.recentlyHeard(e.Dest)
 	}
 	started := e.Updated

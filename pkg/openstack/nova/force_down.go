@@ -22,37 +22,16 @@ func (s Service) CanStore(marker string) bool {
 }
 
 func (s Service) reasonWith(marker string) (reason string, fits bool) {
-	if !s.DisabledByOperator() {
+	if s.rule().replacedBy&fence != 0 {
 		return marker, true
 	}
 	return record.AppendMarker(s.OperatorReason(), marker)
 }
 
-// OperatorReason returns the service's disabled_reason without a marker that is appended to it.
-func (s Service) OperatorReason() string {
-	reason, _, _ := record.CutMarker(s.DisabledReason)
-	return reason
-}
-
-// Marked reports whether the service is disabled with a trace of a fencing: nova-evac has disabled it, or has appended
-// a marker to an operator's reason.
-func (s Service) Marked() bool { return !s.Enabled && (s.DisabledByUs() || s.hasNote()) }
-
-// hasNote reports whether a marker is appended to somebody else's disabled_reason.
-func (s Service) hasNote() bool {
-	_, _, appended := record.CutMarker(s.DisabledReason)
-	return appended
-}
-
-// Fenced reports whether the service is forced down with a trace of a fencing that is not known to be over.
-func (s Service) Fenced() bool {
-	return s.ForcedDown && s.Marked() && s.DisabledReason != ReturnedReason
-}
-
-// Disowned returns the change that removes the marker from a service, which remains disabled. An operator's reason is
-// restored. nova-evac's own reasons are not: their end would enable the host.
+// Disowned returns the change that removes the marker from a Marked service, which remains disabled. An operator's
+// reason is restored. nova-evac's own reasons are not: their end would enable the host.
 func (s Service) Disowned() ServiceChange {
-	if s.DisabledByUs() || s.DisabledForMaintenance() || s.isDisabledWithGuests() {
+	if s.rule().replacedBy&forget != 0 {
 		return Disabled(DisownedReason)
 	}
 	return s.Unmarked()
@@ -61,7 +40,7 @@ func (s Service) Disowned() ServiceChange {
 // Unmarked returns the change that removes the marker of a fencing that is over. The service remains disabled, and
 // whoever has disabled it remains responsible for enabling it.
 func (s Service) Unmarked() ServiceChange {
-	if !s.hasNote() && s.DisabledByUs() {
+	if !s.hasAppendedMarker() && s.DisabledByUs() {
 		return Disabled(ReturnedReason)
 	}
 	change := Disabled(s.OperatorReason())

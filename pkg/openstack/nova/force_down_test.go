@@ -55,7 +55,8 @@ func TestWhoHasDisabledAService(t *testing.T) {
 	} {
 		t.Run(c.reason, func(t *testing.T) {
 			s := Service{DisabledReason: c.reason, ForcedDown: true}
-			got := [...]bool{s.DisabledByOperator(), s.DisabledByNova(), s.DisabledByUs(), s.Fenced(), s.MeantToBeEnabled()}
+			got := [...]bool{s.DisabledByOperator(), s.WhyDisabled() == ByNova, s.DisabledByUs(), s.Fenced(),
+				s.MeantToBeEnabled()}
 			if want := [...]bool{c.operator, c.nova, c.us, c.fenced, c.nova && !c.us}; got != want {
 				t.Errorf("by an operator, by Nova, by us, fenced, meant to be enabled: %v, want %v", got, want)
 			}

@@ -1,39 +1,25 @@
 package nova
 
-// MaintenanceReason is the disabled_reason of a host in 'nova-evac maintenance'. It does not begin like a marker, has no
-// word that would make the host a reserve, and leaves room for a marker. So every release takes it for an operator's.
-const MaintenanceReason = "in maintenance by nova-evac"
+// DisabledByNova reports whether nova-compute has disabled the service, and will enable it.
+func (s Service) DisabledByNova() bool { return s.WhyDisabled() == ByNova }
 
 // DisabledForMaintenance reports whether the service has MaintenanceReason, with or without a marker after it.
-func (s Service) DisabledForMaintenance() bool {
-	return !s.Enabled && s.OperatorReason() == MaintenanceReason
-}
-
-// NeedsMaintenanceReason reports whether a host in maintenance has yet to be disabled. That includes one that its own
-// nova-compute has disabled, and would enable again, and one that was drained. A host that is forced down takes no
-// instances, and the marker of its fencing may be on its way.
-func (s Service) NeedsMaintenanceReason() bool { return s.InUse() && !s.ForcedDown }
-
-// AwaitsEndOfMaintenance reports whether nothing but MaintenanceReason keeps the host out of service, so that the end of
-// its maintenance enables it.
-func (s Service) AwaitsEndOfMaintenance() bool {
-	return s.DisabledForMaintenance() && !s.Marked() && !s.ForcedDown
-}
-
-// DrainReason is the disabled_reason of a host that 'nova-evac maintenance --migrate' empties. Like an operator's reason,
-// it outlasts a fencing. Unlike one, it is no veto: the host has guests, and stays protected.
-const DrainReason = "being drained by nova-evac"
+func (s Service) DisabledForMaintenance() bool { return s.WhyDisabled() == ForMaintenance }
 
 // DisabledForDrain reports whether the service has DrainReason, with or without a marker after it.
-func (s Service) DisabledForDrain() bool { return !s.Enabled && s.OperatorReason() == DrainReason }
+func (s Service) DisabledForDrain() bool { return s.WhyDisabled() == ForDrain }
+
+// DisabledForNetwork reports whether the service has NoNetworkReason, with or without a marker after it.
+func (s Service) DisabledForNetwork() bool { return s.WhyDisabled() == ForNetwork }
+
+// NeedsMaintenanceReason reports whether a host in maintenance has yet to be disabled.
+func (s Service) NeedsMaintenanceReason() bool { return s.MayReplace(BeginMaintenance) }
+
+// AwaitsEndOfMaintenance reports whether nothing but MaintenanceReason keeps the host from taking instances.
+func (s Service) AwaitsEndOfMaintenance() bool { return s.MayEnable(EndMaintenance) }
 
 // AwaitsEndOfDrain reports whether nothing but DrainReason keeps the host from taking instances.
-func (s Service) AwaitsEndOfDrain() bool { return s.DisabledForDrain() && !s.Marked() && !s.ForcedDown }
+func (s Service) AwaitsEndOfDrain() bool { return s.MayEnable(EndDrain) }
 
-// InUse is MeantToBeEnabled, and also true during a drain, and while the host awaits its network.
-func (s Service) InUse() bool { return s.MeantToBeEnabled() || s.isDisabledWithGuests() && !s.Marked() }
-
-// TakenOutOfUse is DisabledByOperator, but false during a drain, and while the host awaits its network.
-func (s Service) TakenOutOfUse() bool { return s.DisabledByOperator() && !s.isDisabledWithGuests() }
-
-func (s Service) isDisabledWithGuests() bool { return s.DisabledForDrain() || s.DisabledForNetwork() }
+// AwaitsNetwork reports whether nothing but NoNetworkReason keeps the host from taking instances.
+func (s Service) AwaitsNetwork() bool { return s.MayEnable(NetworkIsBack) }

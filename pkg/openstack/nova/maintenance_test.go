@@ -33,9 +33,9 @@ func TestWhatAMaintenanceChangesInNova(t *testing.T) {
 		"its cell is down":            {Service{Partial: true}, false, false, false},
 	} {
 		s := c.service
-		if s.NeedsMaintenanceReason() != c.begin || s.AwaitsEndOfMaintenance() != c.end || s.DisabledForMaintenance() != c.own {
-			t.Errorf("%s: disable: %v, enable: %v, ours: %v", name, s.NeedsMaintenanceReason(), s.AwaitsEndOfMaintenance(),
-				s.DisabledForMaintenance())
+		begin, end, own := s.MayReplace(BeginMaintenance), s.MayEnable(EndMaintenance), s.WhyDisabled() == ForMaintenance
+		if begin != c.begin || end != c.end || own != c.own {
+			t.Errorf("%s: disable: %v, enable: %v, ours: %v", name, begin, end, own)
 		}
 	}
 	s := Service{DisabledReason: MaintenanceReason}

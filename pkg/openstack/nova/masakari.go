@@ -8,10 +8,6 @@ import (
 	"time"
 )
 
-// MasakariReason is the default disabled_reason that Masakari sets on a failed host, overwriting any earlier one
-// (masakari/conf/engine_driver.py, service_disable_reason).
-const MasakariReason = "Masakari detected host failed."
-
 // MasakariHost is a compute host in an enabled Masakari failover segment. No API shows whether a host monitor is
 // watching it.
 type MasakariHost struct {

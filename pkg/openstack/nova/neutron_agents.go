@@ -71,15 +71,3 @@ func (all NetworkAgents) AreDeadOn(host string) bool {
 func (all NetworkAgents) LacksNetwork(host string) bool {
 	return all.AreDeadOn(host) && slices.ContainsFunc(all, func(a NetworkAgent) bool { return a.Alive })
 }
-
-// NoNetworkReason is the disabled_reason of a host that has returned from a fencing without its network agent. Like
-// DrainReason it outlasts a fencing, and is no veto.
-const NoNetworkReason = "disabled by nova-evac until its network agent is alive"
-
-// DisabledForNetwork reports whether the service has NoNetworkReason, with or without a marker after it.
-func (s Service) DisabledForNetwork() bool {
-	return !s.Enabled && s.OperatorReason() == NoNetworkReason
-}
-
-// AwaitsNetwork reports whether nothing but NoNetworkReason keeps the host from taking instances.
-func (s Service) AwaitsNetwork() bool { return s.DisabledForNetwork() && !s.Marked() && !s.ForcedDown }

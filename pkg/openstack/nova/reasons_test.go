@@ -2,6 +2,7 @@ package nova
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,38 +15,37 @@ var questions = []struct {
 	answer func(Service) bool
 }{
 	{"by-operator", Service.DisabledByOperator},
-	{"by-nova", Service.DisabledByNova},
+	{"by-nova", isDisabled(ByNova)},
 	{"by-us", Service.DisabledByUs},
-	{"for-maintenance", Service.DisabledForMaintenance},
-	{"for-drain", Service.DisabledForDrain},
-	{"for-network", Service.DisabledForNetwork},
-	{"reserved", isReserved},
+	{"for-maintenance", isDisabled(ForMaintenance)},
+	{"for-drain", isDisabled(ForDrain)},
+	{"for-network", isDisabled(ForNetwork)},
+	{"reserved", isDisabled(ForReserve, ForOperatorsReserve)},
 	{"meant-enabled", Service.MeantToBeEnabled},
 	{"in-use", Service.InUse},
 	{"out-of-use", Service.TakenOutOfUse},
-	{"veto", func(s Service) bool {
-		return s.TakenOutOfUse() && s.DisabledReason != ReserveReason && !s.DisabledForMaintenance()
-	}},
+	{"veto", Service.HasVeto},
 	{"marked", Service.Marked},
 	{"fenced", Service.Fenced},
 	{"out-of-service", Service.OutOfService},
-	{"maintenance-replaces", Service.NeedsMaintenanceReason},
-	{"drain-replaces", func(s Service) bool { return s.InUse() && !s.DisabledForDrain() && !s.ForcedDown }},
-	{"take-back-replaces", func(s Service) bool { return s.AwaitsEndOfMaintenance() || s.NeedsMaintenanceReason() }},
-	{"RETURN-ENABLES", func(s Service) bool {
-		isOurs := s.DisabledByUs() && !s.DisabledByNova() || s.DisabledForMaintenance() || s.DisabledForNetwork()
-		return s.Marked() && isOurs
-	}},
-	{"ADMIT-ENABLES", Service.AwaitsNetwork},
-	{"NETWORK-ENABLES", Service.AwaitsNetwork},
-	{"RESERVE-ENABLES", func(s Service) bool { return isReserved(s) && !s.ForcedDown }},
-	{"END-OF-MAINTENANCE-ENABLES", Service.AwaitsEndOfMaintenance},
-	{"END-OF-DRAIN-ENABLES", Service.AwaitsEndOfDrain},
+	{"maintenance-replaces", mayReplace(BeginMaintenance)},
+	{"drain-replaces", mayReplace(BeginDrain)},
+	{"take-back-replaces", mayReplace(ResumeDrain)},
+	{"RETURN-ENABLES", mayEnable(ReturnToService)},
+	{"ADMIT-ENABLES", mayEnable(Admit)},
+	{"NETWORK-ENABLES", mayEnable(NetworkIsBack)},
+	{"RESERVE-ENABLES", mayEnable(UseReserve)},
+	{"END-OF-MAINTENANCE-ENABLES", mayEnable(EndMaintenance)},
+	{"END-OF-DRAIN-ENABLES", mayEnable(EndDrain)},
 }
 
-func isReserved(s Service) bool {
-	return s.DisabledByOperator() && strings.Contains(strings.ToLower(s.OperatorReason()), "reserve")
+func isDisabled(reasons ...DisableReason) func(Service) bool {
+	return func(s Service) bool { return slices.Contains(reasons, s.WhyDisabled()) }
 }
+
+func mayReplace(a Actor) func(Service) bool { return func(s Service) bool { return s.MayReplace(a) } }
+
+func mayEnable(a Actor) func(Service) bool { return func(s Service) bool { return s.MayEnable(a) } }
 
 // storedReasons are literals, because clouds hold these texts: a constant that changes must fail the test.
 var storedReasons = []string{
@@ -99,4 +99,26 @@ func describeService(out *strings.Builder, state string, s Service) {
 		fmt.Fprintf(out, " forget: %q", written(s.Disowned()))
 	}
 	out.WriteString("\n")
+}
+
+func TestEachRowOfTheReasonsIsRecorded(t *testing.T) {
+	decodes := map[int]bool{}
+	for _, text := range storedReasons {
+		decodes[slices.IndexFunc(reasonRules, func(r reasonRule) bool { return r.matches(text) })] = true
+	}
+	for n := range reasonRules {
+		if !decodes[n] {
+			t.Errorf("row %d decodes none of storedReasons: add its text there, or move the row up", n)
+		}
+	}
+}
+
+func TestAForgottenHostThatIsFencedAgainIsNoLongerForgotten(t *testing.T) {
+	for text, want := range map[string]DisableReason{
+		DisownedReason: ByForget, DisownedReason + " [nova-evac gen=1]": ByOperator,
+	} {
+		if got := (Service{DisabledReason: text}).WhyDisabled(); got != want {
+			t.Errorf("%q: got the reason %d, want %d", text, got, want)
+		}
+	}
 }

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Service is one nova-compute of GET /os-services.
@@ -26,7 +23,7 @@ type Service struct {
 	// ForcedDown is Nova's forced_down flag, which declares the host dead. It makes Up false regardless of
 	// heartbeats.
 	ForcedDown bool
-	// DisabledReason is the reason that was given when the service was disabled.
+	// DisabledReason is the reason that was given when the service was disabled. WhyDisabled decodes it.
 	DisabledReason string
 	// Updated is Nova's updated_at. Each heartbeat changes it, and each PUT, too (seen on Nova 26.2).
 	Updated time.Time
@@ -34,40 +31,6 @@ type Service struct {
 	// fields are unknown.
 	Partial bool
 }
-
-// AutoPrefix begins the reason with which nova-compute disables its own service when it loses libvirt. When it connects
-// again, as at each start, it enables a service with such a reason, and erases all of the reason
-// (nova/virt/libvirt/driver.py, _set_host_enabled).
-const AutoPrefix = "AUTO: "
-
-// DisabledByOperator reports whether somebody has decided that the host takes no instances. That includes reserved and
-// forgotten hosts, and those in maintenance. Neither a fencing nor a lost connection to libvirt is such a decision. The
-// result means nothing for a Partial service.
-func (s Service) DisabledByOperator() bool {
-	return !s.Enabled && !s.DisabledByUs() && !s.DisabledByNova()
-}
-
-// DisabledByNova reports whether nova-compute has disabled the service, and will enable it. Nobody else should do that:
-// nova-compute disables it only at the moment when it loses libvirt, so it would stay enabled without a hypervisor.
-func (s Service) DisabledByNova() bool {
-	return !s.Enabled && strings.HasPrefix(s.DisabledReason, AutoPrefix)
-}
-
-// DisabledByUs reports whether the service is disabled because its host was fenced, and not by an operator. Masakari's
-// reason counts as ours, because it overwrites nova-evac's. So does a marker that release 0.3.0 has appended to
-// nova-compute's own reason.
-func (s Service) DisabledByUs() bool {
-	return strings.HasPrefix(s.DisabledReason, record.ReasonPrefix) || s.DisabledReason == MasakariReason ||
-		s.DisabledByNova() && s.hasNote()
-}
-
-// MeantToBeEnabled reports whether neither an operator nor a fencing has disabled the service. It says nothing about
-// whether the host can take instances: only Enabled does.
-func (s Service) MeantToBeEnabled() bool { return s.Enabled || s.DisabledByNova() && !s.DisabledByUs() }
-
-// OutOfService reports whether a fenced host has yet to return to service: it is forced down, or still disabled by us.
-// forced_down is cleared first for a nova-compute that waits for that, as TripleO's does.
-func (s Service) OutOfService() bool { return s.ForcedDown || !s.Enabled && s.DisabledByUs() }
 
 // service is a service in Nova's JSON.
 type service struct {
@@ -185,19 +148,6 @@ func Down(disable string) (change ServiceChange) {
 // Up returns the change that clears forced_down.
 func Up() ServiceChange { return ServiceChange{ForcedDown: new(false)} }
 
-// The reasons for which nova-evac disables hosts that are not, or no longer, fenced.
-// Service.DisabledByUs is false for both.
-const (
-	// DisownedReason is the reason that Disown sets.
-	DisownedReason = "fenced; an operator had nova-evac forget the host"
-	// ReserveReason marks a reserved host. A reserved host that is fenced and returns is reserved again.
-	ReserveReason = "held in reserve by nova-evac"
-)
-
-// ReturnedReason replaces the marker of a host that is up again, and has no record. Service.DisabledByUs is true for
-// it, but it describes no fencing from which a record could be restored.
-const ReturnedReason = record.ReasonPrefix + ": the host has run since its fencing; 'nova-evac admit' enables it"
-
 // ForceDown sets forced_down on a service. Unless disable is empty, the same request disables the service with that
 // reason. It is idempotent; Services shows whether it took effect.
 func (c *Client) ForceDown(ctx context.Context, svc Service, disable string) error {
@@ -216,7 +166,7 @@ func (c *Client) ForceUp(ctx context.Context, svc Service) error {
 	return c.update(ctx, "force up "+svc.Host, svc, Up())
 }
 
-// Enable lets the scheduler use a host. The caller must ensure that it was not disabled by an operator.
+// Enable lets the scheduler use a host. The caller must ask Service.MayEnable first.
 func (c *Client) Enable(ctx context.Context, svc Service) error {
 	return c.update(ctx, "enable "+svc.Host, svc, Enabled())
 }

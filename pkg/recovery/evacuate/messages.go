@@ -578,10 +578,10 @@ func providePeer(s Situation) string {
 
 // returnCommand returns the command that returns a host to service, or "" if it is in service or no command would help.
 func returnCommand(service nova.Service) string {
-	switch {
+	switch why := service.WhyDisabled(); {
 	case service.OutOfService():
 		return "nova-evac admit " + service.Host
-	case service.Up && (service.DisabledForMaintenance() || service.DisabledForDrain()):
+	case service.Up && (why == nova.ForMaintenance || why == nova.ForDrain):
 		return "nova-evac maintenance --end " + service.Host
 	case service.Up && service.DisabledByOperator(): // admit does not undo an operator's decision
 		return "openstack compute service set --enable " + service.Host + " nova-compute"

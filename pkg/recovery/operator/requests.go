@@ -137,7 +137,7 @@ func (o Commands) checkLiveMigrations(ctx context.Context, host string) error {
 func (o Commands) store(
 	ctx context.Context, t target, request record.OperatorRequest,
 ) (r record.Stored, waits bool, err error) {
-	if !t.needed && request == record.RequestAdmit && t.compute.AwaitsNetwork() { // its return is otherwise complete
+	if !t.needed && request == record.RequestAdmit && t.compute.MayEnable(nova.Admit) {
 		return r, false, o.Nova.Enable(ctx, t.compute)
 	}
 	if !t.needed {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
@@ -156,7 +157,7 @@ func (a *Account) count(h host, c condition) bool {
 		if !h.disarmed { // it would not be evacuated, and status has an entry that says so
 			a.Census.Protected++
 			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
-			if h.nova.Service.DisabledForDrain() {
+			if h.nova.Service.WhyDisabled() == nova.ForDrain {
 				a.Census.Draining = append(a.Census.Draining, h.novaName())
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -133,7 +134,7 @@ func (h host) check(name string) *healthCheck {
 func (h host) noteLibvirt() {
 	switch s := h.nova.Service; {
 	case !h.novaAnswered:
-	case h.isUp() && s.DisabledByNova() && !s.DisabledByUs():
+	case h.isUp() && s.WhyDisabled() == nova.ByNova && !s.DisabledByUs():
 		h.noLibvirtSince = cmp.Or(h.noLibvirtSince, h.now)
 	default:
 		h.noLibvirtSince = time.Time{}

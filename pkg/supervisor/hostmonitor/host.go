@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -250,12 +249,8 @@ func (h host) mayHaveRebooted() bool {
 	return h.left || reconnected || isUnwatched || began.IsZero() && h.healthyAt.IsZero()
 }
 
-// disabledByOperator reports whether an operator has taken the host out of Nova's scheduling. A maintenance has a veto of
-// its own, which must not outlast it while Nova is down.
-func (h host) disabledByOperator() bool {
-	s := h.nova.Service
-	return h.novaKnows() && s.TakenOutOfUse() && s.DisabledReason != nova.ReserveReason && !s.DisabledForMaintenance()
-}
+// disabledByOperator reports whether an operator has taken the host out of Nova's scheduling.
+func (h host) disabledByOperator() bool { return h.novaKnows() && h.nova.Service.HasVeto() }
 
 // wasForgotten reports whether the host is as 'nova-evac forget' leaves it.
 func (h host) wasForgotten() bool { return h.disabledByOperator() && h.nova.Service.ForcedDown }

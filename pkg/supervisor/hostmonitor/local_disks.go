@@ -46,5 +46,5 @@ func (m *Monitor) findDisks(ctx context.Context, hosts []HostState) error {
 
 // lacksDiskChoice reports whether the host is named for its local disks. A maintenance or a drain has its own entry.
 func (h host) lacksDiskChoice() bool {
-	return h.disksNotChosen && !h.disarmed && !h.nova.Service.DisabledForDrain()
+	return h.disksNotChosen && !h.disarmed && h.nova.Service.WhyDisabled() != nova.ForDrain
 }

@@ -138,7 +138,9 @@ func (w *Watcher) observe() (services []nova.Service, hasBooted bool) {
 	return services, hasBooted
 }
 
-func (w *Watcher) awaitsNetwork(s nova.Service) bool { return s.AwaitsNetwork() && w.IsOurs(s.Host) }
+func (w *Watcher) awaitsNetwork(s nova.Service) bool {
+	return s.MayEnable(nova.NetworkIsBack) && w.IsOurs(s.Host)
+}
 
 func (w *Watcher) isListDue(services []nova.Service, hasBooted bool) bool {
 	isStarting := !w.hasListed && w.Now().Sub(w.began) < watchTime
@@ -202,7 +204,7 @@ func noNetwork(s nova.Service) record.Message {
 		Problem: "Neutron has no live network agent on " + s.Host + ", so its guests may have no network.",
 		Action:  "Start its agent, such as ovn-controller. To see it: openstack network agent list --host " + s.Host,
 	}
-	if s.AwaitsNetwork() {
+	if s.MayEnable(nova.NetworkIsBack) {
 		m.Next = "It stays disabled in Nova, and nova-evac enables it once the agent is alive."
 		m.Action = record.Steps(m.Action, "To enable it now: nova-evac admit "+s.Host)
 	}
