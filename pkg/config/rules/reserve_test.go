@@ -36,6 +36,8 @@ func TestTheHostOfTheReserveThatIsEnabledNext(t *testing.T) {
 		{"another tool's word for it does, too", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "instanceha reserved" }, "r2"},
 		{"one that was fenced itself is not taken", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "nova-evac gen=1: reserve" }, "r1"},
 		{"nor is one without libvirt", func(s map[string]*nova.Service) { s["r2"].DisabledReason = "AUTO: cannot reserve memory" }, "r1"},
+		{"nor is one that has yet to return from its fencing",
+			func(s map[string]*nova.Service) { s["r2"].DisabledReason += " [nova-evac gen=1]" }, "r1"},
 		{"other zones are other zones", func(s map[string]*nova.Service) { s["dead"].Zone = "b" }, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

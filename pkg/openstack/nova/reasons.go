@@ -143,9 +143,6 @@ func (s Service) WhyDisabled() DisableReason { return s.rule().reason }
 // nothing else. Nova does not show the maintenance windows: the caller must also see that the host has none.
 func (s Service) MayEnable(actors Actor) bool {
 	allowed := s.rule().endedBy & actors
-	if allowed&UseReserve != 0 {
-		return !s.ForcedDown
-	}
 	if s.Marked() {
 		return allowed&ReturnToService != 0
 	}
