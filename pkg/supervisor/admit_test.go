@@ -99,7 +99,7 @@ func TestNoRequestIsStoredIfOneHostIsRefused(t *testing.T) {
 
 // interruptingRecords cancels a command at its first write, and fails from then on as the CIB's tools do.
 type interruptingRecords struct {
-	store.Records
+	store.Store
 	cancel func()
 }
 
@@ -108,7 +108,7 @@ func (i interruptingRecords) Replace(ctx context.Context, old record.Stored, r r
 		return record.Stored{}, err
 	}
 	defer i.cancel()
-	return i.Records.Replace(ctx, old, r)
+	return i.Store.Replace(ctx, old, r)
 }
 
 func TestAnInterruptedAdmitHasStoredAllRequests(t *testing.T) {

@@ -27,7 +27,7 @@ var ErrNoRecord = errors.New("there is no record of the host: it was not fenced,
 
 // Commands writes operator requests and holds into the records. The supervisors carry them out.
 type Commands struct {
-	Records store.Records
+	Records store.Store
 	// Nova is changed by Retry, and by Admit for a host that awaits its network. Hold and Resume do not need it.
 	Nova   Nova
 	Domain string

@@ -12,11 +12,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Admit returns hosts to service now, with the instances that remain on them, and waits for the results. A host that is
-// kept off is powered on first. On success each host is up in Nova, and enabled unless an operator disabled it; its
-// instances are started and its record is deleted. An error describes what blocks the supervisors.
+// kept off is powered on first. On success each host is up in Nova, and enabled unless an operator disabled it or it is
+// in maintenance; its instances are started and its record is deleted. An error describes what blocks the supervisors.
 func (o Commands) Admit(ctx context.Context, hosts ...string) error {
 	return o.request(ctx, record.RequestAdmit, hosts, o.checkAdmit)
 }
@@ -138,7 +139,7 @@ func (o Commands) store(
 	ctx context.Context, t target, request record.OperatorRequest,
 ) (r record.Stored, waits bool, err error) {
 	if !t.needed && request == record.RequestAdmit && t.compute.MayEnable(nova.Admit) {
-		return r, false, o.Nova.Enable(ctx, t.compute)
+		return r, false, o.enable(ctx, t)
 	}
 	if !t.needed {
 		return r, false, nil
@@ -192,6 +193,29 @@ func (o Commands) store(
 		return *repeated, true, nil
 	}
 	return r, written && err == nil, cmp.Or(err, refused)
+}
+
+// enable enables a host whose return is otherwise complete, unless it is in maintenance. A supervisor then gives it the
+// reason of that, as it does at a host's return.
+func (o Commands) enable(ctx context.Context, t target) error {
+	windows, err := o.Records.Disarmed(ctx)
+	node := "" // a window has the node's name, which a host map may have mapped to another one in Nova
+	if err == nil && o.Node != nil {
+		node, err = o.Node(ctx, t.compute.Host, t.name)
+	}
+	if err != nil {
+		return fmt.Errorf("host %s: it is not enabled, because it may be in maintenance: %w", t.name, err)
+	}
+	n := slices.IndexFunc(windows, func(w record.Disarmed) bool {
+		return w.Parks && (w.Host == node || hostname.Matches(w.Host, t.compute.Host))
+	})
+	if n < 0 {
+		return o.Nova.Enable(ctx, t.compute)
+	}
+	if o.Notice != nil {
+		o.Notice(t.name, "It stays disabled in Nova until 'nova-evac maintenance --end "+windows[n].Host+"'.")
+	}
+	return nil
 }
 
 // newRecord builds a record for a host that has none, from its Nova marker if there is one.
