@@ -198,9 +198,9 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 		switch {
 		case exitCode(novaErr) == exitNoNova:
 			return fmt.Errorf("%w. It is unknown whether it is being drained: %v", err, novaErr)
-		case novaErr != nil || !services[0].DisabledForDrain():
+		case novaErr != nil || services[0].WhyDisabled() != nova.ForDrain:
 			return err
-		case !services[0].AwaitsEndOfDrain():
+		case !services[0].MayEnable(nova.EndDrain):
 			return refused("maintenance: %s: %s", name, fencedInDrain)
 		}
 		drained = append(drained, services[0])

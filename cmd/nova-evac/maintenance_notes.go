@@ -49,11 +49,11 @@ func notesAtEnd(host maintenance.InNova) []string {
 	switch s := host.Service; {
 	case host.Err != nil:
 		return []string{fmt.Sprintf("it could not be enabled in Nova; a supervisor does that later: %v", host.Err)}
-	case s.Enabled, s.AwaitsEndOfMaintenance(), s.AwaitsEndOfDrain():
+	case s.Enabled, s.MayEnable(nova.EndMaintenance | nova.EndDrain):
 		return nil
-	case s.DisabledForDrain():
+	case s.WhyDisabled() == nova.ForDrain:
 		return []string{fencedInDrain}
-	case s.DisabledByUs(), s.DisabledForMaintenance():
+	case s.DisabledByUs(), s.WhyDisabled() == nova.ForMaintenance:
 		return []string{"it stays disabled in Nova until it has returned to service: see 'nova-evac status'"}
 	}
 	return []string{fmt.Sprintf("it stays disabled in Nova, with the reason %q", host.Service.OperatorReason())}

@@ -33,7 +33,8 @@ func (s *Supervisor) enableWithNetwork(ctx context.Context, host string) error {
 		return err
 	}
 	services, err := s.Nova.Services(ctx)
-	n := slices.IndexFunc(services, func(one nova.Service) bool { return one.Host == host && one.AwaitsNetwork() })
+	isDue := func(one nova.Service) bool { return one.Host == host && one.MayEnable(nova.NetworkIsBack) }
+	n := slices.IndexFunc(services, isDue)
 	if err != nil || n < 0 {
 		return err
 	}

@@ -83,15 +83,15 @@ func (c *claim) returnToService() error {
 		return err
 	}
 	switch {
-	case service.DisabledForMaintenance():
+	case service.WhyDisabled() == nova.ForMaintenance:
 		c.log.Info("the host is back; it stays disabled until its maintenance ends")
-	case service.DisabledForDrain():
+	case service.WhyDisabled() == nova.ForDrain:
 		c.log.Info("the host is back; it stays disabled until an operator continues or ends its drain")
-	case service.DisabledForNetwork():
+	case service.WhyDisabled() == nova.ForNetwork:
 		c.log.Warn("the host is back; it stays disabled until Neutron has its network agent as alive")
 	case service.DisabledByOperator():
 		c.log.Infof("the host is back; it stays disabled, as an operator has set it (%q)", service.OperatorReason())
-	case service.DisabledByNova():
+	case service.WhyDisabled() == nova.ByNova:
 		c.log.Warnf("the host is back; it stays disabled until its nova-compute reaches libvirt (%q)",
 			service.OperatorReason())
 	default:
@@ -103,14 +103,13 @@ func (c *claim) returnToService() error {
 // removeMarker removes the trace of the fencing from a host that is up, and returns its service after that. A host that
 // nova-evac has disabled is enabled, unless it is in maintenance, or lacks its network.
 func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
-	isOurs := service.DisabledByUs() && !service.DisabledByNova() || service.DisabledForMaintenance() ||
-		service.DisabledForNetwork()
-	isAdmitted := service.DisabledForNetwork() && c.stored().Request == record.RequestAdmit
+	isAdmitted := c.stored().Request == record.RequestAdmit && service.MayEnable(nova.Admit)
 	switch {
-	case !service.Marked() && !isAdmitted:
-		return service, nil
-	case !isOurs:
+	case isAdmitted, service.MayEnable(nova.ReturnToService):
+	case service.Marked():
 		return service, c.unmark(service)
+	default:
+		return service, nil
 	}
 	awaitsNetwork := c.mustAwaitNetwork(service.Host)
 	inMaintenance, err := c.s.readMaintenance(c.ctx, []nova.Service{service})
@@ -131,7 +130,8 @@ func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
 		return service, err
 	}
 	// A maintenance may begin at once, and waits for this claim.
-	return c.awaitService("is not enabled", func(s nova.Service) bool { return s.Enabled || s.AwaitsEndOfMaintenance() })
+	isEnabled := func(s nova.Service) bool { return s.Enabled || s.MayEnable(nova.EndMaintenance) }
+	return c.awaitService("is not enabled", isEnabled)
 }
 
 // unmark removes the marker from a host that is up, and stays disabled.

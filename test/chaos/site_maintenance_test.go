@@ -152,7 +152,7 @@ func (s *site) checkComputeHasTimeToStart() {
 // checkMaintenancesAreUndone requires that no host is still disabled for its maintenance.
 func (s *site) checkMaintenancesAreUndone() {
 	for _, service := range s.cloud.Services() {
-		if service.DisabledForMaintenance() {
+		if service.WhyDisabled() == nova.ForMaintenance {
 			s.violate("%s is still disabled after its maintenance", service.Host)
 		}
 	}

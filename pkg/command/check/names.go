@@ -195,7 +195,7 @@ func (ck *checker) checkService(f Facts, s nova.Service, records []record.Stored
 		ck.add(Warning, Down, s.Host,
 			"Neutron has no live network agent on it: its guests may have no network, and its capacity is not counted",
 			"start its agent, such as ovn-controller: 'openstack network agent list --host "+s.Host+"'")
-	case s.Up && s.DisabledByNova():
+	case s.Up && s.WhyDisabled() == nova.ByNova:
 		ck.add(Hint, Down, s.Host,
 			"Its nova-compute has disabled it ("+s.OperatorReason()+"): no instances are evacuated to it",
 			"check libvirt there; nova-compute enables the host when it has reconnected")

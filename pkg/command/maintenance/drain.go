@@ -84,7 +84,7 @@ func (m Command) takeBack(ctx context.Context, before []record.Disarmed, nodes m
 	}
 	// Without Nova, a supervisor enables the host later, which harms no guest.
 	m.eachService(ctx, reopened, func(ctx context.Context, host *InNova) {
-		if host.Service.AwaitsEndOfMaintenance() || host.Service.NeedsMaintenanceReason() {
+		if host.Service.MayReplace(nova.ResumeDrain) {
 			host.Err = m.Nova.Disable(ctx, host.Service, nova.DrainReason)
 		}
 	})

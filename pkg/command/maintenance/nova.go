@@ -89,13 +89,13 @@ func (m Command) listServices(ctx context.Context) (hostname.Directory, error) {
 }
 
 func (m Command) disable(ctx context.Context, host *InNova) {
-	if host.Service.NeedsMaintenanceReason() {
+	if host.Service.MayReplace(nova.BeginMaintenance) {
 		host.Err = m.Nova.Disable(ctx, host.Service, nova.MaintenanceReason)
 	}
 }
 
 func (m Command) enable(ctx context.Context, host *InNova) {
-	if host.Service.AwaitsEndOfMaintenance() || host.Service.AwaitsEndOfDrain() {
+	if host.Service.MayEnable(nova.EndMaintenance | nova.EndDrain) {
 		host.Err = m.Nova.Enable(ctx, host.Service)
 	}
 }

@@ -122,7 +122,7 @@ func (c *Cloud) HostFacts() func(host string) rules.HostFacts {
 
 // RunsWithoutNetwork reports whether a host that runs is in use without its network agent.
 func (c *Cloud) RunsWithoutNetwork(s nova.Service) bool {
-	return s.Up && s.InUse() && (s.AwaitsNetwork() || c.NetworkAgents.Value.LacksNetwork(s.Host))
+	return s.Up && s.InUse() && (s.MayEnable(nova.NetworkIsBack) || c.NetworkAgents.Value.LacksNetwork(s.Host))
 }
 
 // isInMaintenance reports whether a host, by its name in Nova, is in 'nova-evac maintenance'.

@@ -117,7 +117,8 @@ func (d *Disabler) plan(roster Roster, services []nova.Service) (disable, enable
 	defer d.mu.Unlock()
 	before := d.enableAt
 	d.enableAt = map[string]time.Time{}
-	if !roster.HasMaintenance() && !slices.ContainsFunc(services, nova.Service.DisabledForMaintenance) {
+	hasReason := func(s nova.Service) bool { return s.WhyDisabled() == nova.ForMaintenance }
+	if !roster.HasMaintenance() && !slices.ContainsFunc(services, hasReason) {
 		return nil, nil
 	}
 	cloud, now := d.Directory(services), d.Now()
@@ -129,13 +130,13 @@ func (d *Disabler) plan(roster Roster, services []nova.Service) (disable, enable
 		switch {
 		case hasWindow:
 			d.enableAt[service.Host] = now
-			if service.NeedsMaintenanceReason() {
+			if service.MayReplace(nova.BeginMaintenance) {
 				disable = append(disable, service)
 			}
-		case !service.DisabledForMaintenance():
+		case service.WhyDisabled() != nova.ForMaintenance:
 		case isKnown:
 			d.enableAt[service.Host] = enableAt
-			if service.AwaitsEndOfMaintenance() && !now.Before(enableAt) {
+			if service.MayEnable(nova.EndMaintenance) && !now.Before(enableAt) {
 				enable = append(enable, service)
 			}
 		case isNode:

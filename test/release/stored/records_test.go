@@ -168,9 +168,9 @@ func TestRecordsAndReasonsKeepTheirMeaning(t *testing.T) {
 			_, reason, _ := strings.Cut(line, " ")
 			s := nova.Service{DisabledReason: reason}
 			fmt.Fprintf(&text, "disabled_reasons:%d%s\n", n+1, names([]fact{
-				{"marked", s.Marked()}, {"ours", s.DisabledByUs()}, {"nova's", s.DisabledByNova()},
-				{"operator's", s.DisabledByOperator()}, {"maintenance", s.DisabledForMaintenance()},
-				{"drain", s.DisabledForDrain()}, {"network", s.DisabledForNetwork()},
+				{"marked", s.Marked()}, {"ours", s.DisabledByUs()}, {"nova's", s.WhyDisabled() == nova.ByNova},
+				{"operator's", s.DisabledByOperator()}, {"maintenance", s.WhyDisabled() == nova.ForMaintenance},
+				{"drain", s.WhyDisabled() == nova.ForDrain}, {"network", s.WhyDisabled() == nova.ForNetwork},
 				{"forgotten", reason == nova.DisownedReason}, {"reserve", reason == nova.ReserveReason},
 			}))
 		}
