@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
 func maintenanceCommand() *cli.Command {
@@ -202,6 +203,13 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 			return err
 		case !services[0].MayEnable(nova.EndDrain):
 			return refused("maintenance: %s: %s", name, fencedInDrain)
+		}
+		// The window has the node's name, and the operator may have given Nova's.
+		switch roster, err := parking.ReadRoster(c.Context, m.Disarmings, m.Coverage); {
+		case err != nil:
+			return fmt.Errorf("maintenance: %w", err)
+		case len(roster.InMaintenance(m.Directory(services))) > 0:
+			return refused("maintenance: %s is in maintenance under its node's name: see 'nova-evac status'", name)
 		}
 		drained = append(drained, services[0])
 	}
