@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
@@ -94,7 +95,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 // backend stores the records of fenced hosts. It is the cluster, or a records file that stands in for it.
 type backend struct {
 	records recordStore
-	members supervisor.Membership
+	members facts.Membership
 
 	// With a records file there is no cluster, and the remaining fields are nil.
 

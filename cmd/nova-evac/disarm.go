@@ -12,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 func disarmCommand() *cli.Command {
@@ -128,7 +128,7 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 }
 
 // resolveDisarmName returns the name under which a host is disarmed. It logs in only if the cluster has no such node.
-func resolveDisarmName(c *cli.Context, members supervisor.Membership, name string) (string, error) {
+func resolveDisarmName(c *cli.Context, members facts.Membership, name string) (string, error) {
 	view, err := members.View(c.Context)
 	if err != nil {
 		return "", err

@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 func hostCommand() *cli.Command {
@@ -215,7 +216,7 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 
 // announceShell announces a supervisor in this shell. It returns the owner name to use in records, and the directory of
 // the lock.
-func announceShell(ctx context.Context, members supervisor.Membership,
+func announceShell(ctx context.Context, members facts.Membership,
 	stateDir string) (owner, dir string, p *cluster.Presence, err error) {
 	if local, ok := members.(cluster.Local); ok {
 		owner = fmt.Sprintf("shell-%d", os.Getpid())

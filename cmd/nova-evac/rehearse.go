@@ -19,7 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -177,7 +177,7 @@ func cloudFacts(
 
 // controllers returns the full members of the cluster that are online. Without a cluster there may be none,
 // and "here" stands for this machine.
-func controllers(ctx context.Context, members supervisor.Membership) ([]string, error) {
+func controllers(ctx context.Context, members facts.Membership) ([]string, error) {
 	view, err := members.View(ctx)
 	if err != nil {
 		return nil, err

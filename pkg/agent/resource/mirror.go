@@ -16,7 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
-	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 const (
@@ -42,7 +42,7 @@ type Mirror struct {
 	// Node is the name of the local node.
 	Node       string
 	Attributes Attributes
-	Members    supervisor.Membership
+	Members    facts.Membership
 	// Manual records the hosts whose attribute requests an evacuation. It refuses a host that may be on.
 	Manual operator.ManualEvacuation
 	Log    *logrus.Entry
