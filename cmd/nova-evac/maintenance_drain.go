@@ -177,10 +177,10 @@ func (conn connections) monitors(ctx context.Context, m maintenance.Command) (ma
 	if err := errors.Join(coverageErr, viewErr, servicesErr); err != nil {
 		return nil, err
 	}
-	monitors, ask, cloud := map[string]drain.Monitor{}, conn.monitorAsker(), m.Directory(services)
+	monitors, ask, directory := map[string]drain.Monitor{}, conn.monitorAsker(), m.Directory(services)
 	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
 		for node, cover := range covers {
-			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: cloud.Named(cover.Plug).Service}
+			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: directory.Named(cover.Plug).Service}
 			if h.Service.Host != "" && (h.Service.Up || view.Nodes[node].Live()) {
 				monitors[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) { return ask(ctx, h) }
 			}

@@ -116,7 +116,7 @@ func makeReport(c *cli.Context, name string) (report.Report, error) {
 	if err != nil {
 		return report.Report{}, err
 	}
-	verifier := report.Verifier{Stored: stored, Cloud: conn.nova, Timeout: conn.cfg.Supervisor.VerifyTimeout}
+	verifier := report.Verifier{Stored: stored, API: conn.nova, Timeout: conn.cfg.Supervisor.VerifyTimeout}
 	verifier.Verify(c.Context, &facts)
 	verifier.JudgeDisks(c.Context, &facts, conn.nova)
 	if facts.Fencing.Failure.IsZero() {

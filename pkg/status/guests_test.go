@@ -29,7 +29,7 @@ func TestNoOtherEntryHidesAPageForGuests(t *testing.T) {
 	} {
 		c.others.Known, c.others.KnownHasRecords = slices.Concat(c.recorded, c.others.Known, []Host{page}), true
 		hosts := Build(c.others).Hosts
-		if len(hosts) != 1 || hosts[0].Phase != c.phase || hosts[0].ConditionAt(now).Reason != page.Reason ||
+		if len(hosts) != 1 || hosts[0].Phase != c.phase || hosts[0].ConcernAt(now).Reason != page.Reason ||
 			!strings.HasPrefix(hosts[0].WaitingFor, page.WaitingFor) || !strings.Contains(hosts[0].WaitingFor, c.also) {
 			t.Errorf("%s: the entries are %+v", name, hosts)
 		}

@@ -74,7 +74,7 @@ func (e *evacuator) hold(by record.Hold, cause blocker) error {
 func (w *watch) aliveComputes(records []record.Stored, now facts.Snapshot) map[string]bool {
 	alive := map[string]bool{}
 	for _, r := range records {
-		m := now.Cloud.Of(r.Record)
+		m := now.Directory.Of(r.Record)
 		if _, waits := now.PrecedingRecord(r.Record, m.Service.Host); waits || m.State != hostname.Unique {
 			continue
 		}

@@ -56,7 +56,7 @@ func (w *watch) readConfiguration(ctx context.Context) error {
 
 // endMaintenance re-arms the hosts whose maintenance window has expired. Every supervisor does so as soon as its own
 // clock proves the expiry; see record.Disarmed.Expired.
-func (w *watch) endMaintenance(ctx context.Context) error {
+func (w *watch) endExpiredWindows(ctx context.Context) error {
 	for _, d := range w.configuration.disarmed {
 		appeared := w.configuration.appeared[[2]string{d.Host, d.Encode()}]
 		if !d.Expired(w.s.Now(), w.s.Machine, appeared) {

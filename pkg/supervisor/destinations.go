@@ -55,7 +55,7 @@ func (s *Supervisor) watchDestinations(ctx context.Context) {
 // Until Pacemaker or Nova detects a failure, the host can still be chosen.
 func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	// It is called before every request, and usually no loss is recent.
-	cloud := sync.OnceValue(func() hostname.Directory { return s.facts.Directory(services) })
+	directory := sync.OnceValue(func() hostname.Directory { return s.facts.Directory(services) })
 	now := s.Now()
 	recent := func(since time.Time) bool { return now.Sub(since) < facts.LostHostTimeout }
 	var hosts []string
@@ -66,7 +66,7 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 	}
 	for _, r := range s.facts.CachedRecords() {
 		if r.Err == nil && r.Power == record.PowerOff && recent(s.facts.FencedBy(r.Record)) {
-			add(cloud().Of(r.Record))
+			add(directory().Of(r.Record))
 		}
 	}
 	view, account := s.facts.Views.Last(), s.account()
@@ -75,15 +75,15 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) || account.Heard[node] {
 			continue
 		}
-		m := cloud().Named(cmp.Or(account.Plugs[node], node))
+		m := directory().Named(cmp.Or(account.Plugs[node], node))
 		// Pacemaker shows even a dead remote node as online while it tries to connect.
-		heardSince := cloud().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
+		heardSince := directory().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
 		if !view.Nodes[node].Live() || !heardSince {
 			add(m)
 		}
 	}
 	if roster := s.lastRoster(); roster.HasMaintenance() { // the disabler has seen these services, and is about to act
-		for host, service := range roster.InMaintenance(cloud()) {
+		for host, service := range roster.InMaintenance(directory()) {
 			if history.Usable(service) {
 				hosts = append(hosts, host)
 			}
@@ -94,18 +94,18 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 }
 
 // fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
-func (s *Supervisor) fencedHosts(cloud hostname.Directory) evacuate.FencedHosts {
+func (s *Supervisor) fencedHosts(directory hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
-		PoweredOn: s.facts.PoweredOn(cloud), MaybeRunning: s.facts.MaybeRunning(cloud), KeptOff: s.keptOffHosts(cloud),
-		QueuePurgeable: s.queues.Purgeable(cloud), Unhealthy: s.avoidedHosts(),
+		PoweredOn: s.facts.PoweredOn(directory), MaybeRunning: s.facts.MaybeRunning(directory), KeptOff: s.keptOffHosts(directory),
+		QueuePurgeable: s.queues.Purgeable(directory), Unhealthy: s.avoidedHosts(),
 		Controllers: s.facts.Controllers.Fencings(), GuestReports: s.guestReports(),
 	}
 }
 
 // keptOffHosts returns the value of history.Snapshot.KeptOff. Every version powers such a host on only after
 // queuedRebuild has found nothing, and any supervisor can do that check, so the promise holds across a failover.
-func (s *Supervisor) keptOffHosts(cloud hostname.Directory) map[string]bool {
-	return cloud.HostsWhereAll(s.facts.CachedRecords(), func(r record.Stored) bool {
+func (s *Supervisor) keptOffHosts(directory hostname.Directory) map[string]bool {
+	return directory.HostsWhereAll(s.facts.CachedRecords(), func(r record.Stored) bool {
 		return s.isKeptByPower(r) || s.facts.IsKeptByGate(r)
 	})
 }

@@ -71,7 +71,7 @@ func TestOnlyTheFirstSupervisorWithQuorumRestartsAGuest(t *testing.T) {
 func TestARestartReadsTheVetoesAfresh(t *testing.T) {
 	for name, veto := range map[string]func(s *recoveringSite){
 		permit.Disarmed.String():           func(s *recoveringSite) { disarm(s) },
-		permit.ClusterMaintenance.String(): func(s *recoveringSite) { s.members.set(func(v *cluster.View) { v.Maintenance = true }) },
+		permit.ClusterMaintenance.String(): func(s *recoveringSite) { s.members.set(func(v *cluster.View) { v.MaintenanceMode = true }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newRecoveringSite(t, func(s *recoveringSite) {

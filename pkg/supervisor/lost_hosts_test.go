@@ -249,7 +249,7 @@ func TestLostWithoutFencing(t *testing.T) {
 	}{
 		"it is offline":                       {cluster.Node{Remote: true}, "compute-1"},
 		"it is shown online during a connect": {cluster.Node{Remote: true, Online: true}, "compute-1"},
-		"it is in maintenance, and not named": {cluster.Node{Remote: true, Maintenance: true}, "*"},
+		"it is in maintenance, and not named": {cluster.Node{Remote: true, MaintenanceMode: true}, "*"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withoutFencing(t, func(w *world) {

@@ -59,7 +59,7 @@ func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
 }
 
 func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
-	w.maintenanceErrors.Observe(w.endMaintenance(ctx), s.Log, "end expired maintenance windows")
+	w.maintenanceErrors.Observe(w.endExpiredWindows(ctx), s.Log, "end expired maintenance windows")
 	recorded := s.facts.CachedRecords()
 	if err := s.markers.DeleteReappeared(ctx); err != nil {
 		return nil, err

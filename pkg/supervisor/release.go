@@ -18,10 +18,10 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 	if err != nil {
 		return false
 	}
-	cloud, r := e.s.facts.Directory(services), e.current()
-	cause, _, err := e.s.inbound.QueuedRebuild(e.ctx, host, cloud)
+	directory, r := e.s.facts.Directory(services), e.current()
+	cause, _, err := e.s.inbound.QueuedRebuild(e.ctx, host, directory)
 	if err == nil && cause.IsZero() && !e.purged {
-		cause, err = e.s.queues.QueuedRPC(e.ctx, r, cloud.Of(r).Service, new(nova.Migration))
+		cause, err = e.s.queues.QueuedRPC(e.ctx, r, directory.Of(r).Service, new(nova.Migration))
 	}
 	return err == nil && cause.IsZero()
 }

@@ -296,13 +296,13 @@ func TestAnOperatorOverrulesTheGuard(t *testing.T) {
 
 func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 	simulate(t, 12, func(w *world) {
-		w.members.set(func(v *cluster.View) { v.Maintenance = true })
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = true })
 		w.start("ctl1")
 		w.fence()
 		w.awaitReason(record.ReasonMaintenance)
-		w.members.set(func(v *cluster.View) { v.Maintenance = false })
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = false })
 		w.awaitOwner()
-		w.members.set(func(v *cluster.View) { v.Maintenance = true }) // an evacuation that is in progress goes on
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = true }) // an evacuation that is in progress goes on
 		w.awaitEvacuated(12)
 	})
 }
@@ -310,11 +310,11 @@ func TestAClusterInMaintenanceModeBeginsNothing(t *testing.T) {
 func TestAShellThatWorksItselfGoesOnToo(t *testing.T) {
 	simulate(t, 5, func(w *world) {
 		w.only = func(r record.Record) bool { return r.Host == "compute-1" }
-		w.members.set(func(v *cluster.View) { v.Maintenance = true })
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = true })
 		w.start("ctl1")
 		w.fence()
 		w.awaitRecord("held", func(r record.Record) bool { return r.Hold == record.HeldByGuard })
-		w.members.set(func(v *cluster.View) { v.Maintenance = false })
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = false })
 		w.awaitEvacuated(5)
 		w.bootHost()
 		time.Sleep(time.Hour)

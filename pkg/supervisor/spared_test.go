@@ -240,7 +240,7 @@ func TestSparedHostThatAnswersInVainIsFenced(t *testing.T) {
 			inMaintenanceMode(s.recoveringSite)
 			s.answer("compute-1")
 			time.Sleep(goneTimeout)
-			s.members.set(func(v *cluster.View) { v.Maintenance = false })
+			s.members.set(func(v *cluster.View) { v.MaintenanceMode = false })
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

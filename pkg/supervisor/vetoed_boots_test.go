@@ -71,7 +71,7 @@ func TestTheHourForAStartCountsFromTheBoot(t *testing.T) {
 		s.supervise()
 		s.awaitRecord("recorded", record.Record.IsReboot)
 		time.Sleep(30 * time.Minute)
-		s.members.set(func(v *cluster.View) { v.Maintenance = false })
+		s.members.set(func(v *cluster.View) { v.MaintenanceMode = false })
 		time.Sleep(10 * time.Minute)
 		s.expectGuests(false, guests...)
 		if page := s.pageOf(); !strings.Contains(page, "more than an hour ago") {

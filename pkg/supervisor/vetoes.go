@@ -23,7 +23,7 @@ func (s *Supervisor) readVetoes(ctx context.Context, r record.Record, host strin
 	if err != nil {
 		return permit.None, err
 	}
-	vetoes := permit.Disarmed.If(!lifecycle.Maintenance(disarmed, r, host).IsZero())
+	vetoes := permit.Disarmed.If(!lifecycle.WhyDisarmed(disarmed, r, host).IsZero())
 	if s.does(Accounting) {
 		coverage, err := s.Cluster.Coverage(ctx)
 		if err != nil {

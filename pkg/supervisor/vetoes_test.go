@@ -30,10 +30,10 @@ var objections = []objection{
 		}
 	}},
 	{"the cluster is in maintenance mode", false, func(s *recoveringSite, on bool) {
-		s.members.set(func(v *cluster.View) { v.Maintenance = on })
+		s.members.set(func(v *cluster.View) { v.MaintenanceMode = on })
 	}},
 	{"it is in maintenance mode", false, func(s *recoveringSite, on bool) {
-		s.setNode("compute-1", cluster.Node{Remote: true, Maintenance: on})
+		s.setNode("compute-1", cluster.Node{Remote: true, MaintenanceMode: on})
 	}},
 	{"it is in standby", false, func(s *recoveringSite, on bool) {
 		s.setNode("compute-1", cluster.Node{Remote: true, Standby: on})
@@ -263,7 +263,7 @@ func TestMaintenanceModeDoesNotLetAHostBootWithADeadOwnersRequests(t *testing.T)
 		w.must(h.fenceHost("compute-1"))
 		time.Sleep(2 * time.Second)
 		w.killController("ctl1")
-		w.members.set(func(v *cluster.View) { v.Maintenance = true })
+		w.members.set(func(v *cluster.View) { v.MaintenanceMode = true })
 		w.powerOnManually()
 		w.delay = time.Minute
 		w.start("ctl2")

@@ -355,7 +355,7 @@ func (p *process) queryView(what string) (cluster.View, error) {
 		}
 		v.Nodes[w.names[host].node] = cluster.Node{Remote: true, Online: m.died || m.connected(now) && !w.guards.noDisconnect || trying, Unclean: w.devices.dead[host]}
 	}
-	v.Maintenance = !w.maintenanceSince.IsZero() && !w.guards.noMaintenance
+	v.MaintenanceMode = !w.maintenanceSince.IsZero() && !w.guards.noMaintenance
 	w.addForeignHosts(v)
 	if what == "view" && p.uncleanSince != nil { // an operator's shell has none
 		p.noteUncleanHosts(v)

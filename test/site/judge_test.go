@@ -23,7 +23,7 @@ var command = regexp.MustCompile(`: ((?:nova-evac|crm) [^|]*[^| ])`)
 // adviceOf returns the first command of a page, or "" if the host needs no operator or status offers no command.
 func adviceOf(h status.Host) string {
 	text := h.WaitingFor
-	if c := h.ConditionAt(time.Now()); c.OfArrivals { // the host's own status is no part of that page
+	if c := h.ConcernAt(time.Now()); c.OfArrivals { // the host's own status is no part of that page
 		text = c.Text
 	}
 	match := command.FindStringSubmatch(text)

@@ -67,7 +67,7 @@ func Run(ctx context.Context, h Host, l Leave) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.DepartTimeout)
 	defer cancel()
 	// In maintenance mode the cluster keeps the connection, and takes its end for a clean stop.
-	staysConnected := view.Maintenance || view.Nodes[node].Maintenance
+	staysConnected := view.MaintenanceMode || view.Nodes[node].MaintenanceMode
 	// After the ban, no tool of Pacemaker's may run here. A client that connects just as the cluster stops the
 	// connection crashes pacemaker-controld (remote_config_check, seen on 3.0.0), and that controller is fenced.
 	peers, err := h.Peers()

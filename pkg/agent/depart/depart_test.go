@@ -114,7 +114,7 @@ func TestDepart(t *testing.T) {
 		"a transition comes first":   {func(d *departing) { d.disconnectsAfter = time.Minute }, true, time.Minute, ""},
 		"the write gets no reply":    {func(d *departing) { d.hangs = true }, true, 2 * time.Second, ""},
 		"it never disconnects":       {func(d *departing) { d.disconnectsAfter = time.Hour }, true, timing.DepartTimeout, "has not disconnected"},
-		"maintenance mode":           {func(d *departing) { d.view.Maintenance, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
+		"maintenance mode":           {func(d *departing) { d.view.MaintenanceMode, d.disconnectsAfter = true, time.Hour }, true, 0, ""},
 		"its controller has failed":  {silentFor(time.Minute), true, 62 * time.Second, ""},
 		"it fails just then":         {func(d *departing) { d.failsAfterProbe = true }, true, 62 * time.Second, ""},
 		"the failover is slow":       {silentFor(24 * time.Minute), true, 24*time.Minute + 2*time.Second, ""},

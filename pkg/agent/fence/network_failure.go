@@ -83,19 +83,19 @@ func (rs remotes) connected() (names []string) {
 	return names
 }
 
-// outage is a group of hosts that were lost together.
-type outage struct {
+// lostGroup is a group of hosts that were lost together.
+type lostGroup struct {
 	hosts []string
 	// since is when the first of them was lost.
 	since time.Time
 }
 
-// isNetworkFailure reports whether the outage is large enough to count as a network failure.
-func (o outage) isNetworkFailure() bool { return len(o.hosts) >= minUnreachable }
+// isNetworkFailure reports whether the group is large enough to count as a network failure.
+func (o lostGroup) isNetworkFailure() bool { return len(o.hosts) >= minUnreachable }
 
 // remaining returns what remains of the grace period. The period begins with the loss of the first host, so a host
 // whose fencing starts late gets no extra time.
-func (o outage) remaining(patience time.Duration, now time.Time) time.Duration {
+func (o lostGroup) remaining(patience time.Duration, now time.Time) time.Duration {
 	return min(max(patience-now.Sub(o.since), 0), patience)
 }
 
@@ -103,30 +103,30 @@ func (o outage) remaining(patience time.Duration, now time.Time) time.Duration {
 func lossTime(r *remote) time.Time    { return r.lostAt }
 func failureTime(r *remote) time.Time { return r.failedAt }
 
-// detectedOutage returns the outage of the host that is about to be fenced, as far as the cluster has detected it.
-func (rs remotes) detectedOutage(name string, now time.Time) outage {
+// detectedGroup returns the group of the host that is about to be fenced, as far as the cluster has detected it.
+func (rs remotes) detectedGroup(name string, now time.Time) lostGroup {
 	return rs.groupAround(name, nil, now, detectionSpread, lossTime)
 }
 
-// probedOutage returns the host's whole outage, including the unreachable hosts that the cluster still counts as
+// probedGroup returns the host's whole group, including the unreachable hosts that the cluster still counts as
 // connected. If a second switch reboots soon after the first, its hosts get a grace period of their own.
-func (rs remotes) probedOutage(name string, unreachable []string, patience time.Duration, now time.Time) outage {
+func (rs remotes) probedGroup(name string, unreachable []string, patience time.Duration, now time.Time) lostGroup {
 	if group := rs.groupAround(name, unreachable, now, detectionSpread, lossTime); group.isNetworkFailure() {
 		return group
 	}
-	// The host may be a straggler of an earlier outage: see reconnectDelay.
+	// The host may be a straggler of an earlier group: see reconnectDelay.
 	return rs.groupAround(name, unreachable, now, MinFailureTimeout(patience), failureTime)
 }
 
 // groupAround returns the named host and all hosts whose event is within window of its own. timeOf returns the time of
 // a host's event; for the hosts in unreachable, that time is now. Other hosts that must be off do not count.
 func (rs remotes) groupAround(name string, unreachable []string, now time.Time, window time.Duration,
-	timeOf func(*remote) time.Time) outage {
+	timeOf func(*remote) time.Time) lostGroup {
 	at := timeOf(rs[name])
 	if at.IsZero() {
 		at = now
 	}
-	group := outage{hosts: []string{name}, since: at}
+	group := lostGroup{hosts: []string{name}, since: at}
 	for _, other := range slices.Sorted(maps.Keys(rs)) {
 		otherAt := timeOf(rs[other])
 		if slices.Contains(unreachable, other) {

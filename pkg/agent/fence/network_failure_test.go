@@ -61,7 +61,7 @@ func TestAFailureOfTheNetworkIsToldByWhenHostsWereLost(t *testing.T) {
 		"no failure is known of it":      {lost(-1, 0, 1), "c1", nil, 2, true, 88 * time.Second},
 		"a controller's clock is behind": {lost(60, 60, 60), "c1", nil, 1, true, 90 * time.Second},
 	} {
-		f := c.hosts.probedOutage(c.host, c.silent, DefaultPatience, after(c.now))
+		f := c.hosts.probedGroup(c.host, c.silent, DefaultPatience, after(c.now))
 		if f.isNetworkFailure() != c.network || c.network && f.remaining(DefaultPatience, after(c.now)) != c.left {
 			t.Errorf("%s: %+v, %v left", name, f, f.remaining(DefaultPatience, after(c.now)))
 		}

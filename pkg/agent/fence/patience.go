@@ -147,9 +147,9 @@ func (p *Patience) off(ctx context.Context, node string, patience time.Duration)
 	if err := hosts.checkMaySpare(node); err != nil {
 		return err
 	}
-	group := hosts.detectedOutage(node, start)
+	group := hosts.detectedGroup(node, start)
 	if !group.isNetworkFailure() {
-		group = hosts.probedOutage(node, p.unreachable(ctx, hosts.connected(), node), patience, start)
+		group = hosts.probedGroup(node, p.unreachable(ctx, hosts.connected(), node), patience, start)
 	}
 	if !group.isNetworkFailure() {
 		return fmt.Errorf("unreachable hosts: %d; a network failure is assumed only with %d or more",

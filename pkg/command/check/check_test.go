@@ -325,7 +325,7 @@ func TestFindings(t *testing.T) {
 			[]string{"broken stonith stonith-enabled"}},
 		{"stonith is on unless it is off", edits{`name="stonith-enabled"`, `name="other"`}, nil, nil},
 		{"in maintenance nothing begins, and all is unmanaged", nil, func(f *Facts) {
-			f.Cluster.View.Maintenance = true
+			f.Cluster.View.MaintenanceMode = true
 			for n := range f.Cluster.Resources {
 				f.Cluster.Resources[n].Managed = false
 			}

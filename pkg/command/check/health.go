@@ -53,7 +53,7 @@ func (ck *checker) checkProbeRuns(c Cluster, probe cib.Primitive, probed map[str
 	var stale []string
 	for _, node := range slices.Sorted(maps.Keys(c.Results)) {
 		r, state := c.Results[node][probe.ID], c.View.Nodes[node]
-		isSettled := state.Live() && !state.Maintenance && !c.View.Maintenance && !r.Starting && !r.Pending()
+		isSettled := state.Live() && !state.MaintenanceMode && !c.View.MaintenanceMode && !r.Starting && !r.Pending()
 		if isSettled && r.Action != "" && r.Runs() && !probed[node] {
 			stale = append(stale, node)
 		}

@@ -28,7 +28,7 @@ func (ck *checker) checkOptions(c Cluster) {
 				fmt.Sprintf("crm_attribute --name %s --update %s", name, o.Want))
 		}
 	}
-	if c.View.Maintenance || cib.IsTrue(c.Config.Property("maintenance-mode")) {
+	if c.View.MaintenanceMode || cib.IsTrue(c.Config.Property("maintenance-mode")) {
 		ck.add(Broken, Stonith, "maintenance-mode",
 			"The cluster is in maintenance mode: no new evacuation starts",
 			"when the work is done: crm_attribute --name maintenance-mode --update false")

@@ -90,7 +90,7 @@ func (ck *checker) checkPlacement(c Cluster, p cib.Primitive, clone cib.Clone) {
 		if state.ID != p.ID {
 			continue
 		}
-		if !state.Managed && !c.View.Maintenance {
+		if !state.Managed && !c.View.MaintenanceMode {
 			ck.add(Warning, Clone, p.ID,
 				"Pacemaker does not manage it: a supervisor that crashes is not restarted",
 				"crm_resource --meta -r "+p.ID+" -p is-managed -v true")

@@ -20,15 +20,15 @@ func (m Command) ServicesOf(ctx context.Context, names []string) ([]nova.Service
 	if err != nil {
 		return nil, err
 	}
-	cloud, err := m.listServices(ctx)
+	directory, err := m.listServices(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var services []nova.Service
 	for _, name := range names {
-		match := cloud.Named(name)
+		match := directory.Named(name)
 		if node := hostname.NodeOf(slices.Sorted(maps.Keys(coverage.Nodes)), name); node != "" {
-			match = cloud.Named(coverage.PlugOf(node))
+			match = directory.Named(coverage.PlugOf(node))
 		}
 		if err := match.ArgumentErr(); err != nil {
 			return nil, err

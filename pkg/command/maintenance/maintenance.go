@@ -139,7 +139,7 @@ func (m Command) obstacles(ctx context.Context, nodes map[string]string) (found 
 		node := nodes[host]
 		state, connection := view.Nodes[node], coverage.Nodes[node].Connection
 		// Pacemaker does not stop an unmanaged connection, and does not fence its node either.
-		isManaged := state.Remote && !view.Maintenance && !state.Maintenance
+		isManaged := state.Remote && !view.MaintenanceMode && !state.MaintenanceMode
 		switch {
 		case !view.Quorum:
 			return []string{"the cluster has no quorum"}, nil
@@ -197,7 +197,7 @@ func (m Command) unconnected(ctx context.Context, hosts []string) (absent, waiti
 		switch {
 		case err != nil:
 			return nil, nil, err
-		case result != cluster.Connectable, c.Stopped, c.Unmanaged, view.Maintenance, state.Maintenance:
+		case result != cluster.Connectable, c.Stopped, c.Unmanaged, view.MaintenanceMode, state.MaintenanceMode:
 			absent = append(absent, host)
 		case len(view.Supervisors) == 0:
 			return nil, nil, fmt.Errorf("the maintenance is over, but %s stays parked until a supervisor runs", host)

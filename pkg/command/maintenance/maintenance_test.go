@@ -38,7 +38,7 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 		returns  bool
 	}{
 		"the cluster has disconnected": {closed, nil, true},
-		"maintenance mode":             {func(f *fake) { f.view.Maintenance = true }, nil, true},
+		"maintenance mode":             {func(f *fake) { f.view.MaintenanceMode = true }, nil, true},
 		"it is being evacuated":        {withRecord(func(r record.Record) record.Record { return r.Claimed("ctl1", false, r.Since) }), nil, true},
 		"it is evacuated":              {withRecord(func(r record.Record) record.Record { return r.Finished(r.Since) }), nil, true},
 		"it is still connected":        {func(*fake) {}, nil, false},

@@ -52,14 +52,14 @@ func (m Command) eachService(
 	defer cancel()
 	results := make([]InNova, len(hosts))
 	coverage, err := m.Coverage(ctx)
-	var cloud hostname.Directory
+	var directory hostname.Directory
 	if err == nil {
-		cloud, err = m.listServices(ctx)
+		directory, err = m.listServices(ctx)
 	}
 	var group errgroup.Group
 	group.SetLimit(novaConcurrency)
 	for n, host := range hosts {
-		match := cloud.Named(coverage.PlugOf(host))
+		match := directory.Named(coverage.PlugOf(host))
 		results[n].Service = match.Service
 		switch {
 		case err != nil:

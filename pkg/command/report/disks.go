@@ -14,7 +14,7 @@ import (
 
 // JudgeDisks sets f.ReplacedDisks. A supervisor's result counts, because it dates from the evacuation. Without one, the
 // present declarations decide.
-func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskCloud) {
+func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI) {
 	journaled := map[int]bool{}
 	for _, e := range f.Fencing.Verifications {
 		journaled[e.Evacuation] = journaled[e.Evacuation] || e.Name == event.DiskReplaced
@@ -33,7 +33,7 @@ func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskClo
 		}
 	}
 	from := verify.Source{Host: f.Service.Host, GaveUpDisks: f.Fencing.Record != nil && f.Fencing.Record.Waiver.Given}
-	disks, err := (&verify.DiskJudge{Cloud: cloud}).OfAll(ctx, from, unjudged)
+	disks, err := (&verify.DiskJudge{API: cloud}).OfAll(ctx, from, unjudged)
 	for n, s := range unjudged {
 		f.ReplacedDisks[s.ID] = disks[n] != verify.DiskKept // unknown is not safe
 	}

@@ -35,7 +35,7 @@ const (
 type Verifier struct {
 	// Stored are the verifications of all hosts.
 	Stored []verify.Verification
-	Cloud  verify.Cloud
+	API    verify.API
 	// Timeout is the parameter verify_timeout. If it is 0, no instance is probed.
 	Timeout time.Duration
 }
@@ -73,7 +73,7 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 		}
 		f.Verifications[id] = r
 	}
-	for id, e := range verify.Probe(ctx, v.Cloud, unfollowed, time.Now) {
+	for id, e := range verify.Probe(ctx, v.API, unfollowed, time.Now) {
 		r, a := f.Verifications[id], verify.Assess(*e, f.Service.Host)
 		if r.State == verify.NeedsLook && a.State != verify.Exempt && !e.Covers(r.Cause) {
 			continue // missing evidence does not resolve a finding

@@ -77,7 +77,7 @@ func TestVerifierSources(t *testing.T) {
 			f := oneArrival()
 			f.Fencing.Verifications, f.Fencing.Superseded, f.Now = c.journal, c.superseded, after(13+c.age)
 			c.guest.server = f.Servers["a"]
-			v := Verifier{Stored: []verify.Verification{{Results: []verify.Result{c.stored}}}, Cloud: c.guest, Timeout: 3 * time.Minute}
+			v := Verifier{Stored: []verify.Verification{{Results: []verify.Result{c.stored}}}, API: c.guest, Timeout: 3 * time.Minute}
 			if c.disabled {
 				v.Timeout = 0
 			}

@@ -14,8 +14,8 @@ import (
 
 // This file finds the rules that name a project, an aggregate or a zone which the cloud does not have.
 
-// Cloud is the part of the OpenStack APIs that has those.
-type Cloud interface {
+// API is the part of the OpenStack APIs that has those.
+type API interface {
 	Services(ctx context.Context) ([]nova.Service, error)
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	HasProject(ctx context.Context, id string) (bool, error)
@@ -34,7 +34,7 @@ type Dangling struct {
 func (d Dangling) String() string { return d.Parameter + ": " + d.Warning }
 
 // Dangling returns the set's dangling rules. It queries only what a rule names. A query that fails proves nothing.
-func (s Set) Dangling(ctx context.Context, cloud Cloud) (found []Dangling) {
+func (s Set) Dangling(ctx context.Context, cloud API) (found []Dangling) {
 	l := lookup{
 		cloud:      cloud,
 		services:   sync.OnceValues(func() ([]nova.Service, error) { return cloud.Services(ctx) }),
@@ -58,7 +58,7 @@ func (s Set) Dangling(ctx context.Context, cloud Cloud) (found []Dangling) {
 }
 
 type lookup struct {
-	cloud      Cloud
+	cloud      API
 	services   func() ([]nova.Service, error)
 	aggregates func() ([]nova.Aggregate, error)
 }

@@ -42,7 +42,7 @@ func (s Selectors) Select(server nova.Server, hostFacts HostFacts) bool {
 
 // Warnings returns a line for each selector that selects none of the servers, with the likely mistake if there is one.
 func (s Selectors) Warnings(
-	ctx context.Context, cloud Cloud, servers []nova.Server, factsOf func(host string) HostFacts,
+	ctx context.Context, cloud API, servers []nova.Server, factsOf func(host string) HostFacts,
 ) (warnings []string) {
 	for _, r := range s {
 		if slices.ContainsFunc(servers, func(i nova.Server) bool { return Selectors{r}.Select(i, factsOf(i.Host)) }) {

@@ -35,7 +35,7 @@ func (c *Client) servers(ctx context.Context, host string, r request) ([]Server,
 	list := func(ctx context.Context, host string) (Listing, error) { return c.listing(ctx, r, host) }
 	servers, err := ReconcileLists(ctx, host, list, c.Server)
 	if err != nil { // Nova asks Neutron for the instances' security groups
-		return nil, c.withOutage(ctx, err, Keystone, Neutron)
+		return nil, c.withDependencyFailure(ctx, err, Keystone, Neutron)
 	}
 	c.faults.Complete(ctx, host, servers, c.Server)
 	return servers, nil

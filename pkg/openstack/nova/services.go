@@ -57,7 +57,7 @@ func (s service) id() string {
 func (c *Client) Services(ctx context.Context) ([]Service, error) {
 	services, err := c.services(ctx, "list compute services", "nova-compute")
 	if mayLackKeystone(err) {
-		err = c.withOutage(ctx, err, Keystone)
+		err = c.withDependencyFailure(ctx, err, Keystone)
 	}
 	return services, err
 }

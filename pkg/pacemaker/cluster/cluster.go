@@ -14,8 +14,8 @@ import (
 type View struct {
 	// Quorum is true if this node's partition has quorum.
 	Quorum bool
-	// Maintenance is true while the whole cluster is in maintenance mode.
-	Maintenance bool
+	// MaintenanceMode is true while the whole cluster is in maintenance mode.
+	MaintenanceMode bool
 	// Nodes holds full members and remote nodes by name.
 	Nodes map[string]Node
 	// Supervisors is the set of nodes on which Pacemaker has an instance of the nova-evacuate resource, whether
@@ -32,8 +32,8 @@ type Node struct {
 	// Pending is true while the node is joining and Pacemaker does not yet know what runs there.
 	Pending bool
 	Remote  bool
-	// Maintenance is true if the node is in maintenance mode, so that Pacemaker does not manage it.
-	Maintenance bool
+	// MaintenanceMode is true if the node is in maintenance mode, so that Pacemaker does not manage it.
+	MaintenanceMode bool
 	// Standby is true if the node may run no resources.
 	Standby bool
 }

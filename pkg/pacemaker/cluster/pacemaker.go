@@ -177,17 +177,17 @@ func parse(out []byte) (View, []Resource, error) {
 	v := View{
 		// with_quorum is absent without a DC: an election is in progress, or this node cannot see the DC. Either way
 		// this node must not act.
-		Quorum:      m.DC.Present && m.DC.Quorum == "true",
-		Maintenance: m.Options.Maintenance,
-		Nodes:       map[string]Node{},
-		Supervisors: map[string]bool{},
+		Quorum:          m.DC.Present && m.DC.Quorum == "true",
+		MaintenanceMode: m.Options.Maintenance,
+		Nodes:           map[string]Node{},
+		Supervisors:     map[string]bool{},
 	}
 	for _, n := range m.Nodes {
 		if n.Online == nil || n.Unclean == nil {
 			return View{}, nil, errIncomplete("crm_mon", "the state of "+n.Name)
 		}
 		v.Nodes[n.Name] = Node{Online: *n.Online, Unclean: *n.Unclean, Pending: n.Pending, Remote: n.Type == "remote",
-			Maintenance: n.Maintenance, Standby: n.Standby}
+			MaintenanceMode: n.Maintenance, Standby: n.Standby}
 	}
 	all := resources(m.Resources)
 	for _, r := range all {

@@ -51,7 +51,7 @@ func TestEveryPacemakerIsReadAlike(t *testing.T) {
 			"joining": {true, Node{Online: true, Pending: true, Standby: true}, "ctl1 ctl2", false},
 		} {
 			v := view(name)
-			if v.Quorum != want.quorum || v.Maintenance {
+			if v.Quorum != want.quorum || v.MaintenanceMode {
 				t.Errorf("%s: %+v", name, v)
 			}
 			nodes := map[string]Node{"ctl1": up, "ctl2": up, "ctl3": want.ctl3, "compute-1": remote, "compute-2": remote}

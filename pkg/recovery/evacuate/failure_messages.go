@@ -69,14 +69,14 @@ func neverRanMessage(name string) record.Message {
 		name+" has never run, so Nova neither evacuates nor starts it.", "Its user has to create it again.")
 }
 
-// outageMessage reports a request to Nova that has failed while another service is away.
-func outageMessage(e *nova.Error) record.Message {
+// dependencyMessage reports a request to Nova that has failed while another service is away.
+func dependencyMessage(e *nova.Error) record.Message {
 	return record.Message{
 		Reason: record.ReasonNovaUnavailable,
 		Problem: fmt.Sprintf("%s fails (%s), and so does a request to Nova (%s).",
-			e.Outage.Service, record.Foreign(e.Outage.Message), record.Foreign(e.Op)),
+			e.DependencyFailure.Service, record.Foreign(e.DependencyFailure.Message), record.Foreign(e.Op)),
 		Next:   "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-		Action: fmt.Sprintf("Check %s and its database.", e.Outage.Service),
+		Action: fmt.Sprintf("Check %s and its database.", e.DependencyFailure.Service),
 	}
 }
 

@@ -678,8 +678,8 @@ func errorMessage(err error) record.Message {
 			Next:    "nova-evac keeps retrying.",
 			Action:  "To see what is missing: nova-evac check",
 		}
-	case e.Outage.Service != "":
-		return outageMessage(e)
+	case e.DependencyFailure.Service != "":
+		return dependencyMessage(e)
 	case strings.Contains(e.Message, "neutronclient."), strings.Contains(e.Message, "keystoneauth1."):
 		// Both services have answered nova-evac. Nova may reach them by another way, or one has just returned.
 		return record.Message{

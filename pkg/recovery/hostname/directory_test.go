@@ -188,8 +188,8 @@ func TestTheRecordsOfOneHostAreThoseThatNovaHasOneHostFor(t *testing.T) {
 		all = append(all, record.Stored{Record: record.NewlyFenced(host, "", record.Stamp{At: t0.Add(time.Duration(n) * time.Minute)})})
 	}
 	all[0].Phase, all[1].Hold = record.Evacuated, record.HeldByName
-	cloud := NewDirectory(services(t, "c1.a.org c1.b.org c2.a.org"), "a.org", history.Clock{})
-	of := cloud.ByHost(all)
+	directory := NewDirectory(services(t, "c1.a.org c1.b.org c2.a.org"), "a.org", history.Clock{})
+	of := directory.ByHost(all)
 	if got := Hosts(of["c1.a.org"]); got != "C1.A.ORG, c1.a.org, c1" { // a finished record comes last
 		t.Errorf("c1.a.org: %s", got)
 	}

@@ -18,8 +18,8 @@ func TestHostsWhereAllNeedsEveryRecordOfAHost(t *testing.T) {
 		owned("a", "x"), owned("a.org", "x"), owned("b", ""), owned("b.org", "x"), owned("c", "x"), owned("c.org", ""),
 		owned("d", "x"), owned("unknown", "x"),
 	}
-	cloud := NewDirectory(services, "", history.Clock{})
-	got := cloud.HostsWhereAll(all, func(r record.Stored) bool { return r.Owner != "" })
+	directory := NewDirectory(services, "", history.Clock{})
+	got := directory.HostsWhereAll(all, func(r record.Stored) bool { return r.Owner != "" })
 	if !maps.Equal(got, map[string]bool{"a.org": true}) {
 		t.Errorf("got %v", got)
 	}

@@ -121,7 +121,7 @@ func TestDecide(t *testing.T) {
 		{"the guard has passed, and the host is on", "phase=fenced hold=guard back=yes", nil, nil, "phase=fenced back=yes hold=source waiting_for=" + free, Write, blocker{}},
 		{"the guard holds it", "phase=fenced hold=guard", func(h *State) { h.Guard = found(record.ReasonMaintenance) }, nil, "", Write, found(record.ReasonMaintenance)},
 		{"an operator has disarmed it", "phase=fenced hold=guard", func(h *State) { h.Disarmed = []record.Disarmed{{Host: record.AllHosts, Reason: "work"}} }, nil, "", Write,
-			duringMaintenance(record.Disarmed{Host: record.AllHosts, Reason: "work"})},
+			diedDisarmed(record.Disarmed{Host: record.AllHosts, Reason: "work"})},
 		{"it is back with its instances", "phase=fenced hold=guard", func(h *State) { h.ComputeAlive, h.Guard = true, found(record.ReasonMaintenance) }, nil, on + " owner=ctl1", ReturnToService, blocker{}},
 		{"it is known which host it is", "phase=fenced hold=name", nil, nil, "phase=fenced waiting_for=" + free, Write, blocker{}},
 		{"it is not known which host it is", "phase=fenced hold=name", nil, because(QueryNameConflict), "", Write, cellDown("compute-1")},
@@ -159,7 +159,7 @@ func TestDecide(t *testing.T) {
 		{"it is powered on", off, nil, nil, by, PowerOn, blocker{}},
 		{"an operator powers it on", off, func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
 		{"it was shut down", off + " shutdown=yes", nil, nil, "", Write, wasShutDown(record.Record{Host: "compute-1"})},
-		{"the cluster is in maintenance mode", off, func(h *State) { h.View.Maintenance = true }, nil, "", Write, notPoweredOn(empty, permit.ClusterMaintenance)},
+		{"the cluster is in maintenance mode", off, func(h *State) { h.View.MaintenanceMode = true }, nil, "", Write, notPoweredOn(empty, permit.ClusterMaintenance)},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
 		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(QueryRetriedRebuilds),
 			off + wish + purgeDue + " waiting_for=" + stored(record.Join(cellDown("compute-1"))), Write, cellDown("compute-1")},
@@ -176,7 +176,7 @@ func TestDecide(t *testing.T) {
 		{"instances have come to it", off, nil, yes(QueryLateArrivals), again, Write, blocker{}},
 		{"an instance was being moved to it", off, nil, because(QueryInboundMigrations), "", Write, cellDown("compute-1")},
 		{"the record goes on to ask for its queue to be emptied, whatever else it waits for", off + " waiting_for=" + purge,
-			func(h *State) { h.View.Maintenance = true }, nil, "", Write, blocker{}},
+			func(h *State) { h.View.MaintenanceMode = true }, nil, "", Write, blocker{}},
 		{"that was long ago", off, func(h *State) { h.FencedAt = h.Now.Add(-time.Hour) }, because(QueryInboundMigrations), by, PowerOn, blocker{}},
 		{"a user's message waits for it", off, nil, because(QueryQueuedRPCs), "", Write, cellDown("compute-1")},
 		{"a command after the evacuation has not reported a purge", off + " claim=c1", nil,
@@ -251,9 +251,9 @@ func TestDecide(t *testing.T) {
 		{"it is silent, and an operator powers it on", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Settings.KeepOff = true }, nil, "", Write, notMember("compute-1", true)},
 		{"it is silent during maintenance", on, func(h *State) {
 			silent(powerOnTimeout, time.Second)(h)
-			h.View.Maintenance, h.FencedAt = true, h.Updated
+			h.View.MaintenanceMode, h.FencedAt = true, h.Updated
 		}, nil, "", Write, leftAlone(empty, permit.ClusterMaintenance)},
-		{"it is silent during maintenance, and an operator wants it back", on + wish, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.View.Maintenance = true },
+		{"it is silent during maintenance, and an operator wants it back", on + wish, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.View.MaintenanceMode = true },
 			nil, on + " owner=ctl1" + wish, PowerOn, blocker{}},
 		{"it is silent, and its connection has just been stopped", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.FencedAt = h.Updated },
 			justStopped(map[Query]Result{}), "", Write, leftAlone(empty, permit.ConnectionStopped)},
@@ -299,14 +299,14 @@ func TestDecide(t *testing.T) {
 		// The host is in service again, and instances there are off.
 		{"what is off is named", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1}}, "", Write, cellDown("compute-1")},
 		{"one of them can be started now", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
-		{"but after a boot not during maintenance", on + " failed=1 cold=1", func(h *State) { h.View.Maintenance = true },
+		{"but after a boot not during maintenance", on + " failed=1 cold=1", func(h *State) { h.View.MaintenanceMode = true },
 			map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, "", Write,
 			guestsWait(record.Record{Host: "compute-1", Counts: record.Counts{Failed: 1}}, permit.ClusterMaintenance, false)},
 		{"Nova has refused that, as the record says", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Count: 1}}, "", Write, blocker{}},
 		{"all of it runs", on + " failed=1", nil, nil, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
 
 		// An operator has a wish for the host.
-		{"an operator wants it back: it is powered on, whatever speaks against it", off + wish, func(h *State) { h.Settings.KeepOff, h.View.Maintenance = true, true }, because(QueryQueuedRebuilds), by + wish, PowerOn, blocker{}},
+		{"an operator wants it back: it is powered on, whatever speaks against it", off + wish, func(h *State) { h.Settings.KeepOff, h.View.MaintenanceMode = true, true }, because(QueryQueuedRebuilds), by + wish, PowerOn, blocker{}},
 		{"a slow rebuild elsewhere ends the admit", off + wish, nil, slowRetry(),
 			off + purgeDue + " waiting_for=" + stored(record.Join(queuedRetry)), Write, queuedRetry},
 		{"unless the operator has purged the queue", off + wish + purgeDue, nil, slowRetry(), by + wish + purgeDue, PowerOn, blocker{}},

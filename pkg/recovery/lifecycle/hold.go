@@ -13,7 +13,7 @@ import (
 // planHeld returns the next step for a host that the guard holds.
 func (h *State) planHeld() Step {
 	if !h.mayColdStart() {
-		return h.holdOrRelease(record.HeldByGuard, cmp.Or(Maintenance(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
+		return h.holdOrRelease(record.HeldByGuard, cmp.Or(WhyDisarmed(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
 	}
 	next := h.ColdStarted(h.keptCount(), record.Join(record.FencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,
@@ -57,11 +57,11 @@ func Held(r record.Record, by record.Hold, cause record.Message, now time.Time) 
 	return r.Held(by, record.Join(cause), now)
 }
 
-// Maintenance returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
+// WhyDisarmed returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
 // name in Nova, or "" if unknown.
-func Maintenance(disarmed []record.Disarmed, r record.Record, host string) record.Message {
+func WhyDisarmed(disarmed []record.Disarmed, r record.Record, host string) record.Message {
 	if d, covered := hostname.Disarmed(disarmed, r, host); covered {
-		return duringMaintenance(d)
+		return diedDisarmed(d)
 	}
 	return blocker{}
 }

@@ -20,8 +20,8 @@ func Resumable(b record.Message, host string) record.Message {
 	return b.WithCommand("start now", "nova-evac resume "+host)
 }
 
-// duringMaintenance reports that the host died within an operator's maintenance window.
-func duringMaintenance(d record.Disarmed) blocker {
+// diedDisarmed reports that the host died within an operator's maintenance window.
+func diedDisarmed(d record.Disarmed) blocker {
 	died := fmt.Sprintf("The host failed during maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Parks {
 		died = fmt.Sprintf("The host failed while it was disarmed (%s).", record.Foreign(d.Reason))

@@ -22,7 +22,7 @@ func isHeld(r record.Record) bool { return r.Hold == record.HeldByOperator && r.
 
 // vetoes returns all vetoes of the host, including those that QueryVetoes has found, if it has run.
 func (h *State) vetoes() permit.Vetoes {
-	disarmed := !Maintenance(h.Disarmed, h.Record, h.Match.Service.Host).IsZero()
+	disarmed := !WhyDisarmed(h.Disarmed, h.Record, h.Match.Service.Host).IsZero()
 	shown := permit.OfView(h.View, h.NodeName()) | permit.Disarmed.If(disarmed)
 	return VetoesOf(h.Record, h.Settings, shown|h.OtherVetoes|h.Results[QueryVetoes].Vetoes)
 }

@@ -80,7 +80,7 @@ func (o Commands) disksAtStake(
 	if slices.ContainsFunc(servers, func(s nova.Server) bool { return s.Partial }) {
 		return nil, errors.New("the instances are listed without their details")
 	}
-	judge := verify.DiskJudge{Cloud: o.Nova, Rules: policy.Rules}
+	judge := verify.DiskJudge{API: o.Nova, Rules: policy.Rules}
 	disks, err := judge.OfAll(ctx, verify.Source{Host: host, GaveUpDisks: r.Waiver.Given}, servers)
 	if err != nil || !slices.ContainsFunc(disks, verify.Disk.MayBeReplaced) {
 		return nil, err

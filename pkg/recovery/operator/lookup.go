@@ -16,7 +16,7 @@ import (
 
 // lookupResult is what Nova and the records contain about a host that an operator has named.
 type lookupResult struct {
-	cloud hostname.Directory
+	directory hostname.Directory
 	// match is the host in Nova that the name resolves to.
 	match hostname.Match
 	// record is the host's record, or nil. If the name resolves to no unique host in Nova, it is the record of that
@@ -31,9 +31,9 @@ type lookupResult struct {
 
 // inventory is one reading of Nova's services and of the records. A command for many hosts looks them all up in it.
 type inventory struct {
-	cloud   hostname.Directory
-	records []record.Stored
-	byHost  map[string][]record.Stored
+	directory hostname.Directory
+	records   []record.Stored
+	byHost    map[string][]record.Stored
 }
 
 func takeInventory(ctx context.Context, n evacuate.Nova, records store.Records, domain string) (inventory, error) {
@@ -45,18 +45,18 @@ func takeInventory(ctx context.Context, n evacuate.Nova, records store.Records, 
 	if err != nil {
 		return inventory{}, err
 	}
-	cloud := hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
-	return inventory{cloud, all, cloud.ByHost(all)}, nil
+	directory := hostname.NewDirectory(services, domain, history.ClockOf(n.Skew()))
+	return inventory{directory, all, directory.ByHost(all)}, nil
 }
 
 // find looks a host up by any of its names.
 func (in inventory) find(name string) (lookupResult, error) {
-	f, all := lookupResult{cloud: in.cloud}, in.records
-	f.match = f.cloud.Named(name)
+	f, all := lookupResult{directory: in.directory}, in.records
+	f.match = f.directory.Named(name)
 	named := hostname.Recorded(all, name)
 	if f.match.State == hostname.Unknown && len(named) == 1 && hostname.Of(named[0].Record).Is(name) {
 		// Only the record has this name, which may be the node's.
-		if m := f.cloud.Of(named[0].Record); m.State == hostname.Unique {
+		if m := f.directory.Of(named[0].Record); m.State == hostname.Unique {
 			f.match = m
 		}
 	}
@@ -76,7 +76,7 @@ func (in inventory) find(name string) (lookupResult, error) {
 		return f, nil
 	}
 	named = slices.DeleteFunc(named, func(r record.Stored) bool {
-		return f.cloud.Of(r.Record).State == hostname.Unique || inNova && r.Host != name
+		return f.directory.Of(r.Record).State == hostname.Unique || inNova && r.Host != name
 	})
 	if len(named) > 1 {
 		return f, ambiguousNameError(name, named)
@@ -93,7 +93,7 @@ func (f lookupResult) mayBe(r record.Stored, name string) bool {
 	if r.Err != nil || r.Hold != record.HeldByName || !r.Unfinished() || r.Owner != "" {
 		return false
 	}
-	m := f.cloud.Of(r.Record)
+	m := f.directory.Of(r.Record)
 	matches := slices.Contains(m.Names(), f.match.Service.Host) || hostname.Of(r.Record).Matches(name)
 	return m.State != hostname.Unique && matches
 }
@@ -173,7 +173,7 @@ func (f lookupResult) service(name string) (nova.Service, error) {
 		return nova.Service{}, unresolvedRecordError(name, f.unresolved.Host)
 	case f.record == nil:
 		return f.match.Service, f.match.ArgumentErr()
-	case f.match.State == hostname.Unique && f.cloud.Of(f.record.Record).State == hostname.Unique:
+	case f.match.State == hostname.Unique && f.directory.Of(f.record.Record).State == hostname.Unique:
 		return f.match.Service, nil
 	}
 	return nova.Service{}, nil

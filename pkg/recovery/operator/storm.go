@@ -36,7 +36,7 @@ func (o Commands) Storm(ctx context.Context, disarmed []record.Disarmed) (hosts 
 		if r.Err == nil && r.Phase == record.Returning && r.Request == "" && !r.PurgeDue {
 			continue
 		}
-		match := in.cloud.Of(r.Record)
+		match := in.directory.Of(r.Record)
 		why := whySkipped(r, match, disarmed)
 		if why == "" && r.Request == "" { // the counts start over with each fencing, and may lag behind Nova
 			hasBegun, err := nova.IsPartlyEvacuated(ctx, o.Nova, match.Service.Host)

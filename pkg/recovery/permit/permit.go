@@ -35,7 +35,7 @@ const (
 	// ChosenWait has the vetoes with which an operator chooses that instances wait. Instances that are down because of
 	// any other veto page. These come first in the order of the vetoes.
 	ChosenWait = Held | Disarmed
-	// Maintenance has the vetoes that declare a period of maintenance.
+	// MaintenanceMode has the vetoes that declare a period of maintenance.
 	Maintenance = Disarmed | ClusterMaintenance | NodeMaintenance
 	// handsOff are the ways to say that somebody may be working on a machine.
 	handsOff = Held | Maintenance | ConnectionStopped | Standby
@@ -56,7 +56,7 @@ var clauses = map[Vetoes]string{
 // OfView returns the vetoes that the cluster's state shows for a node.
 func OfView(view cluster.View, node string) Vetoes {
 	n := view.Nodes[node]
-	return ClusterMaintenance.If(view.Maintenance) | NodeMaintenance.If(n.Maintenance) | Standby.If(n.Standby)
+	return ClusterMaintenance.If(view.MaintenanceMode) | NodeMaintenance.If(n.MaintenanceMode) | Standby.If(n.Standby)
 }
 
 // OfConnection returns the veto that the configuration of a node's connection shows, if any.

@@ -22,17 +22,17 @@ import (
 // stands still while it connects to a silent host.
 type Pacemaker struct {
 	names *cluster.Resolver
-	cloud Cloud
+	cloud ListServices
 	// config is that of the last Facts.
 	config atomic.Pointer[cib.Config]
 }
 
-// Cloud lists Nova's compute services, with the login that a configuration gives the supervisors. After an error, the
+// ListServices lists Nova's compute services, with the login that a configuration gives the supervisors. After an error, the
 // result is empty. It is not called concurrently.
-type Cloud func(ctx context.Context, c cib.Config) hostname.Directory
+type ListServices func(ctx context.Context, c cib.Config) hostname.Directory
 
 // NewPacemaker returns the Cluster of this machine.
-func NewPacemaker(cloud Cloud) *Pacemaker {
+func NewPacemaker(cloud ListServices) *Pacemaker {
 	return &Pacemaker{names: cluster.NewResolver(time.Now), cloud: cloud}
 }
 
@@ -43,10 +43,10 @@ func (p *Pacemaker) Services(ctx context.Context) Listing {
 }
 
 // ListingOf finds the services of the cluster's compute hosts.
-func ListingOf(cloud hostname.Directory, coverage cluster.Coverage) Listing {
-	l := Listing{Services: map[string]nova.Service{}, Clock: cloud.Clock}
+func ListingOf(directory hostname.Directory, coverage cluster.Coverage) Listing {
+	l := Listing{Services: map[string]nova.Service{}, Clock: directory.Clock}
 	for node, cover := range coverage.Nodes {
-		if m := cloud.Named(cover.Plug); m.State == hostname.Unique && !m.Service.Partial {
+		if m := directory.Named(cover.Plug); m.State == hostname.Unique && !m.Service.Partial {
 			l.Services[node] = m.Service
 		}
 	}

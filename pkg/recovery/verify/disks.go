@@ -95,8 +95,8 @@ func parseDiskLists(pairs map[string]string) map[int]Disk {
 	return disks
 }
 
-// DiskCloud is what a DiskJudge reads. *nova.Client implements it.
-type DiskCloud interface {
+// DiskAPI is what a DiskJudge reads. *nova.Client implements it.
+type DiskAPI interface {
 	Aggregates(ctx context.Context) ([]nova.Aggregate, error)
 	RootOnVolume(ctx context.Context, server nova.Server) (bool, error)
 }
@@ -104,7 +104,7 @@ type DiskCloud interface {
 // DiskJudge tells which instances may lose a disk by their evacuation. It reads the aggregates at most once, and is
 // safe for concurrent use.
 type DiskJudge struct {
-	Cloud DiskCloud
+	API DiskAPI
 	// Rules are the site's, whatever the host's record says.
 	Rules rules.Set
 
@@ -140,7 +140,7 @@ func (j *DiskJudge) Of(ctx context.Context, from Source, s nova.Server) (Disk, e
 		}
 	}
 	if missing == rules.RootDisk {
-		onVolume, err := j.Cloud.RootOnVolume(ctx, s)
+		onVolume, err := j.API.RootOnVolume(ctx, s)
 		switch {
 		case onVolume, errors.Is(err, nova.ErrNotFound):
 			return DiskKept, nil
@@ -160,7 +160,7 @@ func (j *DiskJudge) isDeclared(ctx context.Context, host string) (bool, error) {
 	j.once.Do(func() { isFirst, j.hasRead = true, make(chan struct{}) })
 	if isFirst {
 		var all []nova.Aggregate
-		all, j.err = j.Cloud.Aggregates(ctx)
+		all, j.err = j.API.Aggregates(ctx)
 		j.facts = j.facts.WithAggregates(all)
 		close(j.hasRead)
 	}

@@ -37,7 +37,7 @@ func TestDiskJudge(t *testing.T) {
 	} {
 		cloud := &oneInstance{aggregates: []nova.Aggregate{{Hosts: []string{"old"},
 			Metadata: map[string]string{rules.SharedDisks: fmt.Sprint(c.declared)}}}}
-		judge := DiskJudge{Cloud: cloud, Rules: rules.Set{LocalDisks: c.site}}
+		judge := DiskJudge{API: cloud, Rules: rules.Set{LocalDisks: c.site}}
 		if got, err := judge.Of(t.Context(), Source{"old", c.givenUp}, c.server); got != c.want || err != nil {
 			t.Errorf("%s: got %q, want %q (%v)", name, got, c.want, err)
 		}

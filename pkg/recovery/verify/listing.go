@@ -15,13 +15,13 @@ const (
 	listCost, listedCost = 140, 9
 )
 
-// listedCloud answers from a list of instances, and asks Nova for those that the list lacks.
-type listedCloud struct {
-	Cloud
+// listedAPI answers from a list of instances, and asks Nova for those that the list lacks.
+type listedAPI struct {
+	API
 	servers map[string]nova.Server
 }
 
-func (c listedCloud) Server(ctx context.Context, id string) (nova.Server, error) {
+func (c listedAPI) Server(ctx context.Context, id string) (nova.Server, error) {
 	if s, isListed := c.servers[id]; isListed && !s.Partial {
 		return s, nil
 	}
@@ -31,7 +31,7 @@ func (c listedCloud) Server(ctx context.Context, id string) (nova.Server, error)
 // listing returns the Cloud for one probe. It lists the instances that are starting, if that costs Nova less than
 // showing each. starting has the time at which each was first seen, and lateness is how long before that it may have
 // arrived. A list that fails or omits an instance only costs a request.
-func (t *Tracker) listing(ctx context.Context, starting map[string]time.Time, lateness time.Duration) Cloud {
+func (t *Tracker) listing(ctx context.Context, starting map[string]time.Time, lateness time.Duration) API {
 	if len(starting) == 0 {
 		t.bystanders = 0
 	}
@@ -44,7 +44,7 @@ func (t *Tracker) listing(ctx context.Context, starting map[string]time.Time, la
 	}
 	since := novaTime(t.Nova, earliest).Add(-lateness - timing.ClockMargin).Truncate(time.Second)
 	servers, _ := timed(ctx, t.Nova.ServersChangedSince, since)
-	cloud := listedCloud{t.Nova, map[string]nova.Server{}}
+	cloud := listedAPI{t.Nova, map[string]nova.Server{}}
 	t.bystanders = 0
 	for _, s := range servers {
 		cloud.servers[s.ID] = s

@@ -13,8 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// Cloud is the part of OpenStack's APIs that a probe reads. *nova.Client implements it.
-type Cloud interface {
+// API is the part of OpenStack's APIs that a probe reads. *nova.Client implements it.
+type API interface {
 	Server(ctx context.Context, id string) (nova.Server, error)
 	Diagnostics(ctx context.Context, id string) (nova.Diagnostics, error)
 	Ports(ctx context.Context, instances []string) ([]nova.Port, error)
@@ -50,7 +50,7 @@ type Evidence struct {
 
 // Probe collects the evidence for instances, by their IDs. It takes two requests to Nova for each, and one to Neutron and
 // to Cinder for every 50. The guests of a host are read in the given order, until one does not respond.
-func Probe(ctx context.Context, cloud Cloud, instances []string, now func() time.Time) map[string]*Evidence {
+func Probe(ctx context.Context, cloud API, instances []string, now func() time.Time) map[string]*Evidence {
 	evidence := map[string]*Evidence{}
 	instances = slices.DeleteFunc(slices.Clone(instances), func(id string) bool {
 		_, repeated := evidence[id] // it was evacuated from two hosts
@@ -75,7 +75,7 @@ func Probe(ctx context.Context, cloud Cloud, instances []string, now func() time
 }
 
 // showServers fetches the instances. It gives up on the rest when Nova is unreachable.
-func showServers(ctx context.Context, cloud Cloud, instances []string, evidence map[string]*Evidence) {
+func showServers(ctx context.Context, cloud API, instances []string, evidence map[string]*Evidence) {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(Concurrency)
 	for _, id := range instances {
@@ -98,7 +98,7 @@ func showServers(ctx context.Context, cloud Cloud, instances []string, evidence 
 }
 
 // readCounters reads the guests' diagnostics. It gives up on a host that does not respond.
-func readCounters(ctx context.Context, cloud Cloud, active []*Evidence, now func() time.Time) {
+func readCounters(ctx context.Context, cloud API, active []*Evidence, now func() time.Time) {
 	byHost := map[string][]*Evidence{}
 	for _, e := range active {
 		byHost[e.Server.Host] = append(byHost[e.Server.Host], e)
@@ -126,7 +126,7 @@ func readCounters(ctx context.Context, cloud Cloud, active []*Evidence, now func
 	_ = group.Wait() // the evidence has the errors
 }
 
-func listPorts(ctx context.Context, cloud Cloud, active []*Evidence) {
+func listPorts(ctx context.Context, cloud API, active []*Evidence) {
 	var ids []string
 	for _, e := range active {
 		ids = append(ids, e.Server.ID)
@@ -141,7 +141,7 @@ func listPorts(ctx context.Context, cloud Cloud, active []*Evidence) {
 	}
 }
 
-func listAttachments(ctx context.Context, cloud Cloud, active []*Evidence) {
+func listAttachments(ctx context.Context, cloud API, active []*Evidence) {
 	var ids []string
 	for _, e := range active {
 		ids = append(ids, e.Server.Volumes...)

@@ -120,7 +120,7 @@ func (t *Restarts) turns(delay time.Duration) (turns []*hostTurn) {
 }
 
 // list lists the instances of the hosts for which that is cheaper or necessary, and returns the Cloud for the probe.
-func (t *Restarts) list(ctx context.Context, turns []*hostTurn) Cloud {
+func (t *Restarts) list(ctx context.Context, turns []*hostTurn) API {
 	var group errgroup.Group
 	group.SetLimit(Concurrency)
 	for _, turn := range turns {
@@ -133,7 +133,7 @@ func (t *Restarts) list(ctx context.Context, turns []*hostTurn) Cloud {
 		}
 	}
 	_ = group.Wait() // a list that fails only costs requests
-	cloud := listedCloud{t.Nova, map[string]nova.Server{}}
+	cloud := listedAPI{t.Nova, map[string]nova.Server{}}
 	for _, turn := range turns {
 		for _, s := range turn.servers {
 			cloud.servers[s.ID] = s

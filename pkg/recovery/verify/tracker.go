@@ -14,8 +14,8 @@ import (
 
 // Nova is what a Tracker and Restarts read. *nova.Client implements it.
 type Nova interface {
-	Cloud
-	DiskCloud
+	API
+	DiskAPI
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	Operations(ctx context.Context, id string) ([]nova.Operation, error)
 	ServersChangedSince(ctx context.Context, since time.Time) ([]nova.Server, error)
@@ -182,7 +182,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 		}
 		h.Verification = h.with(due[n])
 	}
-	judge := &DiskJudge{Cloud: t.Nova, Rules: t.Rules}
+	judge := &DiskJudge{API: t.Nova, Rules: t.Rules}
 	for n, host := range hosts {
 		if errs[n] != nil {
 			continue

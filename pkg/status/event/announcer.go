@@ -12,8 +12,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// Announcer notifies of the beginning and the end of each condition that `nova-evac status` shows. It stores nothing:
-// after a restart it announces the current conditions again. Its methods are safe for concurrent use.
+// Announcer notifies of the beginning and the end of each matter that `nova-evac status` shows. It stores nothing:
+// after a restart it announces the current matters again. Its methods are safe for concurrent use.
 type Announcer struct {
 	// Machine is the name of this machine.
 	Machine string
@@ -22,7 +22,7 @@ type Announcer struct {
 
 	mu     sync.Mutex
 	topics map[topic]*topicState
-	// uses counts the announcements of each ID. A condition that ends and recurs needs another one, or the receiver
+	// uses counts the announcements of each ID. A matter that ends and recurs needs another one, or the receiver
 	// would drop it as a repeat.
 	uses map[string]int
 }
@@ -30,12 +30,12 @@ type Announcer struct {
 // maxUses limits the memory of an Announcer. An ID that is this old has another onset if it recurs.
 const maxUses = 10000
 
-// topicState is what an Announcer knows about a topic that has a condition.
+// topicState is what an Announcer knows about a topic that has a matter.
 type topicState struct {
-	// key is that of the current condition, which has lasted since a time.
+	// key is that of the current matter, which has lasted since a time.
 	key   string
 	since time.Time
-	// announced is the last notification, and announcedKey its condition. They are zero until there is one.
+	// announced is the last notification, and announcedKey its matter. They are zero until there is one.
 	announced    Notification
 	announcedKey string
 }
@@ -47,7 +47,7 @@ func (a *Announcer) Observe(s status.Snapshot, degraded string, now time.Time) {
 	defer a.mu.Unlock()
 	var news []Notification
 	current := map[topic]*topicState{}
-	for _, c := range conditionsOf(s, degraded, a.Machine, now) {
+	for _, c := range mattersOf(s, degraded, a.Machine, now) {
 		if current[c.topic] != nil {
 			continue
 		}
@@ -81,7 +81,7 @@ func (a *Announcer) Observe(s status.Snapshot, degraded string, now time.Time) {
 	}
 }
 
-// Standing returns the notifications of the conditions that still hold, one for each host.
+// Standing returns the notifications of the matters that still hold, one for each host.
 func (a *Announcer) Standing() []Notification {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -100,8 +100,8 @@ func (a *Announcer) sortedTopics() []topic {
 	})
 }
 
-// newID returns the ID for a condition that has begun.
-func (a *Announcer) newID(c condition) string {
+// newID returns the ID for a matter that has begun.
+func (a *Announcer) newID(c matter) string {
 	if a.uses == nil || len(a.uses) >= maxUses {
 		a.uses = map[string]int{}
 	}
@@ -117,7 +117,7 @@ func (a *Announcer) newID(c condition) string {
 	return id
 }
 
-// endOf returns the notification for the end of a condition. It returns false if the host's next event says enough.
+// endOf returns the notification for the end of a matter. It returns false if the host's next event says enough.
 func endOf(last Notification, s status.Snapshot, now time.Time) (end Notification, wanted bool) {
 	end = Notification{
 		ID: digest("end of " + last.ID), Time: now.UTC(), Host: last.Host, Node: last.Node, Generation: last.Generation,

@@ -169,8 +169,8 @@ type Event struct {
 	Cause evacuate.Reason `json:"cause,omitempty"`
 	// Why explains the event to an operator. It is for display only.
 	Why string `json:"why,omitempty"`
-	// Condition is that of the host after a change of its record. For an instance, only its urgency is set.
-	Condition status.Condition `json:"-"`
+	// Concern is that of the host after a change of its record. For an instance, only its urgency is set.
+	Concern status.Concern `json:"-"`
 	// HostCause says why the record is gone, for RecordDeleted. For Returning, it is that of the host's status.
 	HostCause status.Cause `json:"-"`
 

@@ -98,7 +98,7 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 	n = Notification{
 		Name: e.Name, Time: e.Time, Host: e.Host, Node: e.Node, Generation: e.Gen, By: e.Machine,
 		Done: e.Done, Total: e.Total, Reason: e.Why, Cause: e.HostCause,
-		ReasonCode: cmp.Or(e.Reason, e.Condition.Reason), Urgency: e.Condition.Urgency,
+		ReasonCode: cmp.Or(e.Reason, e.Concern.Reason), Urgency: e.Concern.Urgency,
 	}
 	discriminator := "" // separates events of one name within a fencing; equal on all controllers
 	switch e.Name {

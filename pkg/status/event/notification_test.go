@@ -57,7 +57,7 @@ func TestTheJournalAndTheWebhookStayAsTheyWere(t *testing.T) {
 		if err := json.NewEncoder(&written).Encode(e); err != nil {
 			t.Fatal(err)
 		}
-		e.Condition.Urgency = record.NoAction // the journal does not have it
+		e.Concern.Urgency = record.NoAction // the journal does not have it
 		if n, wanted := notifications.Of(e); wanted {
 			if err := json.NewEncoder(&sent).Encode(n); err != nil {
 				t.Fatal(err)

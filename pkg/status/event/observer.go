@@ -101,7 +101,7 @@ func (o *Observer) observeRecord(r record.Record) {
 	now.record = r
 	for _, e := range changes {
 		e.Preexisting = !o.initialized
-		e.Condition = status.OfRecord(r, nil).ConditionAt(o.Now())
+		e.Concern = status.OfRecord(r, nil).ConcernAt(o.Now())
 		if e.Name == Held {
 			now.holdClaim = e.Claim
 		}
@@ -202,9 +202,9 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 			}
 			e := Event{Name: current.name, Instance: i.ID, InstanceName: i.Name, Dest: current.dest,
 				Reason: current.reason, Cause: current.cause, Why: current.why}
-			e.Condition.Urgency = record.NoAction
+			e.Concern.Urgency = record.NoAction
 			if !why.IsZero() {
-				e.Condition.Urgency = why.Urgency
+				e.Concern.Urgency = why.Urgency
 			}
 			o.emit(r, e)
 		}
@@ -297,7 +297,7 @@ func (o *Observer) Standing() []Notification {
 	for _, name := range slices.Sorted(maps.Keys(o.hosts)) {
 		h := o.hosts[name]
 		for _, e := range recordChanges(record.Record{}, h.record) {
-			e.Condition = status.OfRecord(h.record, nil).ConditionAt(o.Now())
+			e.Concern = status.OfRecord(h.record, nil).ConcernAt(o.Now())
 			if e.Name == Held {
 				e.Claim = h.holdClaim
 			}

@@ -363,7 +363,7 @@ func checkPage(t *testing.T, page string, shown status.Snapshot, degraded string
 	want := []string{status.Summary(shown.Hosts, status.Pace{}, view), degraded}
 	for _, h := range shown.Hosts {
 		want = append(want, h.Host, string(h.Phase), h.Arrivals.String())
-		if c := h.ConditionAt(now); !c.OfArrivals {
+		if c := h.ConcernAt(now); !c.OfArrivals {
 			want = append(want, record.Lines(record.DisplayText(c.Text))...)
 		}
 	}
@@ -380,7 +380,7 @@ func checkMetricsOf(t *testing.T, metrics string, s state, shown status.Snapshot
 	for _, h := range shown.Hosts {
 		want = []string{
 			fmt.Sprintf(`nova_evac_host_status{cause=%q,host=%q,phase=%q,reason=%q,urgency=%q} 1`,
-				h.Cause, h.Host, h.Phase, h.ConditionAt(now).Reason, h.UrgencyAt(now)),
+				h.Cause, h.Host, h.Phase, h.ConcernAt(now).Reason, h.UrgencyAt(now)),
 			fmt.Sprintf(`nova_evac_hosts{phase=%q} 1`, h.Phase),
 		}
 	}

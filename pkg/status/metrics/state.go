@@ -127,7 +127,7 @@ var is = map[bool]float64{true: 1}
 
 // collectHost emits the gauges of one entry of status.
 func collectHost(gauge gaugeFunc, h status.Host, now time.Time) {
-	c := h.ConditionAt(now)
+	c := h.ConcernAt(now)
 	gauge(statusDesc, 1, h.Host, string(h.Phase), string(h.Cause), string(c.Reason), c.Urgency.String())
 	if down, counted := h.InstancesDown(); counted {
 		gauge(downDesc, float64(down), h.Host)

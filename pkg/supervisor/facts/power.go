@@ -43,13 +43,13 @@ func (f *Facts) MemberOnline(ctx context.Context, node string) bool {
 
 // PoweredOn returns the fenced hosts that are recorded as powered on, by their names in Nova. It omits those whose
 // nova-compute waits for a supervisor.
-func (f *Facts) PoweredOn(cloud hostname.Directory) map[string]bool {
+func (f *Facts) PoweredOn(directory hostname.Directory) map[string]bool {
 	on := map[string]bool{}
 	for _, r := range f.CachedRecords() {
 		if r.Err != nil || r.Power == record.PowerOff || f.IsKeptByGate(r) {
 			continue
 		}
-		for _, service := range ServicesOf(cloud, r.Record) {
+		for _, service := range ServicesOf(directory, r.Record) {
 			on[service.Host] = true
 		}
 	}

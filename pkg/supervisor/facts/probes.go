@@ -260,21 +260,21 @@ const recordReadDelay = 30 * time.Second
 
 // MaybeRunning returns the fenced hosts that this supervisor has not seen off since, by their names in Nova. Rebuilds
 // on them may still be running, because the fence device may have powered off another machine, or none.
-func (f *Facts) MaybeRunning(cloud hostname.Directory) map[string]bool {
+func (f *Facts) MaybeRunning(directory hostname.Directory) map[string]bool {
 	running := map[string]bool{}
 	if f.Cluster == nil { // nothing can see a host off
 		return running
 	}
 	nodes := slices.Collect(maps.Keys(f.Views.Last().Nodes))
-	for _, service := range cloud.Services { // its record may be lost, or this supervisor has not read it yet
+	for _, service := range directory.Services { // its record may be lost, or this supervisor has not read it yet
 		marker, ours := record.ParseMarker(service.DisabledReason)
 		running[service.Host] = ours && (OwnMarker(marker, service.Host, nodes) ||
-			cloud.Clock.Time(f.Now()).Sub(history.Stamp(marker.FencedAt)) < recordReadDelay)
+			directory.Clock.Time(f.Now()).Sub(history.Stamp(marker.FencedAt)) < recordReadDelay)
 	}
 	for _, r := range f.CachedRecords() {
-		for _, service := range ServicesOf(cloud, r.Record) {
+		for _, service := range ServicesOf(directory, r.Record) {
 			running[service.Host] = r.Err == nil && !f.Probes.WasOff(r.Record) &&
-				!f.Probes.IsGateClosed(r.Record, f.Now()) && !f.isSilentSinceFencing(r.Record, service, cloud)
+				!f.Probes.IsGateClosed(r.Record, f.Now()) && !f.isSilentSinceFencing(r.Record, service, directory)
 		}
 	}
 	return running
@@ -282,7 +282,7 @@ func (f *Facts) MaybeRunning(cloud hostname.Directory) map[string]bool {
 
 // isSilentSinceFencing stands in for the probe of a machine without an address, as it does for that host's own
 // evacuation. Otherwise no fencing could ever free an instance that was being rebuilt there.
-func (f *Facts) isSilentSinceFencing(r record.Record, service nova.Service, cloud hostname.Directory) bool {
+func (f *Facts) isSilentSinceFencing(r record.Record, service nova.Service, directory hostname.Directory) bool {
 	return f.Probes.isUnprobeable(r.NodeName()) && r.Power == record.PowerOff && isStampedByFencing(r) &&
-		!history.RecentlyHeard(service, cloud.Services)
+		!history.RecentlyHeard(service, directory.Services)
 }

@@ -38,8 +38,8 @@ func (f *Facts) Directory(services []nova.Service) hostname.Directory {
 }
 
 // ServicesOf returns the hosts in Nova from which evacuations may have been requested under r.
-func ServicesOf(cloud hostname.Directory, r record.Record) []nova.Service {
-	m := cloud.Of(r)
+func ServicesOf(directory hostname.Directory, r record.Record) []nova.Service {
+	m := directory.Of(r)
 	if m.State == hostname.Unique {
 		return []nova.Service{m.Service}
 	}

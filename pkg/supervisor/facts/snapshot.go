@@ -16,9 +16,9 @@ import (
 // Snapshot is the state of Nova's services, the records and the cluster at one poll.
 type Snapshot struct {
 	Listed evacuate.ServiceList
-	// Cloud is the directory of the listed services.
-	Cloud   hostname.Directory
-	Records []record.Stored
+	// Directory is the directory of the listed services.
+	Directory hostname.Directory
+	Records   []record.Stored
 	// ByHost has the records by Nova's names of their hosts; see hostname.Directory.ByHost.
 	ByHost map[string][]record.Stored
 	View   cluster.View
@@ -43,8 +43,8 @@ func (f *Facts) Snapshot(
 	if err := group.Wait(); err != nil {
 		return Snapshot{}, err
 	}
-	n.Cloud = f.Directory(n.Listed.Services)
-	n.ByHost = n.Cloud.ByHost(n.Records)
+	n.Directory = f.Directory(n.Listed.Services)
+	n.ByHost = n.Directory.ByHost(n.Records)
 	return n, nil
 }
 

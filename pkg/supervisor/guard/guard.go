@@ -107,7 +107,7 @@ func (res Result) Delay(fenced time.Time) (begins time.Time, why record.Message)
 
 // BlockerFor returns what prevents the evacuation of r's host from starting, if anything. host is the name in Nova.
 func (res Result) BlockerFor(r record.Record, host string) record.Message {
-	return cmp.Or(lifecycle.Maintenance(res.disarmed, r, host), res.guard)
+	return cmp.Or(lifecycle.WhyDisarmed(res.disarmed, r, host), res.guard)
 }
 
 // evaluate reads the maintenance windows and evaluates the guard concurrently. Hosts that are down and hosts that
@@ -148,14 +148,14 @@ func (g *Guard) Blocker(ctx context.Context, now facts.Snapshot) (record.Message
 
 // clusterBlocker is the part of Blocker that needs only a snapshot.
 func (g *Guard) clusterBlocker(now facts.Snapshot) record.Message {
-	if now.View.Maintenance {
-		return inMaintenance()
+	if now.View.MaintenanceMode {
+		return inMaintenanceMode()
 	}
 	alive := *g.aliveComputes.Load()
 	if storm := countDown(now, alive, g.Now()).storm(g.Limits); !storm.IsZero() {
 		// After a controller's loss, Nova has healthy hosts as down. Only the end of that gap shows whether it is a
 		// storm.
-		gap := g.Facts.Controllers.Gap(now.Cloud.Services, now.Cloud.Clock, g.Now())
+		gap := g.Facts.Controllers.Gap(now.Directory.Services, now.Directory.Clock, g.Now())
 		if gap.IsOpen() && countDown(withHostsUp(now, gap.Unheard), alive, g.Now()).storm(g.Limits).IsZero() {
 			return evacuate.GapMessage(gap)
 		}
@@ -256,7 +256,7 @@ func (g *Guard) probeOtherHosts(ctx context.Context, now facts.Snapshot) undetec
 		unreachable++
 		now.View.Nodes[name] = cluster.Node{Remote: true}
 		// A host whose name in Nova is unknown counts as up there.
-		if m := now.Cloud.Named(name); m.State != hostname.Unique || m.Service.Up {
+		if m := now.Directory.Named(name); m.State != hostname.Unique || m.Service.Up {
 			upInNova++
 		}
 	}

@@ -67,8 +67,8 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 		{"it was fenced, and its nova-compute runs", service("a", forced), fenced(record.PowerOn), cluster.View{}, true, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cloud := hostname.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
-			o := countDown(facts.Snapshot{Cloud: cloud, Records: c.records, View: c.view},
+			directory := hostname.NewDirectory([]nova.Service{c.a, service("b", nil)}, "", history.Clock{})
+			o := countDown(facts.Snapshot{Directory: directory, Records: c.records, View: c.view},
 				map[string]bool{"a": c.awake}, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
@@ -113,8 +113,8 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 		{"a host that was moved to another cell is one", []nova.Service{silent("a", 9000*time.Hour), up("a"), up("b")}, nil, nil, 0, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			cloud := hostname.NewDirectory(c.services, "", history.Clock{})
-			now := facts.Snapshot{Cloud: cloud, Records: c.records, View: cluster.View{Nodes: c.nodes}}
+			directory := hostname.NewDirectory(c.services, "", history.Clock{})
+			now := facts.Snapshot{Directory: directory, Records: c.records, View: cluster.View{Nodes: c.nodes}}
 			o := countDown(now, nil, t0)
 			if o.down() != c.down || o.all != c.all {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
@@ -132,12 +132,12 @@ func TestTheBoundsOfTheGuard(t *testing.T) {
 		{settings.Guard{}, 10, record.Message{}},
 		{settings.Guard{Share: 100}, 10, record.Message{}},
 		{settings.Guard{Share: 50}, 5, record.Message{}},
-		{settings.Guard{Share: 50}, 6, tooLargeShare(outage{unnamed: 6, all: 10}, 50)},
+		{settings.Guard{Share: 50}, 6, tooLargeShare(downCount{unnamed: 6, all: 10}, 50)},
 		{settings.Guard{Hosts: 2}, 2, record.Message{}},
-		{settings.Guard{Hosts: 2}, 3, tooManyHosts(outage{unnamed: 3, all: 10}, 2)},
-		{settings.Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(outage{unnamed: 3, all: 10}, 20)},
+		{settings.Guard{Hosts: 2}, 3, tooManyHosts(downCount{unnamed: 3, all: 10}, 2)},
+		{settings.Guard{Share: 20, Hosts: 2}, 3, tooLargeShare(downCount{unnamed: 3, all: 10}, 20)},
 	} {
-		if got := (outage{unnamed: c.down, all: 10}).storm(c.guard); got != c.want {
+		if got := (downCount{unnamed: c.down, all: 10}).storm(c.guard); got != c.want {
 			t.Errorf("%+v with %d of 10: %#v", c.guard, c.down, got)
 		}
 	}
@@ -160,12 +160,12 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 		waits record.Message
 	}{
 		{"all is well", func(*Guard, *facts.Snapshot) {}, record.Message{}},
-		{"the cluster is in maintenance mode", func(_ *Guard, now *facts.Snapshot) { now.View.Maintenance = true },
-			inMaintenance()},
+		{"the cluster is in maintenance mode", func(_ *Guard, now *facts.Snapshot) { now.View.MaintenanceMode = true },
+			inMaintenanceMode()},
 		{"too many hosts are down", func(g *Guard, now *facts.Snapshot) {
 			g.Limits.Share = 50
-			now.Cloud = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
-		}, tooLargeShare(outage{hosts: []string{"a"}, all: 1}, 50)},
+			now.Directory = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
+		}, tooLargeShare(downCount{hosts: []string{"a"}, all: 1}, 50)},
 		{"too many were a moment ago", func(g *Guard, _ *facts.Snapshot) {
 			g.Limits.Cooldown = time.Minute
 			g.lastStorm.Store(t0.Add(-time.Second).UnixNano())

@@ -12,21 +12,21 @@ import (
 
 // Blockers of a new evacuation. A held record shows them with the command that lifecycle.Resumable adds.
 
-func inMaintenance() record.Message {
+func inMaintenanceMode() record.Message {
 	return record.Message{Reason: record.ReasonMaintenance,
 		Problem: "The cluster is in maintenance mode.", Next: "Evacuation starts when that ends."}
 }
 
-func tooLargeShare(o outage, share int) record.Message {
+func tooLargeShare(o downCount, share int) record.Message {
 	return tooManyDown(o, fmt.Sprintf("%d%% (storm_share)", share))
 }
 
-func tooManyHosts(o outage, hosts int) record.Message {
+func tooManyHosts(o downCount, hosts int) record.Message {
 	return tooManyDown(o, fmt.Sprintf("%d (storm_hosts)", hosts))
 }
 
 // tooManyDown reports a storm: so many compute hosts are down that something else may be broken.
-func tooManyDown(o outage, limit string) record.Message {
+func tooManyDown(o downCount, limit string) record.Message {
 	names := ""
 	if len(o.hosts) > 0 {
 		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), hostname.MaxNamed) + ")"

@@ -13,10 +13,10 @@ import (
 func TestMessages(t *testing.T) {
 	resumable := func(cause record.Message) record.Message { return lifecycle.Resumable(cause, "compute-1") }
 	var c wording.Catalog
-	c.Add("inMaintenance", resumable(inMaintenance()))
+	c.Add("inMaintenanceMode", resumable(inMaintenanceMode()))
 	c.Add("tooLargeShare",
-		resumable(tooLargeShare(outage{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
-	c.Add("tooManyHosts", resumable(tooManyHosts(outage{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
+		resumable(tooLargeShare(downCount{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
+	c.Add("tooManyHosts", resumable(tooManyHosts(downCount{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
 	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
 	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))

@@ -13,8 +13,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
-// outage counts the compute hosts that are down.
-type outage struct {
+// downCount counts the compute hosts that are down.
+type downCount struct {
 	hosts []string // by Nova's names
 	// unnamed is the number of further down hosts whose names in Nova are unknown.
 	unnamed int
@@ -22,10 +22,10 @@ type outage struct {
 	all int
 }
 
-func (o outage) down() int { return len(o.hosts) + o.unnamed }
+func (o downCount) down() int { return len(o.hosts) + o.unnamed }
 
-// storm returns a blocker if the outage exceeds one of the guard's limits.
-func (o outage) storm(g settings.Guard) record.Message {
+// storm returns a blocker if the count exceeds one of the guard's limits.
+func (o downCount) storm(g settings.Guard) record.Message {
 	switch {
 	case g.LimitsShare() && o.down()*100 > g.Share*o.all:
 		return tooLargeShare(o, g.Share)
@@ -42,12 +42,12 @@ const abandonedAfter = 24 * time.Hour
 // countDown returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator
 // has disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
 // although they are forced down.
-func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) outage {
-	var o outage
-	c := takeCensus(n, alive)
+func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) downCount {
+	var o downCount
+	c := findKnownHosts(n, alive)
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() &&
-			n.Cloud.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
+			n.Directory.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
 		return !s.TakenOutOfUse() && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	downInNova := func(s nova.Service) bool {
@@ -56,7 +56,7 @@ func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) outage {
 	// c.mapped down nodes have names in Nova that only a host map knows, and Nova may not have detected their failure
 	// yet. They are among the hosts unknown to the cluster and the records: first those down in Nova, then any other.
 	mapped, unseen := c.mapped, 0
-	for _, s := range n.Cloud.Services {
+	for _, s := range n.Directory.Services {
 		if !counts(s) {
 			continue
 		}
@@ -77,15 +77,15 @@ func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) outage {
 
 // withHostsUp returns a snapshot for countDown, in which Nova has these hosts as up.
 func withHostsUp(n facts.Snapshot, hosts []string) facts.Snapshot {
-	n.Cloud.Services = slices.Clone(n.Cloud.Services)
-	for at, s := range n.Cloud.Services {
-		n.Cloud.Services[at].Up = s.Up || slices.Contains(hosts, s.Host)
+	n.Directory.Services = slices.Clone(n.Directory.Services)
+	for at, s := range n.Directory.Services {
+		n.Directory.Services[at].Up = s.Up || slices.Contains(hosts, s.Host)
 	}
 	return n
 }
 
-// census is what the cluster and the records know about the compute hosts, by their names in Nova.
-type census struct {
+// knownHosts is what the cluster and the records know about the compute hosts, by their names in Nova.
+type knownHosts struct {
 	// known are the hosts of which the cluster or a record knows anything, on those that are on, and recorded those
 	// that are being evacuated.
 	known, on, recorded map[string]bool
@@ -93,10 +93,10 @@ type census struct {
 	mapped int
 }
 
-// takeCensus finds the hosts that are fenced and still off, and those that are not live members of the cluster. When
+// findKnownHosts finds the hosts that are fenced and still off, and those that are not live members of the cluster. When
 // many hosts die together, the cluster detects it long before Nova does. alive is as for countDown.
-func takeCensus(n facts.Snapshot, alive map[string]bool) census {
-	c := census{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
+func findKnownHosts(n facts.Snapshot, alive map[string]bool) knownHosts {
+	c := knownHosts{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
 	maps.Copy(c.on, alive)
 	off, hosts := keptOff(n), hostsOfNodes(n)
 	for name, node := range n.View.Nodes {
@@ -109,7 +109,7 @@ func takeCensus(n facts.Snapshot, alive map[string]bool) census {
 		}
 	}
 	for _, r := range n.Records {
-		if m := n.Cloud.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
+		if m := n.Directory.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
 			c.known[m.Service.Host], c.recorded[m.Service.Host] = true, true
 		}
 	}
@@ -120,12 +120,12 @@ func takeCensus(n facts.Snapshot, alive map[string]bool) census {
 func hostsOfNodes(n facts.Snapshot) map[string]string {
 	hosts := map[string]string{}
 	for name := range n.View.Nodes {
-		if m := n.Cloud.Named(name); m.State == hostname.Unique {
+		if m := n.Directory.Named(name); m.State == hostname.Unique {
 			hosts[name] = m.Service.Host
 		}
 	}
 	for _, r := range n.Records {
-		if m := n.Cloud.Of(r.Record); m.State == hostname.Unique && r.Node != "" {
+		if m := n.Directory.Of(r.Record); m.State == hostname.Unique && r.Node != "" {
 			hosts[r.Node] = m.Service.Host
 		}
 	}

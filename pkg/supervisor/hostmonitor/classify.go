@@ -43,8 +43,8 @@ type Facts struct {
 	Unparked []string
 	// DisksNotChosen are Nova's names of the hosts that localdisks.Finder has found.
 	DisksNotChosen []string
-	// Cloud has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
-	Cloud        hostname.Directory
+	// Directory has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
+	Directory    hostname.Directory
 	NovaErr      error
 	NovaFailedAt time.Time
 	// Health has the attributes that are watched. HealthSettings are the operator's parameters for them.
@@ -163,7 +163,7 @@ func (a *Account) count(h host, c condition) bool {
 		}
 	case pending, awaited:
 		a.Census.Pending = append(a.Census.Pending, h.novaName())
-	case inMaintenance:
+	case leftToOperator:
 		a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
 		if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
 			a.Census.Waiting = append(a.Census.Waiting,

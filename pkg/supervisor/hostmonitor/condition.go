@@ -13,7 +13,7 @@ const (
 	protected
 	// recovering: the host has a record.
 	recovering
-	inMaintenance
+	leftToOperator
 	// unused: an operator has disabled the empty host in Nova, or has had its record forgotten.
 	unused
 	// sharesCause: only what concerns all hosts is wrong: fencing is disabled or impossible, or Nova is unavailable.

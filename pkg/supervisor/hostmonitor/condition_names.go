@@ -5,7 +5,7 @@ var conditionNames = [conditionCount]string{
 	pending:                  "pending",
 	protected:                "protected",
 	recovering:               "recovering",
-	inMaintenance:            "in_maintenance",
+	leftToOperator:           "in_maintenance",
 	unused:                   "unused",
 	sharesCause:              "shares_cause",
 	noFencingProblem:         "no_fencing_problem",

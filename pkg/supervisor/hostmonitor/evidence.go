@@ -28,9 +28,9 @@ var evidenceRules = []evidenceRule{
 	{host.isCoveredByRecord, always(recovering), "it has a record"},
 
 	// Guests that are known to be off precede an operator's choices.
-	{host.isAboutToBeRecorded, host.pendingOrInMaintenance, "its guests were just found off"},
+	{host.isAboutToBeRecorded, host.pendingOrLeftToOperator, "its guests were just found off"},
 	{host.isBackWithGuestsOff, always(rebooted), "back, with guests that are off"},
-	{host.isAmissWhileDisarmed, always(inMaintenance), "not healthy while disarmed"},
+	{host.isAmissWhileDisarmed, always(leftToOperator), "not healthy while disarmed"},
 	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode, "not healthy in maintenance mode"},
 	{host.wasForgotten, always(unused), "an operator has had it forgotten"},
 
@@ -50,7 +50,7 @@ var evidenceRules = []evidenceRule{
 	{host.isNotUpInNova, host.judgeNotUpAfterGrace, "not up in Nova"},
 	{host.isUnmonitored, onceOverdue(notMonitored), "the cluster does not monitor it"},
 	{host.isUninspected, host.judgeUninspected, "its guests are not inspected"},
-	{host.isInMaintenanceMode, always(inMaintenance), "maintenance mode"},
+	{host.isInMaintenanceMode, always(leftToOperator), "maintenance mode"},
 	{host.lacksQuorum, onceOverdue(withoutQuorum), "no quorum"},
 }
 
@@ -140,7 +140,7 @@ func (h host) judgeInMaintenanceMode() condition {
 	case h.isUp() && h.pagesUntilInspected():
 		return guestsMayBeOff
 	}
-	return inMaintenance
+	return leftToOperator
 }
 
 // pagesUntilInspected reports whether the host was overdue, and is back with guests that have not been inspected yet.
@@ -152,7 +152,7 @@ func (h host) pagesUntilInspected() bool {
 func (h host) judgeUninspected() condition {
 	switch {
 	case !h.final && h.now.Sub(h.guests.dueSince) < gracePeriod, h.isExcusedByGap(h.guests.dueSince):
-		return h.pendingOrInMaintenance()
+		return h.pendingOrLeftToOperator()
 	case h.count.provesNoneDown():
 	case h.left, !h.final && h.cover.Connection.Began.After(h.guests.clearedAt):
 		return guestsMayBeOff
@@ -160,10 +160,10 @@ func (h host) judgeUninspected() condition {
 	return uninspected
 }
 
-// pendingOrInMaintenance classifies a host about which more will be known soon.
-func (h host) pendingOrInMaintenance() condition {
+// pendingOrLeftToOperator classifies a host about which more will be known soon.
+func (h host) pendingOrLeftToOperator() condition {
 	if h.disarmed {
-		return inMaintenance
+		return leftToOperator
 	}
 	return pending
 }

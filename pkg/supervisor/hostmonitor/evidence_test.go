@@ -25,7 +25,7 @@ func TestEvidenceRules(t *testing.T) {
 		offline    change = func(r *rack) { r.View.Nodes["c1"] = cluster.Node{Remote: true} }
 		novaIsDown change = func(r *rack) { r.services, r.NovaErr = nil, errors.New("refused") }
 		guestsOff  change = func(r *rack) { r.Memory["c1"].guests.off = []nova.Server{{}} }
-		maintained change = func(r *rack) { r.View.Maintenance = true }
+		maintained change = func(r *rack) { r.View.MaintenanceMode = true }
 		mayBeOff   change = func(r *rack) {
 			r.Memory["c1"].left, r.Memory["c1"].guests = true, inspection{dueSince: r.Now.Add(-time.Hour)}
 		}
@@ -41,7 +41,7 @@ func TestEvidenceRules(t *testing.T) {
 		{[]change{recorded}, recovering},
 		{[]change{guestsOff, func(r *rack) { g := &r.Memory["c1"].guests; g.offFoundAt, g.outage.booted = r.Now, true }}, pending},
 		{[]change{guestsOff}, rebooted},
-		{[]change{down, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, inMaintenance},
+		{[]change{down, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, leftToOperator},
 		{[]change{maintained, down, offline}, lost},
 		{[]change{func(r *rack) { r.services[0] = nova.Service{Host: "c1", ForcedDown: true} }}, unused},
 		{[]change{novaIsDown, offline, func(r *rack) { r.Memory["c1"].heard = true }}, onlyHeard},
@@ -55,7 +55,7 @@ func TestEvidenceRules(t *testing.T) {
 		{[]change{down, offline}, lost},
 		{[]change{offline}, notMonitored},
 		{[]change{func(r *rack) { r.Memory["c1"].guests = inspection{} }}, uninspected},
-		{[]change{maintained}, inMaintenance},
+		{[]change{maintained}, leftToOperator},
 		{[]change{func(r *rack) { r.View.Quorum = false }}, withoutQuorum},
 	}
 	if len(cases) != len(evidenceRules) {
@@ -66,7 +66,7 @@ func TestEvidenceRules(t *testing.T) {
 		for _, change := range c.changes {
 			change(r)
 		}
-		r.Cloud = hostname.NewDirectory(r.services, "", history.Clock{})
+		r.Directory = hostname.NewDirectory(r.services, "", history.Clock{})
 		h := r.hosts()[0]
 		first := slices.IndexFunc(evidenceRules, func(rule evidenceRule) bool { return rule.fact(h) })
 		if got := h.judgeEvidence().condition; first != n || got != c.want {
@@ -104,12 +104,12 @@ func TestASilentComputePagesUnlessARebootIsRuledOut(t *testing.T) {
 	}{
 		"the cluster monitors the host":    {connectedFor: time.Minute, want: computeDown},
 		"maintenance mode":                 {connectedFor: time.Hour, maintenanceMode: true, want: computeDownAfterBoot},
-		"a member in maintenance mode":     {connectedFor: time.Hour, maintenanceMode: true, member: true, want: inMaintenance},
+		"a member in maintenance mode":     {connectedFor: time.Hour, maintenanceMode: true, member: true, want: leftToOperator},
 		"uninspected after a blackout":     {connectedFor: time.Minute, uninspected: true, want: computeDownAfterBoot},
 		"uninspected, but long in service": {connectedFor: time.Hour, uninspected: true, want: computeDown},
 	} {
 		r := newRack()
-		r.View.Maintenance = c.maintenanceMode
+		r.View.MaintenanceMode = c.maintenanceMode
 		h, lastBeat := r.hosts()[0], r.Now.Add(-5*time.Minute)
 		h.nova.Service.Up, h.nova.Service.Updated, h.healthyAt = false, lastBeat, lastBeat
 		h.node.Remote, h.probe = !c.member, cluster.Connectable

@@ -54,7 +54,7 @@ func newRack() *rack {
 // poll polls every five seconds for d. It returns the time after which a host is first due for a fencing, or 0.
 func (r *rack) poll(d time.Duration) time.Duration {
 	for passed := urgentInterval; passed <= d; passed += urgentInterval {
-		r.Now, r.Cloud = r.Now.Add(urgentInterval), hostname.NewDirectory(r.services, "", history.Clock{})
+		r.Now, r.Directory = r.Now.Add(urgentInterval), hostname.NewDirectory(r.services, "", history.Clock{})
 		r.noteHealth(r.hosts())
 		for _, h := range r.hosts() {
 			if h.healthFencing.needsForecast(r.Now) {
@@ -105,7 +105,7 @@ func TestAnUnhealthyHostIsFencedOnlyWhereAllAgrees(t *testing.T) {
 		"another host has the fault": {func(r *rack) { r.set(bad, "c2") }, "Check the storage and the network"},
 		"one other host reports":     {func(r *rack) { r.set(cluster.HealthUnknown, "c2", "c3") }, string(vetoWitnesses)},
 		"no agent renews the reports": {func(r *rack) {
-			remote.Maintenance = true
+			remote.MaintenanceMode = true
 			r.setNode("c2", remote)
 			r.setNode("c3", remote)
 		}, string(vetoWitnesses)},
@@ -181,9 +181,9 @@ func TestTheTimeUntilAFencingStartsOver(t *testing.T) {
 			r.set(good, "c2", "c3", "c4")
 		}, 5*time.Minute + faultSettling},
 		"maintenance mode has stopped its agent": {func(r *rack) {
-			r.View.Maintenance = true
+			r.View.MaintenanceMode = true
 			r.poll(10 * time.Minute)
-			r.View.Maintenance = false
+			r.View.MaintenanceMode = false
 		}, onTime},
 		"its probe was paused": {func(r *rack) {
 			r.Coverage.Probed["storage"]["c1"] = false

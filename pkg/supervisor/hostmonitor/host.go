@@ -84,7 +84,7 @@ func (f Facts) nodeNames() []string {
 // nodes returns all that is known about each of nodeNames.
 func (f Facts) nodes() []host {
 	names := f.nodeNames()
-	byHost := f.Cloud.ByHost(f.Records)
+	byHost := f.Directory.ByHost(f.Records)
 	controllerLost := !f.View.Quorum || f.View.HasLostMember()
 	clusterStarts := f.View.IsStarting()
 	all := make([]host, 0, len(names))
@@ -95,7 +95,7 @@ func (f Facts) nodes() []host {
 		}
 		h := host{
 			Memory: f.memoryOf(node), name: node, node: f.View.Nodes[node], cover: cover,
-			nova: f.Cloud.Named(cover.Plug), novaAnswered: f.NovaErr == nil, clock: f.Cloud.Clock, now: f.Now,
+			nova: f.Directory.Named(cover.Plug), novaAnswered: f.NovaErr == nil, clock: f.Directory.Clock, now: f.Now,
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff, clusterStarts: clusterStarts,
 			controllerLost: controllerLost, controllerLoss: f.ControllerLoss, acts: f.Acts, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),

@@ -44,7 +44,7 @@ func TestLogHasEachChangeOfAConditionWithItsRule(t *testing.T) {
 	} {
 		log.Reset()
 		step.change()
-		r.Cloud = hostname.NewDirectory(r.services, "", history.Clock{})
+		r.Directory = hostname.NewDirectory(r.services, "", history.Clock{})
 		m.facts = r.Facts
 		m.logChanges(Classify(r.Facts))
 		var got []string

@@ -118,7 +118,7 @@ func (h host) noteFencings(all []cluster.Fencing, began time.Time) {
 func (h host) noteLoss() {
 	// Pacemaker shows a dead remote node as online while it tries to connect, which is most of the time.
 	noHeartbeat := h.nova.State == hostname.Unique && h.node.Remote && h.now.Sub(h.lastHeartbeat()) > missedBeats
-	if !h.node.Maintenance && (h.node.Unclean || h.fencingOff && !h.isParked() && (!h.node.Online || noHeartbeat)) {
+	if !h.node.MaintenanceMode && (h.node.Unclean || h.fencingOff && !h.isParked() && (!h.node.Online || noHeartbeat)) {
 		h.lost = loss{cmp.Or(h.lost.at, h.now), h.lost.fencingOff || h.fencingOff}
 	}
 }
@@ -129,7 +129,7 @@ func (h host) needsProbe() bool {
 	switch {
 	case len(h.fencings) > 0, h.isSpared():
 		return true
-	case h.node.Maintenance:
+	case h.node.MaintenanceMode:
 		return false
 	case !h.lost.at.IsZero():
 		return true

@@ -92,7 +92,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	for _, h := range hosts {
 		h.settleFencings(m.facts.Began)
 		h.noteSparing()
-		h.noteHeartbeats(m.facts.Cloud.Services)
+		h.noteHeartbeats(m.facts.Directory.Services)
 		h.noteSession(m.facts.Began)
 		h.noteAbsence()
 	}
@@ -174,7 +174,7 @@ func (m *Monitor) readState(ctx context.Context, age freshness) error {
 	}
 	f := &m.facts
 	f.Now, f.View, f.Records, f.Unparked = m.Now(), view, records, m.Unparked()
-	f.Cloud, f.NovaErr, f.NovaFailedAt = m.State.Directory(last.services), last.err, last.failedAt
+	f.Directory, f.NovaErr, f.NovaFailedAt = m.State.Directory(last.services), last.err, last.failedAt
 	return nil
 }
 

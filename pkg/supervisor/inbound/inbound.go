@@ -73,8 +73,8 @@ func (f *Finder) Migration(ctx context.Context, host string) (record.Message, er
 // Nova never ends such an evacuation automatically. While host is forced down, every owner knows that and retries
 // elsewhere. Once host has returned to service, the evacuation appears to be in progress until it is overdue.
 func (f *Finder) Evacuation(ctx context.Context, host string,
-	cloud hostname.Directory) (found record.Message, active bool, err error) {
-	for _, from := range f.sourcesFor(host, cloud) {
+	directory hostname.Directory) (found record.Message, active bool, err error) {
+	for _, from := range f.sourcesFor(host, directory) {
 		open, err := nova.EvacuationsInProgress(ctx, f.Nova, from.host)
 		if err != nil {
 			return record.Message{}, false, err

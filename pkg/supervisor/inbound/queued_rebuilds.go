@@ -15,9 +15,9 @@ import (
 // QueuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.
 // retried is as in nova.QueuedRebuild.
 func (f *Finder) QueuedRebuild(
-	ctx context.Context, host string, cloud hostname.Directory,
+	ctx context.Context, host string, directory hostname.Directory,
 ) (found record.Message, retried bool, err error) {
-	for _, from := range f.sourcesFor(host, cloud) {
+	for _, from := range f.sourcesFor(host, directory) {
 		rebuilds, err := nova.QueuedRebuilds(ctx, f.Nova, host, from.host)
 		if err != nil {
 			return record.Message{}, false, err

@@ -20,19 +20,19 @@ type source struct {
 // those that are forced down without a record here, which another cluster or an operator evacuates. Hosts unknown to
 // Nova are omitted, since no evacuation from them can have been requested. So are those of another cell that is down:
 // no evacuation leaves its cell, and Nova would fail every query about them.
-func (f *Finder) sourcesFor(host string, cloud hostname.Directory) []source {
+func (f *Finder) sourcesFor(host string, directory hostname.Directory) []source {
 	var all []source
 	recorded := map[string]bool{}
-	own, _ := history.ServiceOf(cloud.Services, host)
+	own, _ := history.ServiceOf(directory.Services, host)
 	for _, r := range f.Facts.CachedRecords() {
-		for _, service := range facts.ServicesOf(cloud, r.Record) {
+		for _, service := range facts.ServicesOf(directory, r.Record) {
 			recorded[service.Host] = true
 			if r.Err == nil && r.Unfinished() && (!service.Partial || own.Partial) {
 				all = append(all, source{r.Host, service.Host, r.OnHold()})
 			}
 		}
 	}
-	for _, service := range cloud.Services {
+	for _, service := range directory.Services {
 		if service.ForcedDown && !recorded[service.Host] {
 			all = append(all, source{service.Host, service.Host, !service.Fenced()})
 		}

@@ -93,7 +93,7 @@ func (k *Keeper) rereadHost(ctx context.Context, host string) (nova.Service, []r
 	if err != nil {
 		return nova.Service{}, nil, err
 	}
-	cloud := k.Facts.Directory(services)
-	service, _ := history.ServiceOf(cloud.Services, host)
-	return service, cloud.ByHost(all)[host], nil
+	directory := k.Facts.Directory(services)
+	service, _ := history.ServiceOf(directory.Services, host)
+	return service, directory.ByHost(all)[host], nil
 }

@@ -126,8 +126,8 @@ func (k *Keeper) isStillReleased(ctx context.Context, r record.Record, service n
 	if err != nil {
 		return false, err
 	}
-	cloud := k.Facts.Directory(services)
-	now, records := cloud.Of(r).Service, cloud.ByHost(all)[service.Host]
+	directory := k.Facts.Directory(services)
+	now, records := directory.Of(r).Service, directory.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
 	busy := slices.ContainsFunc(records, func(r record.Stored) bool {
 		return r.Err != nil || r.HoldsGate() || r.Owner != ""

@@ -64,10 +64,10 @@ func (k *Keeper) Run(ctx context.Context) {
 func (k *Keeper) compareMarkers(
 	ctx context.Context, services []nova.Service, vanished []record.Stored, foreign map[string]record.NovaMarker,
 ) error {
-	cloud := k.Facts.Directory(services)
-	lastSeen := cloud.ByHost(vanished)
+	directory := k.Facts.Directory(services)
+	lastSeen := directory.ByHost(vanished)
 	// If the cached records agree with Nova, the store need not be queried.
-	if len(lostRecords(services, cloud.ByHost(k.Facts.CachedRecords()), lastSeen)) == 0 {
+	if len(lostRecords(services, directory.ByHost(k.Facts.CachedRecords()), lastSeen)) == 0 {
 		return nil
 	}
 	k.Facts.Reread() // the store may not have reported that the records have changed
@@ -75,7 +75,7 @@ func (k *Keeper) compareMarkers(
 	if err != nil {
 		return err
 	}
-	for _, lost := range lostRecords(services, cloud.ByHost(all), lastSeen) {
+	for _, lost := range lostRecords(services, directory.ByHost(all), lastSeen) {
 		log := k.Log.WithField("host", lost.host)
 		if r := lost.stored; r != nil && lost.marker.SameFencing(r.NovaMarker()) {
 			next := r.Record
@@ -100,7 +100,7 @@ func (k *Keeper) compareMarkers(
 			}
 			continue
 		}
-		err = k.restore(ctx, lost, view, cloud.Clock)
+		err = k.restore(ctx, lost, view, directory.Clock)
 		switch {
 		case errors.Is(err, store.ErrExists), errors.Is(err, store.ErrConflict), errors.Is(err, errReturned):
 			continue // another supervisor was faster, or the host returned to service

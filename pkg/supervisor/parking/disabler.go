@@ -121,9 +121,9 @@ func (d *Disabler) plan(roster Roster, services []nova.Service) (disable, enable
 	if !roster.HasMaintenance() && !slices.ContainsFunc(services, hasReason) {
 		return nil, nil
 	}
-	cloud, now := d.Directory(services), d.Now()
-	inMaintenance, nodes := roster.InMaintenance(cloud), servicesOf(roster.nodes, cloud)
-	for _, service := range cloud.Services {
+	directory, now := d.Directory(services), d.Now()
+	inMaintenance, nodes := roster.InMaintenance(directory), servicesOf(roster.nodes, directory)
+	for _, service := range directory.Services {
 		_, hasWindow := inMaintenance[service.Host]
 		_, isNode := nodes[service.Host]
 		enableAt, isKnown := before[service.Host]

@@ -86,7 +86,7 @@ func TestOldStopIsNoCleanDeparture(t *testing.T) {
 func TestNewSupervisorTellsAnOldStopByItsAge(t *testing.T) {
 	for maintenanceMode, want := range map[bool][]string{false: nil, true: {"park"}} {
 		simulate(t, func(f *fake) {
-			f.probe, f.view.Maintenance = cluster.Unreachable, maintenanceMode
+			f.probe, f.view.MaintenanceMode = cluster.Unreachable, maintenanceMode
 			f.setState(cluster.Closed)
 			time.Sleep(time.Hour)
 			f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}}
@@ -213,14 +213,14 @@ func TestHostThatShutsDownBeforeTheClusterReconnectsIsParked(t *testing.T) {
 func TestHostThatOutlivesItsControllerInMaintenanceModeIsParked(t *testing.T) {
 	for afterLoss, want := range map[cluster.ProbeResult][]string{cluster.Connectable: {"park"}, cluster.Unreachable: nil} {
 		simulate(t, func(f *fake) {
-			f.packaged, f.view.Maintenance = true, true
+			f.packaged, f.view.MaintenanceMode = true, true
 			f.keep()
 			f.set(func() { f.view.Nodes["ctl1"], f.probe = cluster.Node{Unclean: true}, afterLoss })
 			f.expectWrites(time.Minute)
 			f.set(func() { f.probe = cluster.Unreachable })
 			f.expectWrites(time.Minute)
 			f.set(func() {
-				f.view.Maintenance, f.view.Nodes["ctl1"] = false, cluster.Node{}
+				f.view.MaintenanceMode, f.view.Nodes["ctl1"] = false, cluster.Node{}
 				f.fencings = []cluster.Fencing{{Target: "ctl1", Completed: time.Now()}}
 				f.setState(cluster.Connecting)
 			})
@@ -327,10 +327,10 @@ func TestHostInMaintenanceIsNotParkedWhileSbdWouldResetIt(t *testing.T) {
 // The connection may be that of an earlier boot. Without the ban, its monitor would fail, and the host would be fenced.
 func TestBanOutlastsMaintenanceModeUntilTheConnectionStops(t *testing.T) {
 	simulate(t, func(f *fake) {
-		f.view.Maintenance, f.connection.Parked, f.connection.Shielded = true, cluster.Left, true
+		f.view.MaintenanceMode, f.connection.Parked, f.connection.Shielded = true, cluster.Left, true
 		f.keep()
 		f.expectWrites(2 * noDepartureTime)
-		f.set(func() { f.view.Maintenance = false })
+		f.set(func() { f.view.MaintenanceMode = false })
 		f.expectWrites(2 * soon)
 		f.set(func() { f.setState(cluster.Closed) })
 		f.expectWrites(soon, "unpark")

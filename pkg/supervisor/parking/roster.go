@@ -48,15 +48,15 @@ func ReadRoster(
 func (r Roster) HasMaintenance() bool { return len(r.inMaintenance) > 0 }
 
 // InMaintenance returns the services of the hosts in maintenance, by their names in Nova.
-func (r Roster) InMaintenance(cloud hostname.Directory) map[string]nova.Service {
-	return servicesOf(r.inMaintenance, cloud)
+func (r Roster) InMaintenance(directory hostname.Directory) map[string]nova.Service {
+	return servicesOf(r.inMaintenance, directory)
 }
 
 // servicesOf omits the names that match no single host.
-func servicesOf(names []string, cloud hostname.Directory) map[string]nova.Service {
+func servicesOf(names []string, directory hostname.Directory) map[string]nova.Service {
 	services := map[string]nova.Service{}
 	for _, name := range names {
-		if m := cloud.Named(name); m.State == hostname.Unique {
+		if m := directory.Named(name); m.State == hostname.Unique {
 			services[m.Service.Host] = m.Service
 		}
 	}

@@ -139,9 +139,9 @@ func (q *Purger) Purge(ctx context.Context, host string) error {
 	if err != nil {
 		return err
 	}
-	cloud := q.Facts.Directory(services)
+	directory := q.Facts.Directory(services)
 	mayRun := func(r record.Stored) bool { return r.Err != nil || !q.Facts.IsComputeStopped(ctx, r.Record) }
-	before := cloud.ByHost(q.Facts.CachedRecords())[host]
+	before := directory.ByHost(q.Facts.CachedRecords())[host]
 	// purgeUnclaimed checks the first of the host's records.
 	if len(before) == 0 || before[0].Err != nil || slices.ContainsFunc(before[1:], mayRun) {
 		return errComputeMayRun
@@ -158,11 +158,11 @@ func (q *Purger) Purge(ctx context.Context, host string) error {
 
 // Purgeable returns the value of history.Snapshot.QueuePurgeable. It rests on recent probes; the purge checks
 // again.
-func (q *Purger) Purgeable(cloud hostname.Directory) map[string]bool {
+func (q *Purger) Purgeable(directory hostname.Directory) map[string]bool {
 	if q.Broker == nil {
 		return nil
 	}
-	return cloud.HostsWhereAll(q.Facts.CachedRecords(), func(r record.Stored) bool {
+	return directory.HostsWhereAll(q.Facts.CachedRecords(), func(r record.Stored) bool {
 		off := r.Power == record.PowerOff && q.Facts.Probes.IsOff(r.NodeName(), q.Now())
 		return r.Err == nil && (off || q.Facts.Probes.IsGateClosed(r.Record, q.Now()))
 	})

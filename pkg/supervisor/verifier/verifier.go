@@ -244,13 +244,13 @@ func (v *Verifier) identify(ctx context.Context, hosts []string) ([]string, erro
 		return hosts, nil
 	}
 	services, err := v.Services(ctx)
-	cloud := v.State.Directory(services)
+	directory := v.State.Directory(services)
 	for _, name := range hosts {
 		if err != nil || !untracked(name) {
 			continue
 		}
 		h := v.hosts[name]
-		m := cloud.Of(h.record)
+		m := directory.Of(h.record)
 		if m.State != hostname.Unique {
 			h.listed = h.stage
 			continue

@@ -42,7 +42,7 @@ func (s *sim) client() *nova.Client {
 }
 
 // expectCause probes an instance through each of the clouds.
-func expectCause(t *testing.T, id string, want verify.Cause, clouds ...verify.Cloud) {
+func expectCause(t *testing.T, id string, want verify.Cause, clouds ...verify.API) {
 	t.Helper()
 	for _, cloud := range clouds {
 		if got := verify.Assess(*verify.Probe(context.Background(), cloud, []string{id}, time.Now)[id], "compute-1"); got.Cause != want {

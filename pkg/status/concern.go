@@ -7,25 +7,25 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// Condition is the most urgent thing that `nova-evac status` says about a host, for the channels that have room for
+// Concern is the most urgent thing that `nova-evac status` says about a host, for the channels that have room for
 // only one. Reason and Text are empty if there is nothing to say.
-type Condition struct {
+type Concern struct {
 	Reason  record.Reason
 	Urgency record.Urgency
 	// Text is split into lines by record.Lines.
 	Text string
-	// OfArrivals is true if the condition is that of the evacuated instances, and not of the host itself.
+	// OfArrivals is true if the concern is that of the evacuated instances, and not of the host itself.
 	OfArrivals bool
 }
 
-// ConditionAt returns the host's condition at a moment. Its urgency is that of UrgencyAt.
-func (h Host) ConditionAt(now time.Time) Condition {
+// ConcernAt returns the host's concern at a moment. Its urgency is that of UrgencyAt.
+func (h Host) ConcernAt(now time.Time) Concern {
 	own, a := h, h.Arrivals
 	own.Arrivals = Arrivals{}
-	c := Condition{Reason: own.withDefaultStatus().Reason, Urgency: own.UrgencyAt(now), Text: own.textAt(now)}
+	c := Concern{Reason: own.withDefaultStatus().Reason, Urgency: own.UrgencyAt(now), Text: own.textAt(now)}
 	switch {
 	case h.pagesOnlyForArrivals(now), a.IsOpen() && c.Text == "":
-		return Condition{Reason: a.Reason(), Urgency: h.UrgencyAt(now), Text: a.summary(h.Host), OfArrivals: true}
+		return Concern{Reason: a.Reason(), Urgency: h.UrgencyAt(now), Text: a.summary(h.Host), OfArrivals: true}
 	case c.Reason != "", c.Text == "":
 	case h.inProgress(): // it is overdue, and has no status
 		c.Reason = record.ReasonInProgress

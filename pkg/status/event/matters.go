@@ -9,7 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// How long a condition has to last before it is announced.
+// How long a matter has to last before it is announced.
 const (
 	// pageAfter spares the operator a page for a moment between two writes of a record.
 	pageAfter = time.Second
@@ -19,7 +19,7 @@ const (
 	waitingAfter = time.Minute
 )
 
-// topic is one question about a host. At most one condition answers it.
+// topic is one question about a host. At most one matter answers it.
 type topic struct {
 	host string
 	kind topicKind
@@ -39,33 +39,33 @@ const (
 	keepsFailing
 )
 
-// condition is something that status shows, and that operators are notified of.
-type condition struct {
+// matter is something that status shows, and that operators are notified of.
+type matter struct {
 	topic
 	// Notification has no ID, time or text yet.
 	Notification
-	// detail tells apart the conditions that have the same typed fields.
+	// detail tells apart the matters that have the same typed fields.
 	detail string
 	// onset tells this occurrence from earlier ones. As far as possible, it is the same on all controllers.
 	onset string
-	// after is how long the condition has to last.
+	// after is how long the matter has to last.
 	after time.Duration
 }
 
-// key identifies the condition within its topic. A change of the text alone, such as a count, is no news.
-func (c condition) key() string {
+// key identifies the matter within its topic. A change of the text alone, such as a count, is no news.
+func (c matter) key() string {
 	if c.kind == whyListed {
 		return fmt.Sprintln(c.Name, c.Cause, c.Urgency, c.detail)
 	}
 	return fmt.Sprintln(c.Name, c.ReasonCode, c.Urgency, c.detail)
 }
 
-// conditionsOf returns the conditions that status shows on a controller. degraded is why its supervisor cannot
+// mattersOf returns the matters that status shows on a controller. degraded is why its supervisor cannot
 // evacuate, if it cannot.
-func conditionsOf(s status.Snapshot, degraded, machine string, now time.Time) []condition {
-	var all []condition
+func mattersOf(s status.Snapshot, degraded, machine string, now time.Time) []matter {
+	var all []matter
 	controller := func(cause status.Cause, reason record.Reason, text string, after time.Duration) {
-		all = append(all, condition{
+		all = append(all, matter{
 			topic: topic{machine, controllerNeeds}, onset: now.String(), after: after,
 			Notification: Notification{
 				Name: NeedsOperator, Host: machine, Cause: cause, ReasonCode: reason, Reason: text,
@@ -81,11 +81,11 @@ func conditionsOf(s status.Snapshot, degraded, machine string, now time.Time) []
 			"Its supervisor cannot evacuate, or soon will not: "+degraded, pageAfter)
 	}
 	for _, h := range s.Hosts {
-		all = append(all, conditionsOfHost(h, now)...)
+		all = append(all, mattersOfHost(h, now)...)
 	}
 	if s.Census != nil {
 		for _, host := range s.Census.Maintenance {
-			all = append(all, condition{
+			all = append(all, matter{
 				topic: topic{host, whyListed}, onset: roughTime(now),
 				Notification: Notification{
 					Name: Maintenance, Host: host, Cause: status.NotMonitored, ReasonCode: record.ReasonMaintenance,
@@ -102,9 +102,9 @@ var eventOfPhase = map[record.Phase]Name{
 	status.Unfenced: Unfenced, status.Unprotected: Unprotected, status.Asked: Asked, status.Disarmed: Maintenance,
 }
 
-func conditionsOfHost(h status.Host, now time.Time) []condition {
-	of := func(kind topicKind, name Name, c status.Condition, after time.Duration) condition {
-		return condition{
+func mattersOfHost(h status.Host, now time.Time) []matter {
+	of := func(kind topicKind, name Name, c status.Concern, after time.Duration) matter {
+		return matter{
 			topic: topic{h.Host, kind}, onset: onsetOf(h, c), after: after,
 			Notification: Notification{
 				Name: name, Host: h.Host, Node: h.Node, Generation: h.Gen, Phase: h.Phase, Cause: h.Cause,
@@ -112,9 +112,9 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 			},
 		}
 	}
-	var all []condition
+	var all []matter
 	if warning := h.RepeatedFailures(); warning != "" {
-		all = append(all, condition{
+		all = append(all, matter{
 			topic: topic{h.Host, keepsFailing}, onset: warning,
 			Notification: Notification{
 				Name: Unprotected, Host: h.Host, Node: h.Node, Phase: status.Unprotected, Cause: status.Unstable,
@@ -126,7 +126,7 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 	if unrecorded && !h.IsOnlyUnstable() {
 		own := h
 		own.Arrivals = status.Arrivals{}
-		c := of(whyListed, name, own.ConditionAt(now), 0)
+		c := of(whyListed, name, own.ConcernAt(now), 0)
 		if h.Cause == status.FencingFailed || h.Cause == status.Watchdog { // only the text has the next step
 			c.detail = h.WaitingFor
 		}
@@ -138,7 +138,7 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 		}
 		all = append(all, c)
 	}
-	switch c := h.ConditionAt(now); {
+	switch c := h.ConcernAt(now); {
 	case c.Urgency == record.ActionRequired:
 		all = append(all, of(hostNeeds, NeedsOperator, c, pageAfter))
 	case h.Phase == status.Draining: // the host is protected, and nothing waits
@@ -151,8 +151,8 @@ func conditionsOfHost(h status.Host, now time.Time) []condition {
 	return all
 }
 
-// onsetOf identifies the beginning of a host's condition.
-func onsetOf(h status.Host, c status.Condition) string {
+// onsetOf identifies the beginning of a host's matter.
+func onsetOf(h status.Host, c status.Concern) string {
 	switch {
 	case c.OfArrivals && len(h.Arrivals.Findings) > 0:
 		f := h.Arrivals.Findings[0]
@@ -160,7 +160,7 @@ func onsetOf(h status.Host, c status.Condition) string {
 	case h.HasRecord() && !h.Updated.IsZero(), h.Phase == status.Disarmed, h.Phase == status.Asked:
 		return fmt.Sprint(h.Updated.Unix())
 	}
-	return roughTime(h.Since) + " " + c.Text // each controller has stamped the condition by its own clock
+	return roughTime(h.Since) + " " + c.Text // each controller has stamped the matter by its own clock
 }
 
 func roughTime(t time.Time) string { return t.Round(maxClockSkew).UTC().Format(time.RFC3339) }

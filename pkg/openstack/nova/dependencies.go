@@ -13,8 +13,8 @@ import (
 // This file finds the service that is away when a list of Nova's fails. Nova's error does not show that. A refused
 // connection to Neutron has the class of any other, and without Keystone it is Neutron that answers Nova with an error.
 
-// Outage is the failure of a service other than Nova, as this client has seen it.
-type Outage struct {
+// DependencyFailure is the failure of a service other than Nova, as this client has seen it.
+type DependencyFailure struct {
 	// Service is empty if no such failure is known.
 	Service Dependency
 	Message string
@@ -28,11 +28,11 @@ const (
 	patientProbeTimeout = 10 * time.Second
 )
 
-// withOutage returns the error of a list, with the first of the suspects that fails when it is asked directly.
-func (c *Client) withOutage(ctx context.Context, err error, suspects ...Dependency) error {
+// withDependencyFailure returns the error of a list, with the first of the suspects that fails when it is asked directly.
+func (c *Client) withDependencyFailure(ctx context.Context, err error, suspects ...Dependency) error {
 	failure := *details(err) // a copy, since callers share the error of a login
 	hasHung := errors.Is(err, ErrUnknownOutcome) && failure.Code != http.StatusBadGateway
-	if !IsServerError(err) && !hasHung || failure.Outage.Service != "" || ctx.Err() != nil {
+	if !IsServerError(err) && !hasHung || failure.DependencyFailure.Service != "" || ctx.Err() != nil {
 		return err
 	}
 	timeout := quickProbeTimeout
@@ -41,34 +41,34 @@ func (c *Client) withOutage(ctx context.Context, err error, suspects ...Dependen
 	}
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var answers []func() (Outage, error)
+	var answers []func() (DependencyFailure, error)
 	for _, service := range suspects {
-		answer, stop := prefetch.Start(limited, func(ctx context.Context) (Outage, error) { return c.probe(ctx, service) })
+		answer, stop := prefetch.Start(limited, func(ctx context.Context) (DependencyFailure, error) { return c.probe(ctx, service) })
 		defer stop()
 		answers = append(answers, answer)
 	}
-	var silent []Outage
+	var silent []DependencyFailure
 	for _, answer := range answers {
-		outage, timedOut := answer()
+		found, timedOut := answer()
 		switch {
-		case outage.Service == "":
+		case found.Service == "":
 		case timedOut != nil:
-			silent = append(silent, outage)
+			silent = append(silent, found)
 		default:
-			failure.Outage = outage
+			failure.DependencyFailure = found
 			return &failure
 		}
 	}
 	if len(silent) == 0 || !hasHung || ctx.Err() != nil {
 		return err
 	}
-	failure.Outage = silent[0]
+	failure.DependencyFailure = silent[0]
 	return &failure
 }
 
-// probe asks Keystone or Neutron a question that needs its database. The Outage is zero if the service answers, even
+// probe asks Keystone or Neutron a question that needs its database. The result is zero if the service answers, even
 // with a refusal. The error is that of ctx.
-func (c *Client) probe(ctx context.Context, service Dependency) (Outage, error) {
+func (c *Client) probe(ctx context.Context, service Dependency) (DependencyFailure, error) {
 	var err error
 	if service == Keystone {
 		_, err = c.do(ctx, request{op: "list the token's projects", service: keystone, path: "auth/projects"})
@@ -76,12 +76,12 @@ func (c *Client) probe(ctx context.Context, service Dependency) (Outage, error) 
 		err = c.CheckNeutron(ctx)
 	}
 	switch e := details(err); {
-	case e.Outage.Service != "": // the token has expired, and the login has failed
-		return e.Outage, ctx.Err()
+	case e.DependencyFailure.Service != "": // the token has expired, and the login has failed
+		return e.DependencyFailure, ctx.Err()
 	case isAway(err):
-		return Outage{service, e.Message}, ctx.Err()
+		return DependencyFailure{service, e.Message}, ctx.Err()
 	}
-	return Outage{}, nil
+	return DependencyFailure{}, nil
 }
 
 // isAway reports whether a service has failed a request, or has not answered it.
@@ -89,10 +89,10 @@ func isAway(err error) bool {
 	return IsServerError(err) || isUnanswered(err) && !LacksService(err) && !isDistrust(err)
 }
 
-// ofKeystone marks the error of a login as Keystone's outage, if it is one.
+// ofKeystone marks the error of a login as a failure of Keystone, if it is one.
 func (e *Error) ofKeystone() *Error {
 	if isAway(e) {
-		e.Outage = Outage{Keystone, e.Message}
+		e.DependencyFailure = DependencyFailure{Keystone, e.Message}
 	}
 	return e
 }

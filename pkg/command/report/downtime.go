@@ -7,14 +7,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// Outage is the downtime of an evacuated instance as its users experienced it.
-type Outage struct {
+// Downtime is the downtime of an evacuated instance as its users experienced it.
+type Downtime struct {
 	// The time from From to To is between Min and Max. The users' downtime is longer unless those are FromFailure and
 	// ToFirstWrite.
-	Min  Seconds     `json:"min_seconds"`
-	Max  Seconds     `json:"max_seconds"`
-	From OutageStart `json:"from"`
-	To   OutageEnd   `json:"to"`
+	Min  Seconds       `json:"min_seconds"`
+	Max  Seconds       `json:"max_seconds"`
+	From DowntimeStart `json:"from"`
+	To   DowntimeEnd   `json:"to"`
 
 	// The parts are estimates, and add up to about the middle of Min and Max. An unknown part is nil. Detection ends when
 	// Pacemaker's monitor fails, Fencing when the host is recorded, Queue when Nova accepts the request that succeeds,
@@ -26,34 +26,34 @@ type Outage struct {
 	Boot      *Seconds `json:"boot_seconds,omitempty"`
 }
 
-// OutageStart is the earliest known moment of an outage.
-type OutageStart string
+// DowntimeStart is the earliest known moment of a downtime.
+type DowntimeStart string
 
-// The starts of an outage.
+// The starts of a downtime.
 const (
-	FromFailure         OutageStart = "failure"
-	FromFencing         OutageStart = "fencing"
-	FromFirstEvacuation OutageStart = "first_evacuation"
+	FromFailure         DowntimeStart = "failure"
+	FromFencing         DowntimeStart = "fencing"
+	FromFirstEvacuation DowntimeStart = "first_evacuation"
 )
 
-// OutageEnd is the latest known moment of an outage.
-type OutageEnd string
+// DowntimeEnd is the latest known moment of a downtime.
+type DowntimeEnd string
 
-// The ends of an outage.
+// The ends of a downtime.
 const (
-	ToFirstWrite OutageEnd = "first_write"
-	ToGuestStart OutageEnd = "guest_start"
+	ToFirstWrite DowntimeEnd = "first_write"
+	ToGuestStart DowntimeEnd = "guest_start"
 )
 
-// clockTolerance widens both limits of an outage. Its ends are stamped by different machines, and clocks that are within
+// clockTolerance widens both limits of a downtime. Its ends are stamped by different machines, and clocks that are within
 // a second count as equal; see clockOffset.
 const clockTolerance = time.Second
 
-// IsZero reports whether the outage is unknown.
-func (o Outage) IsZero() bool { return o.From == "" }
+// IsZero reports whether the downtime is unknown.
+func (o Downtime) IsZero() bool { return o.From == "" }
 
-// estimate returns the middle of the outage's limits.
-func (o Outage) estimate() Seconds { return (o.Min + o.Max) / 2 }
+// estimate returns the middle of the downtime's limits.
+func (o Downtime) estimate() Seconds { return (o.Min + o.Max) / 2 }
 
 // interval encloses a moment that is not known exactly.
 type interval struct{ earliest, latest time.Time }
@@ -74,8 +74,8 @@ func (b *builder) failure() cluster.Failure {
 	return cluster.Failure{Earliest: convert(f.Earliest), Latest: convert(f.Latest), Detected: convert(f.Detected)}
 }
 
-// start returns when the outage began, as far as that is known.
-func (r Report) start() (interval, OutageStart) {
+// start returns when the downtime began, as far as that is known.
+func (r Report) start() (interval, DowntimeStart) {
 	switch {
 	case !r.Failure.IsZero():
 		return interval{r.Failure.Earliest, r.Failure.Latest}, FromFailure
@@ -96,16 +96,16 @@ func (r Report) detected() time.Time {
 	return timing.Earlier(r.Failure.Detected.Add(halfSecond), r.Fenced)
 }
 
-// outage returns the outage of an instance that was evacuated. It is zero if the instance was stopped anyway, or if Nova
+// downtime returns the downtime of an instance that was evacuated. It is zero if the instance was stopped anyway, or if Nova
 // no longer has the time of its start.
-func (b *builder) outage(r Report, i Instance) Outage {
+func (b *builder) downtime(r Report, i Instance) Downtime {
 	if i.Stopped || i.Since.IsZero() {
-		return Outage{}
+		return Downtime{}
 	}
 	part := func(from, to time.Time) *Seconds { return new(Seconds(max(to.Sub(from), 0))) }
 	requested := timing.Later(i.Attempts[len(i.Attempts)-1].Began, r.Fenced)
 	start, from := r.start()
-	o := Outage{From: from, To: ToGuestStart, Queue: part(r.Fenced, requested), Rebuild: part(requested, i.Since)}
+	o := Downtime{From: from, To: ToGuestStart, Queue: part(r.Fenced, requested), Rebuild: part(requested, i.Since)}
 	if from == FromFailure {
 		o.Detection, o.Fencing = part(r.origin(), r.detected()), part(r.detected(), r.Fenced)
 	}
@@ -124,8 +124,8 @@ func (b *builder) outage(r Report, i Instance) Outage {
 
 // firstWrite returns the estimated time of the guest's first write, or of its start if that is unknown.
 func (i Instance) firstWrite() time.Time {
-	if i.Outage.Boot == nil {
+	if i.Downtime.Boot == nil {
 		return i.Since
 	}
-	return i.Since.Add(time.Duration(*i.Outage.Boot))
+	return i.Since.Add(time.Duration(*i.Downtime.Boot))
 }

@@ -47,7 +47,7 @@ func TestAFailedListNamesTheServiceThatIsAway(t *testing.T) {
 				began := time.Now()
 				_, err := client.Servers(t.Context(), "one")
 				synctest.Wait() // for a connection that a canceled request was opening
-				if got := details(err).Outage.Service; err == nil || got != c.want {
+				if got := details(err).DependencyFailure.Service; err == nil || got != c.want {
 					t.Errorf("the service that is away: got %q, want %q (%v)", got, c.want, err)
 				}
 				if took := time.Since(began); took > c.within {
@@ -60,8 +60,8 @@ func TestAFailedListNamesTheServiceThatIsAway(t *testing.T) {
 
 func TestAListOfServicesNamesKeystoneIfNovaCannotValidateTheToken(t *testing.T) {
 	cloud := newCloud(t, func(w http.ResponseWriter, _ *http.Request) { fault(w, 503, "error", "Unavailable.") })
-	if _, err := cloud.client().Services(t.Context()); details(err).Outage.Service != Keystone {
-		t.Errorf("got %+v, want Keystone", details(err).Outage)
+	if _, err := cloud.client().Services(t.Context()); details(err).DependencyFailure.Service != Keystone {
+		t.Errorf("got %+v, want Keystone", details(err).DependencyFailure)
 	}
 }
 
@@ -69,8 +69,8 @@ func TestALoginNamesKeystoneUnlessItIsRefused(t *testing.T) {
 	for code, want := range map[int]Dependency{503: Keystone, 401: ""} {
 		cloud := newCloud(t, nil)
 		cloud.login = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code); _, _ = io.WriteString(w, "{}") }
-		if _, err := cloud.client().Services(t.Context()); err == nil || details(err).Outage.Service != want {
-			t.Errorf("after %d: got %+v, want %q", code, details(err).Outage, want)
+		if _, err := cloud.client().Services(t.Context()); err == nil || details(err).DependencyFailure.Service != want {
+			t.Errorf("after %d: got %+v, want %q", code, details(err).DependencyFailure, want)
 		}
 	}
 }

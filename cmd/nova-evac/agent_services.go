@@ -13,16 +13,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
-// agentCloud is how fence_nova_patience reads Nova's heartbeats. It logs in as the commands do, with the parameters of
+// serviceLister is how fence_nova_patience reads Nova's heartbeats. It logs in as the commands do, with the parameters of
 // the supervisors' resource, so the device needs no credentials of its own.
-type agentCloud struct {
+type serviceLister struct {
 	client    *nova.Client
 	domain    string
 	hasWarned bool
 }
 
-// list implements sparing.Cloud. It warns of the first error.
-func (a *agentCloud) list(ctx context.Context, c cib.Config) hostname.Directory {
+// list implements sparing.ListServices. It warns of the first error.
+func (a *serviceLister) list(ctx context.Context, c cib.Config) hostname.Directory {
 	services, err := a.services(ctx, c)
 	if err == nil {
 		return hostname.NewDirectory(services, a.domain, history.ClockOf(a.client.Skew()))
@@ -34,7 +34,7 @@ func (a *agentCloud) list(ctx context.Context, c cib.Config) hostname.Directory 
 	return hostname.Directory{}
 }
 
-func (a *agentCloud) services(ctx context.Context, c cib.Config) ([]nova.Service, error) {
+func (a *serviceLister) services(ctx context.Context, c cib.Config) ([]nova.Service, error) {
 	if a.client == nil {
 		resource := func() config.Resource { return config.FromResource(c, config.SecretsDir) }
 		cfg, err := loadFrom(config.Sources{Resource: resource}, io.Discard)
