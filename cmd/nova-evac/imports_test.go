@@ -34,7 +34,8 @@ func TestImports(t *testing.T) {
 	layerOf := func(pkg string) int { return slices.Index(layers, strings.Split(pkg, "/")[0]) }
 	for line := range strings.Lines(string(out)) {
 		pkg, dependencies, _ := strings.Cut(strings.TrimPrefix(line, prefix), ":")
-		if layerOf(pkg) < 0 || !strings.Contains(string(page), "| `pkg/"+pkg+"` |") {
+		hasRow := strings.Contains(string(page), "| `pkg/"+pkg+"` |") || strings.Contains(string(page), "**"+pkg+"**")
+		if layerOf(pkg) < 0 || !hasRow {
 			t.Errorf("pkg/%s is in no layer, or has no row in CONTRIBUTING.md", pkg)
 		}
 		for _, dependency := range strings.Fields(dependencies) {

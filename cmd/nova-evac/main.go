@@ -1,8 +1,3 @@
-// Command nova-evac recovers the instances of failed OpenStack compute hosts on other hosts.
-//
-// The name under which it is invoked selects its role: the nova-evac command line, the OCF agents nova-evacuate and
-// nova-evac-gate, or the fence agents fence_nova_evac, fence_nova_patience and fence_nova_rejoin. It also stands in
-// for the older agents, and serves as Pacemaker's alert agent.
 package main
 
 import (

@@ -1,7 +1,3 @@
-// Package check determines whether the instances of a failed host would be recovered. It reports what is wrong with the
-// cluster and the cloud, and how to fix it.
-//
-// A Collector gathers the Facts. Everything that is derived from them is pure.
 package check
 
 import (

@@ -1,7 +1,3 @@
-// Package setup determines from a cluster's configuration and Nova's hosts which changes the cluster needs for
-// nova-evac, and why. It renders them for crmsh, for pcs, and as a CIB patch that can be undone.
-//
-// New is pure. Whatever does not follow from the facts becomes a Problem for the operator, never a guess.
 package setup
 
 import (

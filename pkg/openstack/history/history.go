@@ -1,8 +1,3 @@
-// Package history interprets Nova's evacuation records.
-//
-// Read takes a snapshot of Nova and the time of a fencing. For each instance on the fenced host it returns the outcome
-// of each evacuation, and the host on which the instance may have a guest that Nova does not know about. The package is
-// pure: it reads no clock and does no I/O. Package evacuate decides what to do about an outcome.
 package history
 
 import (

@@ -1,13 +1,3 @@
-// Package nova is nova-evac's client for OpenStack Nova, and for the few calls it needs to Keystone, placement,
-// Glance, Neutron, Cinder and Masakari. It lists services, instances and evacuation records, sets forced_down, and
-// requests evacuations.
-//
-// It makes no decisions: package history interprets the responses, and package evacuate decides what to do. This
-// package only classifies each failure by whether Nova refused the request, never received it, or may still be
-// processing it.
-//
-// gophercloud handles authentication and transport. Evacuations depend on two guarantees that it does not give: a
-// mutating request is sent exactly once (http_request.go), and an incomplete response is an error (http_response.go).
 package nova
 
 import (

@@ -1,6 +1,3 @@
-// Package cluster is the interface to Pacemaker's cluster state: membership, quorum, fencing history, and the nodes
-// that run a nova-evac supervisor. It also powers, probes and bans compute hosts. Liveness is never inferred from a
-// timeout: a node is dead only when Pacemaker reports it.
 package cluster
 
 import (

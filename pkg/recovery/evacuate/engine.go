@@ -1,8 +1,3 @@
-// Package evacuate moves the instances of one dead compute host to other hosts.
-//
-// Package history interprets a snapshot of Nova, and the pure function Decide turns the result into a Plan. Engine.Run
-// is the loop that polls Nova and submits the requests. It remembers only its own requests: a new owner needs the
-// host's record and a snapshot of Nova, nothing else.
 package evacuate
 
 import (

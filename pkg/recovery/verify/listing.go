@@ -25,7 +25,7 @@ func (c listedAPI) Server(ctx context.Context, id string) (nova.Server, error) {
 	if s, isListed := c.servers[id]; isListed && !s.Partial {
 		return s, nil
 	}
-	return c.Cloud.Server(ctx, id)
+	return c.API.Server(ctx, id)
 }
 
 // listing returns the Cloud for one probe. It lists the instances that are starting, if that costs Nova less than

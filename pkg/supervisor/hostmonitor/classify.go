@@ -1,10 +1,3 @@
-// Package hostmonitor accounts for every compute host of the cluster. A host is fine only on evidence: Nova has it up,
-// Pacemaker monitors it and would fence and record it, and its last boot left no guest off. Any other host has a record,
-// is in maintenance or out of use, or is named within two minutes, also if the cause is unknown. One that has announced a
-// reboot gets five.
-//
-// Classify is pure, and compares states. A Monitor gathers its input, publishes its result, and carries out the actions
-// of plan.go.
 package hostmonitor
 
 import (

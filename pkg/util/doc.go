@@ -1,0 +1,8 @@
+// Package util is the folder of the leaves, which know nothing of records, hosts or instances.
+//
+//	timing, loop, prefetch    assumed durations, waiting, and queries in the background
+//	safefile, systemca        files and certificates
+//	screen, suggest           text for people
+//
+// A turn, in package loop, is the time at which a supervisor steps in for those before it.
+package util
