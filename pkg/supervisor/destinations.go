@@ -96,8 +96,8 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 // fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
 func (s *Supervisor) fencedHosts(directory hostname.Directory) evacuate.FencedHosts {
 	return evacuate.FencedHosts{
-		PoweredOn: s.facts.PoweredOn(directory), MaybeRunning: s.facts.MaybeRunning(directory), KeptOff: s.keptOffHosts(directory),
-		QueuePurgeable: s.queues.Purgeable(directory), Unhealthy: s.avoidedHosts(),
+		PoweredOn: s.facts.PoweredOn(directory), MaybeRunning: s.facts.MaybeRunning(directory),
+		KeptOff: s.keptOffHosts(directory), QueuePurgeable: s.queues.Purgeable(directory), Unhealthy: s.avoidedHosts(),
 		Controllers: s.facts.Controllers.Fencings(), GuestReports: s.guestReports(),
 	}
 }

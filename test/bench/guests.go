@@ -72,7 +72,8 @@ func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Ser
 		c.ids[name] = append(c.ids[name], id)
 	}
 	c.hosts = append(c.hosts,
-		hostmonitor.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name}, Connected: true})
+		hostmonitor.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name},
+			Connected: true})
 	server.Domains = func(context.Context) ([]instancemonitor.Domain, error) { return domains, nil }
 	running.Go(func() { _ = server.Serve(ctx, listener) }) // a monitor that fails shows as a failed request
 	return nil

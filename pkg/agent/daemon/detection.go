@@ -34,7 +34,8 @@ type detections struct {
 func newDetections(observer *event.Observer, log *logrus.Entry) detections {
 	return detections{
 		pending: make(chan event.Event, maxPendingDetections), log: log,
-		read: cluster.ReadFailureHistory, emit: observer.OnFailure, verdicts: sparing.ReadVerdicts, emitWait: observer.OnWait,
+		read: cluster.ReadFailureHistory, emit: observer.OnFailure, verdicts: sparing.ReadVerdicts,
+		emitWait: observer.OnWait,
 	}
 }
 

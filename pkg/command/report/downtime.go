@@ -96,8 +96,8 @@ func (r Report) detected() time.Time {
 	return timing.Earlier(r.Failure.Detected.Add(halfSecond), r.Fenced)
 }
 
-// downtime returns the downtime of an instance that was evacuated. It is zero if the instance was stopped anyway, or if Nova
-// no longer has the time of its start.
+// downtime returns the downtime of an instance that was evacuated. It is zero if the instance was stopped anyway, or if
+// Nova no longer has the time of its start.
 func (b *builder) downtime(r Report, i Instance) Downtime {
 	if i.Stopped || i.Since.IsZero() {
 		return Downtime{}

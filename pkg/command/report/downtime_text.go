@@ -15,8 +15,8 @@ var startLabels = map[DowntimeStart]string{
 	FromFailure: "the host's failure", FromFencing: "the fencing", FromFirstEvacuation: "the first evacuation",
 }
 
-// String formats the downtime as "75 s ±9", rounded so that it encloses both limits. ">" marks a downtime of which a part is
-// unknown.
+// String formats the downtime as "75 s ±9", rounded so that it encloses both limits. ">" marks a downtime of which a
+// part is unknown.
 func (o Downtime) String() string { return o.between(FromFailure, ToFirstWrite) }
 
 // between is String for a sentence that names both ends. ">" marks a downtime of which only less is known.

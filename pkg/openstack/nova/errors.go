@@ -51,7 +51,8 @@ type Error struct {
 	// Proxy is the address of the HTTP proxy from the environment, if the request went through one and no OpenStack
 	// API responded. Code is then the proxy's status.
 	Proxy string
-	// DependencyFailure is set if a login has failed for Keystone, or if a list has failed while a service that it needs is away.
+	// DependencyFailure is set if a login has failed for Keystone, or if a list has failed while a service that it
+	// needs is away.
 	DependencyFailure DependencyFailure
 
 	cause error // the transport error; nil if there was a response
@@ -132,8 +133,8 @@ func notSent(op string, err error) *Error {
 	if e.Op != op {
 		message = e.Op + ": " + message
 	}
-	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy, DependencyFailure: e.DependencyFailure,
-		cause: e.cause}
+	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy,
+		DependencyFailure: e.DependencyFailure, cause: e.cause}
 }
 
 // badResponse returns the error for a response that lacks the requested data.

@@ -95,7 +95,8 @@ func Modify(ctx context.Context, store Records, host string,
 		}
 		return s, err == nil, err
 	}
-	return record.Stored{}, false, fmt.Errorf("write the record of host %s: %w, %d times in a row", host, ErrConflict, maxAttempts)
+	return record.Stored{}, false, fmt.Errorf("write the record of host %s: %w, %d times in a row", host, ErrConflict,
+		maxAttempts)
 }
 
 // Plugged returns the records of the host that a fence device was called for. plug is the host's name at the fence
@@ -154,7 +155,8 @@ func NotePowerOn(ctx context.Context, store Records, plug, node string, now time
 // create one under plug. The same happens if its record is held because the name matches no unique Nova host: an
 // operator may have corrected the host map since.
 func modifyPlugged(ctx context.Context, store Records, plug, node string,
-	change func(host string, r record.Stored, found bool) (record.Record, bool)) (result record.Stored, written bool, err error) {
+	change func(host string, r record.Stored, found bool) (record.Record, bool),
+) (result record.Stored, written bool, err error) {
 	all, err := store.Query(ctx)
 	if err != nil {
 		return record.Stored{}, false, err

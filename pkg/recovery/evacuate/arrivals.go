@@ -60,7 +60,8 @@ func (e *Engine) noteOrphans(s Situation) {
 	for _, i := range e.last.Instances {
 		a, sent := s.Attempts[i.ID]
 		accepted := sent && !a.Refused && !a.newerThan(s.History.Began)
-		if i.State != record.InstanceRebuilding && !accepted || s.History.HasInstance(i.ID) || s.History.HasRecordsOf(i.ID) {
+		if i.State != record.InstanceRebuilding && !accepted || s.History.HasInstance(i.ID) ||
+			s.History.HasRecordsOf(i.ID) {
 			continue
 		}
 		message := deleted(i)

@@ -412,8 +412,9 @@ func (e *Engine) report(plan Plan, s Situation) {
 			Off: plan.countFor(OffWithDisk) + plan.countFor(NeverRan)},
 		InFlight: plan.Count(record.InstanceSent, record.InstanceRebuilding) + len(plan.Send),
 		Messages: e.messages(plan, s), Instances: plan.Instances,
-		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted, Unanswered: plan.Count(record.InstanceSent),
-		Why: instanceMessages(plan, s), NoCapacity: countNoCapacity(plan, s.History),
+		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted,
+		Unanswered: plan.Count(record.InstanceSent), Why: instanceMessages(plan, s),
+		NoCapacity:  countNoCapacity(plan, s.History),
 		Unconfirmed: plan.Count(record.InstanceUnconfirmed),
 	}
 	if len(e.orphaned) > 0 {
@@ -466,7 +467,8 @@ func (e *Engine) reportError(err error) {
 // large host does not keep nova-api busy with lists.
 func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
 	delay := max(e.PollInterval(), took)
-	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(record.InstanceSent, record.InstanceRebuilding) == 0 && len(plan.Send) == 0 && !plan.Paused {
+	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(record.InstanceSent, record.InstanceRebuilding) == 0 &&
+		len(plan.Send) == 0 && !plan.Paused {
 		delay = max(delay, idlePollInterval)
 	}
 	if plan.Count(record.InstanceWaiting, record.InstanceUnconfirmed, record.InstanceFailed) == len(plan.Send) {

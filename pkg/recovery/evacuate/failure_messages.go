@@ -21,7 +21,8 @@ func notEvacuated(i Verdict, inst history.Instance, s Situation) string {
 		return fmt.Sprintf("%s cannot be evacuated while its volume %s is %s.",
 			name, o.Volume, record.Foreign(string(o.Status)))
 	case o.Service != "":
-		return fmt.Sprintf("%s cannot be evacuated while %s fails (%s).", name, o.Service, record.Foreign(errorText(o.Err)))
+		return fmt.Sprintf("%s cannot be evacuated while %s fails (%s).", name, o.Service,
+			record.Foreign(errorText(o.Err)))
 	case s.Attempts[i.ID].Refused || inst.Last != nil:
 		cause := cmp.Or(s.Attempts[i.ID].Err, inst.Server.FaultCause(), "Nova gives no reason")
 		return fmt.Sprintf("The evacuation of %s has failed (%s).", name, record.Foreign(cause))
@@ -102,7 +103,8 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 	var longest time.Duration
 	for n, i := range plan.Instances {
 		lasted := s.failingFor(s.History.Instances[n])
-		if (lasted > 0 || s.Attempts[i.ID].Failures > 0) && (i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding) {
+		if (lasted > 0 || s.Attempts[i.ID].Failures > 0) &&
+			(i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding) {
 			retried++
 		}
 		longest = max(longest, lasted)
@@ -117,7 +119,8 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 func stillDownMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && s.failingFor(inst) >= alertAfter {
+		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue &&
+			s.failingFor(inst) >= alertAfter {
 			m := record.Message{
 				Reason: record.ReasonInstancesFailed,
 				Problem: fmt.Sprintf("%s has been down for more than %d minutes. %s",

@@ -25,7 +25,8 @@ func probablyRuns(name, host string) string {
 func guestRetryMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		guest := s.guest(s.History.Instances[n])
-		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && guest.Exists && guest.MayRun() {
+		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && guest.Exists &&
+			guest.MayRun() {
 			return record.Message{
 				Reason:  record.ReasonInstancesFailed,
 				Problem: probablyRuns(displayName(i), guest.Host),
@@ -80,7 +81,8 @@ func findLeftovers(plan Plan, s Situation) leftovers {
 	l := leftovers{hosts: map[string]string{}}
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		isTried := i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding && !i.Overdue
+		isTried := i.State == record.InstanceWaiting || i.State == record.InstanceSent ||
+			i.State == record.InstanceRebuilding && !i.Overdue
 		switch {
 		case hasLeftoverGuest(i, inst, s):
 			l.hosts[i.ID], l.isConfirmed = inst.Last.Dest, l.isConfirmed || inst.Guest.Exists

@@ -33,7 +33,8 @@ func Messages(plan Plan, s Situation) []record.Message {
 		lostHostsMessage(plan, s), forbiddenMessage(plan, s))
 	leftovers, covered := leftoverSummary(plan, s)
 	messages = append(messages, leftovers)
-	for _, state := range []record.InstanceState{record.InstanceFailed, record.InstanceUnconfirmed, record.InstanceSkipped} {
+	for _, state := range []record.InstanceState{record.InstanceFailed, record.InstanceUnconfirmed,
+		record.InstanceSkipped} {
 		messages = append(messages, stateSummary(plan, s, state, covered))
 	}
 	if leftovers.IsZero() { // otherwise it keeps the alert up during the retries
@@ -255,7 +256,8 @@ func displayName(i Verdict) string { return record.QuoteName(cmp.Or(i.Name, i.ID
 func instanceMessages(plan Plan, s Situation) map[string]record.Message {
 	all := map[string]record.Message{}
 	for n, i := range plan.Instances {
-		if slices.Contains([]record.InstanceState{record.InstanceFailed, record.InstanceUnconfirmed, record.InstanceSkipped}, i.State) {
+		if slices.Contains([]record.InstanceState{record.InstanceFailed, record.InstanceUnconfirmed,
+			record.InstanceSkipped}, i.State) {
 			all[i.ID] = instanceMessage(i, s.History.Instances[n], s)
 		}
 	}
@@ -285,7 +287,8 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		}
 		return waitsAfterFailures(fmt.Sprintf(problem, args...), inst, host, s.failingFor(inst))
 	}
-	if guest := s.guest(inst); i.State == record.InstanceSkipped && i.Reason != BeingDeleted && guest.LiveMigrating && guest.MayRun() {
+	if guest := s.guest(inst); i.State == record.InstanceSkipped && i.Reason != BeingDeleted && guest.LiveMigrating &&
+		guest.MayRun() {
 		return record.Message{Reason: record.ReasonInstancesSkipped, Problem: mayHaveMigrated(name, guest.Host),
 			Next:   fmt.Sprintf("It is not evacuated (%s), and nova-evac does not start it on %s.", i.Reason, host),
 			Action: nova.FindGuestAdvice(guest.Host, i.ID)}
@@ -606,7 +609,8 @@ func queryFailedMessage(problem string, err error) record.Message {
 // refusal does not end by itself.
 func TransientIf(err error, m record.Message) record.Message {
 	var e *nova.Error
-	if !errors.As(err, &e) || e.Code == http.StatusUnauthorized || nova.IsDenied(err) || errors.Is(err, nova.ErrNotFound) {
+	if !errors.As(err, &e) || e.Code == http.StatusUnauthorized || nova.IsDenied(err) ||
+		errors.Is(err, nova.ErrNotFound) {
 		return m
 	}
 	return m.Transient()
@@ -683,10 +687,11 @@ func errorMessage(err error) record.Message {
 	case strings.Contains(e.Message, "neutronclient."), strings.Contains(e.Message, "keystoneauth1."):
 		// Both services have answered nova-evac. Nova may reach them by another way, or one has just returned.
 		return record.Message{
-			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova returns an error, because its call to Keystone or Neutron fails (%s).", record.Foreign(e.Error())),
-			Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-			Action:  "Check that nova-api reaches Neutron and Keystone.",
+			Reason: record.ReasonNovaUnavailable,
+			Problem: fmt.Sprintf("Nova returns an error, because its call to Keystone or Neutron fails (%s).",
+				record.Foreign(e.Error())),
+			Next:   "nova-evac keeps retrying, with up to 10 seconds between attempts.",
+			Action: "Check that nova-api reaches Neutron and Keystone.",
 		}
 	case e.Code != 0:
 		return record.Message{

@@ -74,7 +74,8 @@ func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, no
 	all := Decide(s, p).Instances
 	for n, i := range all {
 		unknown := i.Reason == QueryFailed || i.Reason == NotListed || i.Reason == RuleInputMissing
-		if i.State != record.InstanceSkipped && (!unknown || len(all) > o.Record.Skipped || s.History.Instances[n].Failures() > 0) {
+		if i.State != record.InstanceSkipped &&
+			(!unknown || len(all) > o.Record.Skipped || s.History.Instances[n].Failures() > 0) {
 			movable = append(movable, n)
 		}
 		if i.Reason == LocalDisk && i.Decision.Skip == rules.LocalDisk {

@@ -71,15 +71,17 @@ func countRebuilds(h history.History) (n int) {
 func (e *Engine) addWidth(s *Situation) {
 	d := demand{
 		inFlight: countRebuilds(s.History),
-		wanted:   Plan{Instances: e.last.Instances}.Count(record.InstanceWaiting, record.InstanceSent, record.InstanceRebuilding),
-		limit:    e.Policy.MaxInFlight,
+		wanted: Plan{Instances: e.last.Instances}.Count(record.InstanceWaiting, record.InstanceSent,
+			record.InstanceRebuilding),
+		limit: e.Policy.MaxInFlight,
 	}
 	limit := e.Policy.Limit(len(s.History.Destinations()))
 	s.Width = e.Throttle.observe(e.Host, d, e.tally.take(*s), limit, s.Now)
 	isNarrowed := s.Width > 0
 	switch {
 	case isNarrowed && !e.isNarrowed:
-		e.Log.Warnf("rebuilds have failed on several hosts, so a service may be overloaded: evacuating %d at a time", s.Width)
+		e.Log.Warnf("rebuilds have failed on several hosts, so a service may be overloaded: evacuating %d at a time",
+			s.Width)
 	case !isNarrowed && e.isNarrowed:
 		e.Log.Info("failed rebuilds no longer limit the evacuation")
 	}

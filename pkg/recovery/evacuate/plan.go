@@ -187,7 +187,8 @@ func countNoCapacity(plan Plan, h history.History) int {
 	n := 0
 	for at, i := range plan.Instances {
 		if i.Reason == NoPeer ||
-			(i.State == record.InstanceWaiting || i.State == record.InstanceFailed) && i.Reason != Obstructed && h.Instances[at].NoValidHost() {
+			(i.State == record.InstanceWaiting || i.State == record.InstanceFailed) && i.Reason != Obstructed &&
+				h.Instances[at].NoValidHost() {
 			n++
 		}
 	}

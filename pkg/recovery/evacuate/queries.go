@@ -28,7 +28,8 @@ func PendingQueries(s Situation, p settings.Policy) Queries {
 	for n, i := range judgeAll(s, p) {
 		inst, intent := s.History.Instances[n], history.Ignore
 		switch {
-		case (i.State == record.InstanceWaiting || i.State == record.InstanceFailed) && s.CanReturn && s.failingFor(inst) >= giveUpAfter:
+		case (i.State == record.InstanceWaiting || i.State == record.InstanceFailed) && s.CanReturn &&
+			s.failingFor(inst) >= giveUpAfter:
 			intent = history.Submit // it may wait for its host, which is safe only if it has no guest elsewhere
 		case i.Reason == Collided:
 			intent = history.Submit
@@ -39,7 +40,8 @@ func PendingQueries(s Situation, p settings.Policy) Queries {
 			}
 		case i.State == record.InstanceFailed && !s.Now.Before(s.Attempts[i.ID].NotBefore):
 			intent = history.Submit // it is submitted as soon as its guest's host is usable
-		case i.State == record.InstanceSkipped && (i.Decision.Skip != rules.NoSkip || i.Reason == LocalDisk || i.Reason == OffWithDisk),
+		case i.State == record.InstanceSkipped &&
+			(i.Decision.Skip != rules.NoSkip || i.Reason == LocalDisk || i.Reason == OffWithDisk),
 			i.Reason == DiskUnseen, i.Reason == DiskAtRisk, i.Reason == DiskInDoubt:
 			intent = history.Submit // it is submitted after all if it has a guest elsewhere by now
 		case i.State == record.InstanceRebuilding:

@@ -13,7 +13,8 @@ import (
 // planHeld returns the next step for a host that the guard holds.
 func (h *State) planHeld() Step {
 	if !h.mayColdStart() {
-		return h.holdOrRelease(record.HeldByGuard, cmp.Or(WhyDisarmed(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
+		return h.holdOrRelease(record.HeldByGuard,
+			cmp.Or(WhyDisarmed(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
 	}
 	next := h.ColdStarted(h.keptCount(), record.Join(record.FencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,

@@ -152,9 +152,11 @@ func (b ManualEvacuation) begin(r record.Record, unresolved *record.Stored) reco
 
 // checkPoweredOff returns an error unless there is proof that the host is off.
 func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResult, host, node string) error {
-	service, clock, lastHeartbeat := lookup.match.Service, lookup.directory.Clock, history.Stamp(lookup.match.Service.Updated)
+	service, clock, lastHeartbeat := lookup.match.Service, lookup.directory.Clock,
+		history.Stamp(lookup.match.Service.Updated)
 	if service.ForcedDown {
-		// A returning host is still forced down from its last fencing. With Unconfirmed, another tool has fenced it again.
+		// A returning host is still forced down from its last fencing. With Unconfirmed, another tool has fenced it
+		// again.
 		on := lookup.record != nil && lookup.record.Err == nil && lookup.record.Power != record.PowerOff
 		switch {
 		case !on || b.Unconfirmed:

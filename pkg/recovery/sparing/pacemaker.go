@@ -18,8 +18,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
-// Pacemaker is the Cluster of which this machine is a full member. It asks pacemaker-controld nothing, because that daemon
-// stands still while it connects to a silent host.
+// Pacemaker is the Cluster of which this machine is a full member. It asks pacemaker-controld nothing, because that
+// daemon stands still while it connects to a silent host.
 type Pacemaker struct {
 	names *cluster.Resolver
 	cloud ListServices
@@ -27,8 +27,8 @@ type Pacemaker struct {
 	config atomic.Pointer[cib.Config]
 }
 
-// ListServices lists Nova's compute services, with the login that a configuration gives the supervisors. After an error, the
-// result is empty. It is not called concurrently.
+// ListServices lists Nova's compute services, with the login that a configuration gives the supervisors. After an
+// error, the result is empty. It is not called concurrently.
 type ListServices func(ctx context.Context, c cib.Config) hostname.Directory
 
 // NewPacemaker returns the Cluster of this machine.

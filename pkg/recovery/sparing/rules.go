@@ -84,8 +84,8 @@ type Evidence struct {
 	// Power is the last answer of the host's power devices. PowerAsked is false until the first query has ended.
 	Power      cluster.PowerStatus
 	PowerAsked bool
-	// PowerWasSilent is true if any query of this fencing has ended with cluster.PowerSilent, or has shown that the devices
-	// have only just returned.
+	// PowerWasSilent is true if any query of this fencing has ended with cluster.PowerSilent, or has shown that the
+	// devices have only just returned.
 	PowerWasSilent bool
 	// PowerAge is how long ago that answer arrived. PowerUnconfirmed is true after a first slow answer, until the next
 	// query has shown whether the devices are slow, or were away.
@@ -132,7 +132,8 @@ var remoteRules = []Rule{
 	{Evidence.awaitsPower, Undecided, "the first query of its BMC has not ended"},
 	{Evidence.sendsHeartbeats, SparedAlive, "Nova has had two heartbeats from it since its loss"},
 	{Evidence.awaitsNova, Undecided, "it was spared before, and the first query of Nova has not ended"},
-	{Evidence.mayStillSendHeartbeats, SparedAlive, "it was spared for its heartbeats, and nothing shows that they have ended"},
+	{Evidence.mayStillSendHeartbeats, SparedAlive,
+		"it was spared for its heartbeats, and nothing shows that they have ended"},
 	{Evidence.isLate, SparedSilent, "the cluster has not reached it since its own start"},
 	{Evidence.isStillSilent, SparedSilent, "it is silent, and was last spared as silent"},
 	{Evidence.isOneOfMany, SparedSilent,
@@ -177,7 +178,8 @@ func Decide(e Evidence) Rule {
 }
 
 // fallback ends a fencing that no rule has decided in time, as on an overloaded controller. The facts that force a cut
-// have been read, so a remote node is left to the long wait. A member has none, and blocks the cluster until it is fenced.
+// have been read, so a remote node is left to the long wait. A member has none, and blocks the cluster until it is
+// fenced.
 func (e Evidence) fallback() Rule {
 	rule := Rule{Outcome: Cut, Reason: "no rule has decided in time"}
 	switch {

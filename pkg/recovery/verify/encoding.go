@@ -47,8 +47,9 @@ func (v Verification) Among(hosts int) Verification {
 //
 //	source=compute-1 since=2026-03-01T03:00:08Z 19=needs_look,port_down,,,INSTANCE,NAME,HOST,PORT 17=working,,21,31 18=starting
 //
-// A numeric key is an evacuation. Its value has the state, the cause, SilentAt and AliveAt in seconds after since, and the
-// details of a finding. Results for which there is no room keep only their state and cause, in about three bytes each:
+// A numeric key is an evacuation. Its value has the state, the cause, SilentAt and AliveAt in seconds after since, and
+// the details of a finding. Results for which there is no room keep only their state and cause, in about three bytes
+// each:
 //
 //	more,needs_look,no_writes=k,1,a more,working,=m,2
 //

@@ -101,7 +101,8 @@ func (f Facts) nodes() []host {
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
 			unparked: slices.Contains(f.Unparked, node),
 		}
-		if records := slices.Concat(store.Plugged(f.Records, h.cover.Plug, node), byHost[h.nova.Service.Host]); len(records) > 0 {
+		if records := slices.Concat(store.Plugged(f.Records, h.cover.Plug, node),
+			byHost[h.nova.Service.Host]); len(records) > 0 {
 			h.record = &records[0]
 		}
 		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |

@@ -118,7 +118,8 @@ func (h host) judgeSpared() condition {
 
 // isJoining reports whether fence_nova_rejoin has just failed the member's fencing in order to spare it.
 func (h host) isJoining() bool {
-	return h.cover.Member && h.verdictSpares() && h.verdict.Outcome != sparing.SparedNoDevice && h.now.Sub(h.failed()) < joinTime
+	return h.cover.Member && h.verdictSpares() && h.verdict.Outcome != sparing.SparedNoDevice &&
+		h.now.Sub(h.failed()) < joinTime
 }
 
 // wasSparedByLastFailure reports whether a member's last fencing has failed because it was back, and it has had time to
@@ -257,7 +258,8 @@ func (s subject) withPower(power cluster.PowerStatus) subject {
 	})
 }
 
-// sparedOutlook is like outlook. It names a veto only once that matters, since a rack often has an empty or disabled host.
+// sparedOutlook is like outlook. It names a veto only once that matters, since a rack often has an empty or disabled
+// host.
 func (s subject) sparedOutlook() string {
 	overdue := slices.DeleteFunc(slices.Clone(s), func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
 	if len(overdue) > 0 {

@@ -104,8 +104,8 @@ func findTests(dir string) (tests []string, err error) {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(reached)), isHelper), err
 }
 
-// sourcesOf returns a directory's test files. It adds the others if one of them uses package synctest, as pkg/command/rehearsal
-// does.
+// sourcesOf returns a directory's test files. It adds the others if one of them uses package synctest, as
+// pkg/command/rehearsal does.
 func sourcesOf(dir string) ([]string, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	isProduct := func(path string) bool { return !strings.HasSuffix(path, "_test.go") }
