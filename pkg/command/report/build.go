@@ -34,7 +34,7 @@ type Facts struct {
 	// GuestOff is true for an instance on the returned host whose guest does not run, although Nova shows it as running.
 	GuestOff map[string]bool
 	// Verifications has the result for each evacuated instance, by its id; see Verifier. It is nil in a rehearsal, whose
-	// report has neither verifications nor downtimes.
+	// report has neither verifications nor interruptions.
 	Verifications map[string]verify.Result
 	// ReplacedDisks is true for the id of an evacuated instance whose local disk may have been replaced.
 	ReplacedDisks map[string]bool
@@ -70,7 +70,7 @@ func Build(f Facts) Report {
 		i := b.instance(id)
 		if r.hasVerification && i.State == Back {
 			i.Verification = b.verification(i)
-			i.Downtime = b.downtime(r, i)
+			i.Interruption = b.interruption(r, i)
 			i.DiskMayBeReplaced = f.ReplacedDisks[id]
 		}
 		r.Instances = append(r.Instances, i)

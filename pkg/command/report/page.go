@@ -35,15 +35,15 @@ type pageData struct {
 	Style template.CSS
 
 	Title, Summary, Downtime, Incidents, Generated string
-	// Verified is true if the legend needs the colours of verifications and downtimes.
+	// Verified is true if the legend needs the colours of verifications and interruptions.
 	Verified bool
 	// Origin names the zero of the time axis.
 	Origin string
 
 	Findings []finding
-	// Downtimes is a table with a header, and Notes explain its unknown parts.
-	Downtimes [][]string
-	Notes     []string
+	// Interruptions is a table with a header, and Notes explain its unknown parts.
+	Interruptions [][]string
+	Notes         []string
 
 	Bars  []bar
 	Marks []mark
@@ -104,15 +104,15 @@ func sanitize(text string) string { return screen.Clean(screen.OneLine(text)) }
 
 func (r Report) view() pageData {
 	v := pageData{Title: sanitize(r.title()), Summary: sanitize(r.summary()), Incidents: r.incidents(),
-		Downtime: sanitize(r.downtimeSummary()), Verified: r.hasVerification, Findings: r.findingTexts(),
-		Downtimes: r.downtimeRows(), Notes: r.downtimeNotes(), Generated: r.Generated.Format(time.RFC3339),
+		Downtime: sanitize(r.interruptionSummary()), Verified: r.hasVerification, Findings: r.findingTexts(),
+		Interruptions: r.interruptionRows(), Notes: r.interruptionNotes(), Generated: r.Generated.Format(time.RFC3339),
 		Style: screen.PageStyle}
-	for _, row := range v.Downtimes {
+	for _, row := range v.Interruptions {
 		row[0] = sanitize(row[0])
 	}
-	if len(v.Downtimes) > 0 {
-		for n, heading := range v.Downtimes[0] { // only the terminal has them in capitals
-			v.Downtimes[0][n] = heading[:1] + strings.ToLower(heading[1:])
+	if len(v.Interruptions) > 0 {
+		for n, heading := range v.Interruptions[0] { // only the terminal has them in capitals
+			v.Interruptions[0][n] = heading[:1] + strings.ToLower(heading[1:])
 		}
 	}
 	_, from := r.start()
@@ -164,7 +164,7 @@ func (r Report) view() pageData {
 		case i.State == Returned && !i.Since.IsZero():
 			one.Parts = append(one.Parts, between(kind, at, i.Since, kind), between("back", i.Since, end, "back on "+i.On))
 		case !i.Since.IsZero():
-			if i.Downtime.Boot != nil {
+			if i.Interruption.Boot != nil {
 				one.Parts = append(one.Parts, between("boot", i.Since, i.firstWrite(), "boot"))
 			}
 			one.Parts = append(one.Parts,

@@ -134,9 +134,9 @@ type Instance struct {
 	// Why explains why the instance was not evacuated.
 	Why      string    `json:"why,omitempty"`
 	Attempts []Attempt `json:"attempts"`
-	// Verification and Downtime are set only for an instance that was evacuated.
+	// Verification and Interruption are set only for an instance that was evacuated.
 	Verification Verification `json:"verification,omitzero"`
-	Downtime     Downtime     `json:"outage,omitzero"`
+	Interruption Interruption `json:"outage,omitzero"`
 
 	// cause is equal for instances whose Why differs only in detail. It is empty if Why is.
 	cause string

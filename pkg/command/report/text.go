@@ -15,7 +15,7 @@ import (
 // Text formats the report for a terminal.
 func (r Report) Text(terminal screen.Terminal) string {
 	var b strings.Builder
-	for _, line := range []string{r.title(), r.summary(), r.downtimeSummary(), r.incidents()} {
+	for _, line := range []string{r.title(), r.summary(), r.interruptionSummary(), r.incidents()} {
 		if line != "" {
 			b.WriteString(screen.Note(line, terminal))
 		}
@@ -46,9 +46,9 @@ func (r Report) Text(terminal screen.Terminal) string {
 		}
 		b.WriteString("\n" + screen.Grid(rows, terminal))
 	}
-	if rows := r.downtimeRows(); rows != nil {
+	if rows := r.interruptionRows(); rows != nil {
 		b.WriteString("\n" + screen.Grid(rows, terminal))
-		for _, note := range r.downtimeNotes() {
+		for _, note := range r.interruptionNotes() {
 			b.WriteString(screen.Note(note, terminal))
 		}
 	}
@@ -146,8 +146,8 @@ func (r Report) elapsed(t time.Time) string { return Seconds(t.Sub(r.origin())).
 func (r Report) downtimeText(i Instance) string {
 	down := i.Downtime + Seconds(r.Fenced.Sub(r.origin()))
 	switch {
-	case !i.Downtime.IsZero():
-		return i.Downtime.String()
+	case !i.Interruption.IsZero():
+		return i.Interruption.String()
 	case i.State.down():
 		return down.String() + "…"
 	case i.Stopped:

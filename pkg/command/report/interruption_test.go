@@ -61,7 +61,7 @@ func TestOutage(t *testing.T) {
 				c.change(&f)
 			}
 			r := Build(f)
-			if got, _ := json.Marshal(r.Instances[0].Downtime); string(got) != c.json {
+			if got, _ := json.Marshal(r.Instances[0].Interruption); string(got) != c.json {
 				t.Errorf("got  %s\nwant %s", got, c.json)
 			}
 			if text := r.Text(screen.Terminal{}); !strings.Contains(text, c.text) {

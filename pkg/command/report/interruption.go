@@ -7,14 +7,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// Downtime is the downtime of an evacuated instance as its users experienced it.
-type Downtime struct {
+// Interruption is the downtime of an evacuated instance as its users experienced it.
+type Interruption struct {
 	// The time from From to To is between Min and Max. The users' downtime is longer unless those are FromFailure and
 	// ToFirstWrite.
-	Min  Seconds       `json:"min_seconds"`
-	Max  Seconds       `json:"max_seconds"`
-	From DowntimeStart `json:"from"`
-	To   DowntimeEnd   `json:"to"`
+	Min  Seconds           `json:"min_seconds"`
+	Max  Seconds           `json:"max_seconds"`
+	From InterruptionStart `json:"from"`
+	To   InterruptionEnd   `json:"to"`
 
 	// The parts are estimates, and add up to about the middle of Min and Max. An unknown part is nil. Detection ends when
 	// Pacemaker's monitor fails, Fencing when the host is recorded, Queue when Nova accepts the request that succeeds,
@@ -26,34 +26,34 @@ type Downtime struct {
 	Boot      *Seconds `json:"boot_seconds,omitempty"`
 }
 
-// DowntimeStart is the earliest known moment of a downtime.
-type DowntimeStart string
+// InterruptionStart is the earliest known moment of an interruption.
+type InterruptionStart string
 
-// The starts of a downtime.
+// The starts of an interruption.
 const (
-	FromFailure         DowntimeStart = "failure"
-	FromFencing         DowntimeStart = "fencing"
-	FromFirstEvacuation DowntimeStart = "first_evacuation"
+	FromFailure         InterruptionStart = "failure"
+	FromFencing         InterruptionStart = "fencing"
+	FromFirstEvacuation InterruptionStart = "first_evacuation"
 )
 
-// DowntimeEnd is the latest known moment of a downtime.
-type DowntimeEnd string
+// InterruptionEnd is the latest known moment of an interruption.
+type InterruptionEnd string
 
-// The ends of a downtime.
+// The ends of an interruption.
 const (
-	ToFirstWrite DowntimeEnd = "first_write"
-	ToGuestStart DowntimeEnd = "guest_start"
+	ToFirstWrite InterruptionEnd = "first_write"
+	ToGuestStart InterruptionEnd = "guest_start"
 )
 
-// clockTolerance widens both limits of a downtime. Its ends are stamped by different machines, and clocks that are within
-// a second count as equal; see clockOffset.
+// clockTolerance widens both limits of an interruption. Its ends are stamped by different machines, and clocks that are
+// within a second count as equal; see clockOffset.
 const clockTolerance = time.Second
 
-// IsZero reports whether the downtime is unknown.
-func (o Downtime) IsZero() bool { return o.From == "" }
+// IsZero reports whether the interruption is unknown.
+func (o Interruption) IsZero() bool { return o.From == "" }
 
-// estimate returns the middle of the downtime's limits.
-func (o Downtime) estimate() Seconds { return (o.Min + o.Max) / 2 }
+// estimate returns the middle of the interruption's limits.
+func (o Interruption) estimate() Seconds { return (o.Min + o.Max) / 2 }
 
 // interval encloses a moment that is not known exactly.
 type interval struct{ earliest, latest time.Time }
@@ -74,8 +74,8 @@ func (b *builder) failure() cluster.Failure {
 	return cluster.Failure{Earliest: convert(f.Earliest), Latest: convert(f.Latest), Detected: convert(f.Detected)}
 }
 
-// start returns when the downtime began, as far as that is known.
-func (r Report) start() (interval, DowntimeStart) {
+// start returns when the interruption began, as far as that is known.
+func (r Report) start() (interval, InterruptionStart) {
 	switch {
 	case !r.Failure.IsZero():
 		return interval{r.Failure.Earliest, r.Failure.Latest}, FromFailure
@@ -96,16 +96,16 @@ func (r Report) detected() time.Time {
 	return timing.Earlier(r.Failure.Detected.Add(halfSecond), r.Fenced)
 }
 
-// downtime returns the downtime of an instance that was evacuated. It is zero if the instance was stopped anyway, or if
-// Nova no longer has the time of its start.
-func (b *builder) downtime(r Report, i Instance) Downtime {
+// interruption returns the interruption of an instance that was evacuated. It is zero if the instance was stopped
+// anyway, or if Nova no longer has the time of its start.
+func (b *builder) interruption(r Report, i Instance) Interruption {
 	if i.Stopped || i.Since.IsZero() {
-		return Downtime{}
+		return Interruption{}
 	}
 	part := func(from, to time.Time) *Seconds { return new(Seconds(max(to.Sub(from), 0))) }
 	requested := timing.Later(i.Attempts[len(i.Attempts)-1].Began, r.Fenced)
 	start, from := r.start()
-	o := Downtime{From: from, To: ToGuestStart, Queue: part(r.Fenced, requested), Rebuild: part(requested, i.Since)}
+	o := Interruption{From: from, To: ToGuestStart, Queue: part(r.Fenced, requested), Rebuild: part(requested, i.Since)}
 	if from == FromFailure {
 		o.Detection, o.Fencing = part(r.origin(), r.detected()), part(r.detected(), r.Fenced)
 	}
@@ -124,8 +124,8 @@ func (b *builder) downtime(r Report, i Instance) Downtime {
 
 // firstWrite returns the estimated time of the guest's first write, or of its start if that is unknown.
 func (i Instance) firstWrite() time.Time {
-	if i.Downtime.Boot == nil {
+	if i.Interruption.Boot == nil {
 		return i.Since
 	}
-	return i.Since.Add(time.Duration(*i.Downtime.Boot))
+	return i.Since.Add(time.Duration(*i.Interruption.Boot))
 }
