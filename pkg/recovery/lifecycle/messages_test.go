@@ -16,8 +16,8 @@ func TestMessages(t *testing.T) {
 	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
 	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
 	var c wording.Catalog
-	c.Add("duringMaintenance", Resumable(diedDisarmed(window), "compute-1"))
-	c.Add("duringMaintenance", Resumable(diedDisarmed(record.Disarmed{Reason: "new PSU"}), "compute-1"))
+	c.Add("diedDisarmed", Resumable(diedDisarmed(window), "compute-1"))
+	c.Add("diedDisarmed", Resumable(diedDisarmed(record.Disarmed{Reason: "new PSU"}), "compute-1"))
 	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
 	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
 	c.Add("purgePending", purgePending("compute-1"))
