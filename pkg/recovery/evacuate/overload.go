@@ -80,8 +80,7 @@ func (e *Engine) addWidth(s *Situation) {
 	isNarrowed := s.Width > 0
 	switch {
 	case isNarrowed && !e.isNarrowed:
-		e.Log.Warnf("rebuilds have failed on several hosts, so a service may be overloaded: evacuating %d at a time",
-			s.Width)
+		e.Log.Warnf("rebuilds have failed, so a service may be overloaded: evacuating %d at a time", s.Width)
 	case !isNarrowed && e.isNarrowed:
 		e.Log.Info("failed rebuilds no longer limit the evacuation")
 	}

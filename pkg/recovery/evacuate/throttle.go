@@ -101,6 +101,8 @@ type width struct {
 	lastDest string
 	// lastBusy is when minWidth rebuilds were last in flight.
 	lastBusy time.Time
+	// lastSuccess is when a rebuild last succeeded.
+	lastSuccess time.Time
 }
 
 // after returns the width after a poll. inFlight counts the rebuilds of all hosts, including those that have just
@@ -109,6 +111,9 @@ func (w width) after(o outcomes, inFlight, limit int, now time.Time) width {
 	w.peak = max(w.peak, inFlight)
 	if inFlight == 0 {
 		w.peak = 0
+	}
+	if o.successes > 0 {
+		w.lastSuccess = now
 	}
 	if w.slots > 0 {
 		w.slots += slotsPerSuccess*float64(o.successes-o.slowSuccesses) + float64(o.slowSuccesses)/w.slots
@@ -124,8 +129,10 @@ func (w width) after(o outcomes, inFlight, limit int, now time.Time) width {
 	}
 	w.lastBusy = now
 	for _, f := range o.failures {
-		// A shared service fails rebuilds everywhere. Failures in a row on one destination are that host's.
-		if w.lastDest != "" && f.dest != w.lastDest {
+		// A shared service fails rebuilds everywhere. Failures in a row on one destination are that host's, unless they
+		// are timeouts during which nothing has succeeded: it may be the only host with room.
+		isStalled := f.took >= minTimeout && now.Sub(w.lastSuccess) > f.took
+		if isStalled || w.lastDest != "" && f.dest != w.lastDest {
 			w.slots = w.narrowed(f, inFlight, limit)
 		}
 		w.lastDest = f.dest

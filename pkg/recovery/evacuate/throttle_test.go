@@ -33,6 +33,10 @@ func TestWidthFollowsFailuresAndSuccesses(t *testing.T) {
 		{"successes alone", []poll{{0, 60, outcomes{successes: 50}}}, 0},
 		{"one failure", []poll{{0, 60, failures(1, 3, minTimeout)}}, 0},
 		{"a broken destination", []poll{{0, 60, failures(30, 1, minTimeout)}}, 0},
+		{"the only destination", []poll{{2 * minTimeout, 26, failures(26, 1, minTimeout)}}, minWidth},
+		{"a broken one beside one that works",
+			[]poll{{2 * minTimeout, 26, outcomes{successes: 1}}, {minTimeout, 26, failures(26, 1, minTimeout)}}, 0},
+		{"quick failures on the only destination", []poll{{2 * minTimeout, 26, failures(26, 1, quick)}}, 0},
 		{"a few timeouts", []poll{{0, 60, failures(6, 3, minTimeout)}}, 50},
 		{"timeouts at the end of a wave", []poll{{0, 60, outcomes{}}, {0, 10, failures(6, 3, minTimeout)}}, 50},
 		{"timeouts in a later wave", []poll{{0, 60, outcomes{}}, {}, {0, 30, failures(6, 3, minTimeout)}}, 20},
@@ -52,8 +56,8 @@ func TestWidthFollowsFailuresAndSuccesses(t *testing.T) {
 		{"instances that fail alone do not keep it so",
 			[]poll{overload, {throttleMemory, 2, failures(2, 2, minTimeout)}, {after: time.Second}}, 0},
 	} {
-		var w width
 		now := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)
+		w := width{lastSuccess: now}
 		for _, p := range c.polls {
 			now = now.Add(p.after)
 			w = w.after(p.outcomes, p.inFlight, limit, now)
