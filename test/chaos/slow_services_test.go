@@ -74,6 +74,6 @@ func (g guards) hideOverload(server *nova.Server) {
 		server.TaskState = "rebuild_spawning"
 	}
 	if g.noNarrowing && server.Fault != "" {
-		server.Fault = `Failed to get "write" lock`
+		server.Exception.Kind = nova.DiskLocked
 	}
 }
