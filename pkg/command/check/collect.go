@@ -186,7 +186,7 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 		}
 		state.MayRun = scores.May
 	}
-	if state.Versions, err = (cluster.Pacemaker{}).Versions(ctx); err != nil {
+	if state.Versions, err = cluster.VersionAttribute.Values(ctx); err != nil {
 		return state, err
 	}
 	if state.GateVersions, err = cluster.GateVersionAttribute.Values(ctx); err != nil {

@@ -34,11 +34,6 @@ func AnnounceRestartWatch(ctx context.Context, runs bool) error {
 	return RestartWatchAttribute.setHere(ctx, "yes")
 }
 
-// Versions returns the supervisors' versions by node.
-func (Pacemaker) Versions(ctx context.Context) (map[string]string, error) {
-	return VersionAttribute.Values(ctx)
-}
-
 // Clocks returns the clock skew between each supervisor's machine and Nova, by node.
 func Clocks(ctx context.Context) (map[string]time.Duration, error) {
 	values, err := ClockAttribute.Values(ctx)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -22,7 +21,7 @@ func (f *Facts) ObserveGates(ctx context.Context) {
 			continue
 		}
 		asked := f.Now()
-		if gate, err := f.Cluster.Gate(ctx, r.NodeName()); err == nil && gateKeeps(r.Record, gate) {
+		if waits, err := f.GateWaits(ctx, r.Record); err == nil && waits {
 			gates[FencingOf(r.Record)] = asked
 		}
 	}
@@ -47,10 +46,5 @@ func (f *Facts) IsKeptByGate(r record.Stored) bool {
 // lifecycle.QueryGate.
 func (f *Facts) GateWaits(ctx context.Context, r record.Record) (bool, error) {
 	gate, err := f.Cluster.Gate(ctx, r.NodeName())
-	return gateKeeps(r, gate), err
-}
-
-// gateKeeps reports whether a gate in the given state will keep holding nova-compute for as long as r is unchanged.
-func gateKeeps(r record.Record, gate cluster.GateState) bool {
-	return gate == cluster.GateHolds && r.HoldsGate()
+	return gate.Holds() && r.HoldsGate(), err
 }

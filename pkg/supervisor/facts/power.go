@@ -86,8 +86,8 @@ func (f *Facts) IsComputeStopped(ctx context.Context, r record.Record) bool {
 		return false
 	}
 	if r.Power == record.PowerOn {
-		gate, err := f.Cluster.Gate(ctx, node)
-		return err == nil && gateKeeps(r, gate)
+		waits, err := f.GateWaits(ctx, r)
+		return err == nil && waits
 	}
 	if !f.Probes.IsOff(node, f.Now()) {
 		round, err := f.SendProbes(ctx, r, cluster.MinProbes)
