@@ -66,6 +66,8 @@ type HostFacts struct {
 	// CanEvacuateStopped is true if Nova can evacuate an instance without starting it; see
 	// nova.Client.CanEvacuateStopped.
 	CanEvacuateStopped bool
+	// Looks is what the other hosts' monitors have said about the host's disks.
+	Looks Looks
 }
 
 // CloudFacts holds what Nova and Glance have answered so far. It is the only source of HostFacts, so that a fact that
@@ -75,6 +77,8 @@ type CloudFacts struct {
 	Images             map[string]nova.Image
 	RootOnVolume       map[string]bool
 	CanEvacuateStopped bool
+	// Looks has HostFacts.Looks by host.
+	Looks map[string]Looks
 
 	aggregates map[string][]nova.Aggregate // by host; nil if unknown
 }
@@ -101,6 +105,7 @@ func (c CloudFacts) Of(host nova.Service) HostFacts {
 	return HostFacts{
 		HasAggregates: c.aggregates != nil, Aggregates: c.aggregates[host.Host], Zone: host.Zone, ForcedDown: host.ForcedDown,
 		Images: c.Images, RootOnVolume: c.RootOnVolume, CanEvacuateStopped: c.CanEvacuateStopped,
+		Looks: c.Looks[host.Host],
 	}
 }
 
@@ -154,7 +159,7 @@ func (r Set) Of(server nova.Server, hostFacts HostFacts) Decision {
 	case r.GivesUpDiskOf(server), !mayUseHostDisk(server):
 	case !hostFacts.HasAggregates:
 		return Decision{Missing: Aggregates}
-	case !hostFacts.SharesDisks():
+	case !hostFacts.mayShare(server.ID):
 		local, missing := hostFacts.HasDiskOf(server)
 		if missing != Nothing {
 			return Decision{Missing: missing}

@@ -27,19 +27,21 @@ func (h HostFacts) HasDiskOf(s nova.Server) (has bool, missing Fact) {
 	return !onVolume, Nothing
 }
 
-// SharesDiskOf reports whether an instance has a host disk on shared storage, in which case it may be evacuated only
-// to Peers. If a fact is missing, shares is true when the host is known to share its disks.
+// SharesDiskOf reports whether an instance has a host disk that is declared as shared, or that another host has found.
+// It may then go only where ReachOf allows. If a fact is missing, shares is true if the disk would be such a one.
 func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 	switch {
 	case !mayUseHostDisk(s):
 		return false, Nothing
 	case !h.HasAggregates:
 		return false, Aggregates
-	case !h.SharesDisks():
+	case !h.mayShare(s.ID):
 		return false, Nothing
 	}
 	return h.HasDiskOf(s)
 }
+
+func (h HostFacts) mayShare(id string) bool { return h.SharesDisks() || h.Looks.isFound(id) }
 
 // SharesDisks reports whether the host is in an aggregate marked with SharedDisks.
 func (h HostFacts) SharesDisks() bool { return slices.ContainsFunc(h.Aggregates, isSharing) }

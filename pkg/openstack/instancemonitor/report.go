@@ -17,6 +17,8 @@ type Report struct {
 	// LibvirtError is why libvirt has not listed the domains. It is empty if it has.
 	LibvirtError string   `json:"libvirt_error,omitempty"`
 	Domains      []Domain `json:"domains,omitempty"`
+	// Marks is nil in the report of a monitor of 0.8.0.
+	Marks *Marks `json:"marks,omitempty"`
 }
 
 // Domain is a guest that libvirt has defined, whether or not it runs.

@@ -120,6 +120,8 @@ type Engine struct {
 	// Forecast returns the forecast for the instances of a host, or nil if there is none. It is called in the background,
 	// until Run's context ends, and may be nil.
 	Forecast func(ctx context.Context, host string) (Forecast, error)
+	// Disks is how the destinations are asked for the host's disks.
+	Disks Disks
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.

@@ -23,6 +23,8 @@ type Observation struct {
 	FencedHosts func([]nova.Service) FencedHosts
 	Gap         func([]nova.Service) history.Gap
 	CanReturn   bool
+	// Disks is as in Engine. Its Note is not called.
+	Disks Disks
 }
 
 // Run lists the instances. It changes nothing.

@@ -1,0 +1,72 @@
+package instancemonitor
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// This file has what a monitor says about its host's instance storage: the directory or the pool in which nova-compute
+// keeps the disks that are not volumes. Each monitor writes a mark there, with its host's name and the time. Two hosts
+// share their storage if one finds the other's mark. The JSON is the protocol: keys may be added, but never renamed.
+
+// StorageKind is how nova-compute stores disks.
+type StorageKind string
+
+// The kinds of storage. They are stored in records, and never change.
+const (
+	// Files is a directory. A nova-compute that starts deletes the files of evacuated instances, unless it shares them.
+	Files StorageKind = "files"
+	// Ceph is a pool of RBD images. No returning host deletes those.
+	Ceph StorageKind = "ceph"
+	// LVM is a volume group, which Nova never shares.
+	LVM StorageKind = "lvm"
+)
+
+// Storage is where a nova-compute looks for disks.
+type Storage struct {
+	// Host is that nova-compute's own name in Nova.
+	Host string      `json:"host"`
+	Kind StorageKind `json:"kind"`
+	// Name is the path, the pool or the volume group. It is only for messages: equal names prove nothing.
+	Name string `json:"name"`
+}
+
+// Marks is the part of a Report that shows who shares the host's storage. It is the result of the monitor's last attempt
+// to write its mark, so a storage that hangs delays no report.
+type Marks struct {
+	Storage
+	// Error is why that attempt has failed, or has not ended. The other fields are then those of the last success.
+	Error string `json:"error,omitempty"`
+	// Written is the time in the last mark that the monitor has written, or zero if it has written none since it started.
+	Written time.Time `json:"written,omitzero"`
+	// Seen has the time in each mark that it found then, by Nova's name of the host. Each is by its writer's clock.
+	Seen map[string]time.Time `json:"seen,omitempty"`
+}
+
+// MarkInterval is how often a monitor writes its mark.
+const MarkInterval = time.Minute
+
+// DiskQuestion asks a host which of another host's disks it finds.
+type DiskQuestion struct {
+	// Source is Nova's name of that other host.
+	Source string `json:"source"`
+	// Instances are IDs. There may be none, to ask only for the mark.
+	Instances []string `json:"instances,omitempty"`
+}
+
+// DiskAnswer is what a monitor has found after it got a DiskQuestion. It is never from a cache.
+type DiskAnswer struct {
+	Storage
+	// Mark is the time in the source's mark, by the source's clock. It is zero if the storage has no such mark.
+	Mark time.Time `json:"mark,omitzero"`
+	// Found are the instances that have a root disk or an ephemeral disk in the storage.
+	Found []string `json:"found,omitempty"`
+}
+
+// AskDisks puts a question to the monitor of a host, by its name in Nova, and returns within ten seconds. An answer is
+// that of the host's own nova-compute. An error means that nothing is known, and its text can follow the host's name.
+type AskDisks func(ctx context.Context, host string, q DiskQuestion) (DiskAnswer, error)
+
+// ErrTooOld means that the monitor is that of 0.8.0, which takes no question.
+var ErrTooOld = errors.New("its instance monitor is too old to look for disks")
