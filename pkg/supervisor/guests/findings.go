@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -26,6 +27,9 @@ type Findings struct {
 	Avoided []string
 	// GuestReports tell whatever starts a guest whether that would be a second one.
 	GuestReports history.GuestReports
+	// LastMarks has, by Nova's name of the host, the last reported Marks with a written mark. An entry stays while its
+	// host is silent, and after its monitor has restarted.
+	LastMarks map[string]instancemonitor.Marks
 }
 
 // Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
@@ -60,7 +64,7 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{GuestReports: m.guestReports()}
+	f := &Findings{GuestReports: m.guestReports(), LastMarks: m.lastMarks()}
 	pages := m.secondGuestPages()
 	paused := m.hostsWithIOErrors()
 	f.Avoided = displayNames(paused)

@@ -63,6 +63,8 @@ type host struct {
 	answeredAt time.Time
 	// heardAt is the last round in which the machine responded in any way.
 	heardAt time.Time
+	// lastMarks are the last reported ones with a written mark, or zero.
+	lastMarks instancemonitor.Marks
 	// trouble is why a connected host has given no complete report since troubleSince.
 	trouble      trouble
 	troubleSince time.Time
@@ -148,6 +150,7 @@ func (m *memory) observe(h *host, a answer) {
 		h.troubleSince = m.now
 	}
 	h.trouble = trouble
+	h.noteMarks(a)
 	m.noteCrashes(h, isFirst)
 	h.notePauses()
 	h.ioErrorSince = cmp.Or(h.ioErrorSince, m.now)
