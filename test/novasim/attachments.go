@@ -29,9 +29,6 @@ func (i *instance) volumes() (all []Attachment) {
 // hasHostDisk reports whether the instance has data on the storage of its host.
 func (i *instance) hasHostDisk() bool { return i.fromImage && !i.bootVolume || i.ephemeral }
 
-// sharesWith reports whether a host finds the disks of another one.
-func (h *host) sharesWith(other *host) bool { return h.storage != "" && h.storage == other.storage }
-
 // moveTo ends a move or an evacuation: Nova, Neutron and Cinder have the instance on the host.
 func (i *instance) moveTo(h *host) { i.host, i.portOn, i.volumesOn = h.name, h.name, h.name }
 

@@ -72,14 +72,15 @@ func (c *Cloud) Monitor(host string) (instancemonitor.Report, error) {
 	defer c.look()()
 	h := c.host(host)
 	switch {
-	case h == nil || !h.power:
+	case h == nil || !h.monitorAnswers():
 		return instancemonitor.Report{}, instancemonitor.ErrSilent
 	case h.noLibvirt:
-		return instancemonitor.Report{LibvirtError: "dial unix /run/libvirt/libvirt-sock-ro: connect: connection refused"}, nil
+		const refused = "dial unix /run/libvirt/libvirt-sock-ro: connect: connection refused"
+		return instancemonitor.Report{LibvirtError: refused, Marks: h.reportedMarks()}, nil
 	}
 	defined := maps.Clone(h.disks)
 	maps.Copy(defined, h.guests)
-	var r instancemonitor.Report
+	r := instancemonitor.Report{Marks: h.reportedMarks()}
 	for _, id := range slices.Sorted(maps.Keys(defined)) {
 		if defined[id] {
 			r.Domains = append(r.Domains, c.domain(c.byID[id], h))

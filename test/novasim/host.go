@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
@@ -31,7 +32,7 @@ type host struct {
 	reason          string
 	updated         time.Time
 
-	guests, disks map[string]bool  // running guests, and guests' disks
+	guests, disks map[string]bool  // running guests, and the domains that can be started
 	startedBy     map[string]Cause // of each guest
 	// crashed are the domains that libvirt has as shut off by a crash, and stuck those paused for an I/O error.
 	crashed, stuck map[string]bool
@@ -63,8 +64,12 @@ type host struct {
 	capacity                 int
 	syncDelay                time.Duration
 	arrivalFault             ArrivalFault
-	storage, address         string
+	address                  string
 	translates, cleanupFails bool
+
+	storage storage
+	monitor MonitorState
+	marks   instancemonitor.Marks // what its monitor reports
 }
 
 func (c *Cloud) host(name string) *host {
@@ -98,6 +103,7 @@ func (c *Cloud) AddHost(name string) error {
 		return fmt.Errorf("host %q is there already, or has no name", name)
 	}
 	c.addHost(name)
+	c.writeMarks(c.now)
 	return nil
 }
 
@@ -130,6 +136,7 @@ func (c *Cloud) addHost(name string) {
 		lastBeat: c.now, firstBeat: c.now, updated: c.now,
 		guests: map[string]bool{}, disks: map[string]bool{}, allocated: map[string]bool{},
 		unclaimed: map[string]bool{}, startedBy: map[string]Cause{}, cloud: c,
+		storage: storage{own: newStore(), used: map[string]*disk{}}, monitor: MonitorRuns,
 	})
 	slices.SortFunc(c.hosts, func(a, b *host) int { return strings.Compare(a.name, b.name) })
 }
@@ -174,8 +181,18 @@ type HostChange struct {
 	StartFault *string `json:"start_fault,omitempty"`
 	// SyncDelay is the host's own Config.SyncDelay.
 	SyncDelay string `json:"sync_delay,omitempty"`
-	// Storage names where the host keeps root and ephemeral disks. Hosts with the same name share them.
+	// Storage names where the host keeps root and ephemeral disks. Hosts with the same name share them. It is as if
+	// the host had always had it. By default a host has a directory on its own disk.
 	Storage string `json:"storage,omitempty"`
+	// StorageKind goes with Storage, and holds for all of its hosts. The default is Files.
+	StorageKind instancemonitor.StorageKind `json:"storage_kind,omitempty"`
+	// Mounted is false while the host finds the directory on its own disk in the place of a Storage of files, also across
+	// a boot. Its guests keep the files that they have open.
+	Mounted *bool `json:"mounted,omitempty"`
+	// StorageHangs is true while the host's monitor, and its rebuilds of instances with such disks, wait for the storage.
+	StorageHangs *bool `json:"storage_hangs,omitempty"`
+	// Monitor is the state of the host's instance monitor.
+	Monitor MonitorState `json:"monitor,omitempty"`
 	// Address is my_ip of the host's nova.conf. By default it is a loopback address, at which nothing is probed.
 	Address string `json:"address,omitempty"`
 	// Queue is purge: the broker drops what waits for nova-compute, as rabbitmqctl purge_queue does.
@@ -207,7 +224,11 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 		return err
 	}
 	h.rebuildTime, h.claimDelay, h.syncDelay = rebuildTime, claimDelay, syncDelay
-	h.storage, h.address = cmp.Or(change.Storage, h.storage), cmp.Or(change.Address, h.address)
+	h.address = cmp.Or(change.Address, h.address)
+	if change.Monitor != "" {
+		c.setMonitor(h, change.Monitor)
+	}
+	c.changeStorage(h, change)
 	if change.Fail != nil {
 		h.fail, h.failLeft = *change.Fail, -1
 		if change.FailCount > 0 {
@@ -265,6 +286,8 @@ func (change HostChange) check(h *host) error {
 		return fmt.Errorf("compute: %q is none of start, stop, kill, held", change.Compute)
 	case change.Queue != "" && change.Queue != "purge":
 		return fmt.Errorf("queue: %q is not purge", change.Queue)
+	case !slices.Contains(monitorStates, change.Monitor):
+		return fmt.Errorf("monitor: %q is none of %v", change.Monitor, monitorStates[1:])
 	case change.Compute == "start" && !power:
 		return fmt.Errorf("host %s has no power", h.name)
 	case change.Compute == "start" && h.draining && change.Power != "off":
@@ -288,7 +311,7 @@ func (h *host) setHang(on bool) {
 func (c *Cloud) changePower(h *host, change HostChange) {
 	switch {
 	case change.Power == "off" && h.power:
-		h.power = false
+		h.power, h.marks = false, instancemonitor.Marks{}
 		h.cuts++
 		if h.compute {
 			c.keepConnection(h)
@@ -438,6 +461,7 @@ func (c *Cloud) destroyEvacuated(h *host) map[string]*migration {
 			continue
 		}
 		c.deleteCopy(m.of, h)
+		c.deleteOldDisk(m.of, h)
 		if !m.of.deleted { // for a deleted instance, Nova does not get this far
 			delete(h.allocated, m.of.id)
 			c.set(m, nova.StatusCompleted)

@@ -40,8 +40,8 @@ type instance struct {
 	// counters are those of its guest at the time counted.
 	counters Counters
 	counted  time.Time
-	// blank is true once a rebuild has given it a blank disk in the place of its own.
-	blank bool
+	// data is the disk with its user's data, or nil if it has only volumes.
+	data *disk
 	// crashStopped is true while it is stopped only because its guest had lost its power.
 	crashStopped bool
 	// arrivedOff is true if an evacuation has powered its latest guest off. The host still lists that guest, because a
@@ -95,6 +95,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 		} else {
 			h.guests[i.id], h.disks[i.id], h.allocated[i.id] = true, true, true
 			i.ranOn = []string{h.name}
+			h.createDisk(i)
 		}
 		if batch.New {
 			a := c.act(i, "req-create-"+i.id, "create")

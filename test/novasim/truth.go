@@ -25,6 +25,8 @@ const (
 	Stopped = "stopped"
 	// DeletedEarly: an instance's disk was deleted on its host before a guest ran elsewhere.
 	DeletedEarly = "deleted_early"
+	// DataDeleted: a returning host has deleted the last copy of a root or ephemeral disk.
+	DataDeleted = "data_deleted"
 	// LiveQueuePurged: the queue of a running nova-compute was purged, which may drop its users' requests.
 	LiveQueuePurged = "live_queue_purged"
 )
@@ -35,7 +37,7 @@ type Breach struct {
 	Instance string    `json:"instance"`
 	What     string    `json:"what"`
 	At       time.Time `json:"at"`
-	// Host is where the second guest of a SplitBrain has started.
+	// Host is where the second guest of a SplitBrain has started, or the host that has deleted the data.
 	Host string `json:"-"`
 	// Request is the id of the request that did the harm, if one did. It tells which of several senders is to blame.
 	Request string `json:"request,omitempty"`
@@ -215,8 +217,10 @@ type InstanceState struct {
 	Accepted int `json:"accepted"`
 	// HasHostDisk is true if it has a root or ephemeral disk that is no volume.
 	HasHostDisk bool `json:"has_host_disk,omitempty"`
-	// Blank is true if an evacuation has given it a blank root or ephemeral disk.
+	// Blank is true while it has a root or ephemeral disk from an evacuation that is not the one with its data. Stale is
+	// true if that is an old copy.
 	Blank bool `json:"blank,omitempty"`
+	Stale bool `json:"stale,omitempty"`
 	// Unplugged is true if its port or a volume is bound to another host than its own.
 	Unplugged bool `json:"unplugged,omitempty"`
 	// CrashStopped is true if it is stopped only because Nova's power sync found its guest off after a power cut.
@@ -258,11 +262,12 @@ func (c *Cloud) Instance(id string) InstanceState {
 }
 
 func (c *Cloud) instanceState(i *instance) InstanceState {
+	inUse := c.contentInUse(i)
 	return InstanceState{
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
 		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 		GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
-		HasHostDisk: i.hasHostDisk(), Blank: i.blank, ArrivedOff: i.arrivedOff,
+		HasHostDisk: i.hasHostDisk(), Blank: inUse != usersData, Stale: inUse == staleData, ArrivedOff: i.arrivedOff,
 		CrashStopped: i.crashStopped && i.vmState == "stopped",
 		Unplugged:    i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,
 	}
