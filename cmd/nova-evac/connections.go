@@ -71,10 +71,10 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 
 // supervisorOptions connects a supervisor to the outside: the daemon, one in a shell, or a survey.
 func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
-	forecaster := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor)
+	forecaster, monitors := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor), conn.monitorAsker()
 	options := supervisor.Options{
 		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Probe: cluster.Probe, AskMonitor: conn.monitorAsker(),
+		Probe: cluster.Probe, AskMonitor: monitors.askReport,
 		Forecast: forecaster.Of, WhyNotMovable: forecaster.WhyNotMovable,
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
@@ -85,6 +85,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	if conn.power != nil {
 		options.Cluster = cluster.Controller{Power: conn.power, Recovery: cluster.Recovery{Node: owner},
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
+		options.AskDisks = monitors.askDisks
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -61,23 +63,60 @@ func runInstanceMonitor(c *cli.Context) error {
 	return nil
 }
 
-// monitorAsker returns the value of supervisor.Options.AskMonitor. It keeps a name's addresses while the name servers fail.
-func (conn connections) monitorAsker() func(context.Context, hostmonitor.HostState) (instancemonitor.Report, error) {
-	client, resolver := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}, cluster.NewResolver(time.Now)
-	return func(ctx context.Context, h hostmonitor.HostState) (report instancemonitor.Report, err error) {
-		var hypervisor nova.Hypervisor
-		if h.Address == "" && h.Service.Host != "" {
-			hypervisor, err = conn.nova.Hypervisor(ctx, h.Service.Host) // the client caches it
-		}
-		if err != nil {
-			return report, fmt.Errorf("find its address: %w", err)
-		}
-		addresses, err := resolver.Resolve(ctx, instancemonitor.Address(h.Node, h.Address, hypervisor))
-		for _, address := range addresses {
-			if report, err = client.Ask(ctx, address); err == nil {
-				break
-			}
-		}
-		return report, err
+// monitorAsker reaches the instance monitors of Nova's hosts. It keeps a name's addresses while the name servers fail.
+type monitorAsker struct {
+	nova     *nova.Client
+	client   *instancemonitor.Client
+	resolver *cluster.Resolver
+}
+
+func (conn connections) monitorAsker() monitorAsker {
+	client := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}
+	return monitorAsker{conn.nova, client, cluster.NewResolver(time.Now)}
+}
+
+// askReport is the value of supervisor.Options.AskMonitor.
+func (m monitorAsker) askReport(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
+	var report instancemonitor.Report
+	err := m.tryAddresses(ctx, h, func(address string) (err error) {
+		report, err = m.client.Ask(ctx, address)
+		return err
+	})
+	return report, err
+}
+
+// askDisks is the value of supervisor.Options.AskDisks.
+func (m monitorAsker) askDisks(ctx context.Context, h hostmonitor.HostState,
+	q instancemonitor.DiskQuestion) (answer instancemonitor.DiskAnswer, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, instancemonitor.AskDisksTimeout, instancemonitor.ErrSilent)
+	defer cancel()
+	err = m.tryAddresses(ctx, h, func(address string) (err error) {
+		answer, err = m.client.AskDisks(ctx, address, q)
+		return err
+	})
+	return answer, err
+}
+
+// tryAddresses calls ask with the addresses of a host's monitor, until one call succeeds. The error is that of an
+// address that has answered, if one has: the monitor may listen at only one.
+func (m monitorAsker) tryAddresses(ctx context.Context, h hostmonitor.HostState, ask func(string) error) (err error) {
+	var hypervisor nova.Hypervisor
+	if h.Address == "" && h.Service.Host != "" {
+		hypervisor, err = m.nova.Hypervisor(ctx, h.Service.Host) // the client caches it
 	}
+	if err != nil {
+		return fmt.Errorf("find its address: %w", err)
+	}
+	node := cmp.Or(h.Node, h.Service.Host)
+	addresses, err := m.resolver.Resolve(ctx, instancemonitor.Address(node, h.Address, hypervisor))
+	for _, address := range addresses {
+		failure := ask(address)
+		if failure == nil {
+			return nil
+		}
+		if err == nil || errors.Is(err, instancemonitor.ErrRefused) || errors.Is(err, instancemonitor.ErrSilent) {
+			err = failure
+		}
+	}
+	return err
 }

@@ -177,7 +177,7 @@ func (conn connections) monitors(ctx context.Context, m maintenance.Command) (ma
 	if err := errors.Join(coverageErr, viewErr, servicesErr); err != nil {
 		return nil, err
 	}
-	monitors, ask, directory := map[string]drain.Monitor{}, conn.monitorAsker(), m.Directory(services)
+	monitors, ask, directory := map[string]drain.Monitor{}, conn.monitorAsker().askReport, m.Directory(services)
 	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
 		for node, cover := range covers {
 			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: directory.Named(cover.Plug).Service}

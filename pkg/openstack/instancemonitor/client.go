@@ -3,6 +3,7 @@ package instancemonitor
 import (
 	"context"
 	"crypto/tls"
+	"encoding/json"
 	"errors"
 	"net"
 	"syscall"
@@ -10,13 +11,16 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// Client asks instance monitors for their reports. It is safe for concurrent use.
+// Client asks instance monitors for their reports, and for disks. It is safe for concurrent use.
 type Client struct {
 	// KeyFile has Pacemaker's key. It is read for each request, so a new key needs no restart.
 	KeyFile string
+
+	keys keyCache
 }
 
-// The errors of Ask, besides ErrOtherKey. Their texts name no address, so that hosts with one fault share one message.
+// The errors of a Client, besides ErrOtherKey and ErrTooOld. No error names an address, so that hosts with one fault
+// share one message.
 var (
 	// ErrRefused means that the machine is on, and its monitor does not run or a firewall rejects the connection.
 	ErrRefused = errors.New("the connection is refused")
@@ -26,34 +30,70 @@ var (
 
 // Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most,
 // and two if the machine is off.
-func (c *Client) Ask(ctx context.Context, address string) (Report, error) {
-	config, err := LoadKey(c.KeyFile)
-	if err != nil {
-		return Report{}, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
-	defer cancel()
-	report, err := exchange(ctx, address, config)
-	var timeout net.Error
-	switch {
-	case err == nil:
-		return report, nil
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return Report{}, ErrRefused
-	case ctx.Err() != nil, errors.Is(err, syscall.EHOSTUNREACH), errors.As(err, &timeout) && timeout.Timeout():
-		return Report{}, ErrSilent
-	}
-	return Report{}, err
+func (c *Client) Ask(ctx context.Context, address string) (report Report, err error) {
+	err = c.exchange(ctx, address, nil, func(conn *tls.Conn) (err error) {
+		report, err = readReport(conn)
+		return err
+	})
+	return report, err
 }
 
-func exchange(ctx context.Context, address string, config *tls.Config) (Report, error) {
+// AskDisks puts a question to the monitor at an address, within the limits of Ask. An error means that nothing is
+// known. The caller must compare the answer's Host with the host that it has meant to ask.
+func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (answer DiskAnswer, err error) {
+	if err := q.check(); err != nil {
+		return DiskAnswer{}, err
+	}
+	err = c.exchange(ctx, address, []string{disksProtocol}, func(conn *tls.Conn) (err error) {
+		if conn.ConnectionState().NegotiatedProtocol != disksProtocol {
+			return ErrTooOld
+		}
+		if err := json.NewEncoder(conn).Encode(q); err != nil {
+			return err
+		}
+		answer, err = readAnswer(conn, q)
+		return err
+	})
+	return answer, err
+}
+
+// exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake.
+func (c *Client) exchange(ctx context.Context, address string, protocols []string, talk func(*tls.Conn) error) error {
+	config, err := c.keys.load(c.KeyFile)
+	if err != nil {
+		return err
+	}
+	config.NextProtos = protocols
+	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	defer cancel()
 	plain, err := (&net.Dialer{Timeout: handshakeTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return Report{}, err
+		return withoutAddress(ctx, err)
 	}
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
-	return readReport(tls.Client(plain, config))
+	conn := tls.Client(plain, config)
+	if err := conn.Handshake(); err != nil {
+		return withoutAddress(ctx, err)
+	}
+	return withoutAddress(ctx, talk(conn))
+}
+
+// withoutAddress turns the error of an exchange into one of a Client.
+func withoutAddress(ctx context.Context, err error) error {
+	var operation *net.OpError
+	isOfNetwork := errors.As(err, &operation)
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return ErrRefused
+	case ctx.Err() != nil, errors.Is(err, syscall.EHOSTUNREACH), isOfNetwork && operation.Timeout():
+		return ErrSilent
+	case isOfNetwork && operation.Addr != nil:
+		return operation.Err
+	}
+	return err
 }
 
 // Address returns the host:port of a node's monitor. connection is the host:port at which the cluster reaches a remote

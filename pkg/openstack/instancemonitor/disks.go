@@ -53,6 +53,9 @@ type DiskQuestion struct {
 	Source string `json:"source"`
 	// Instances are IDs. There may be none, to ask only for the mark.
 	Instances []string `json:"instances,omitempty"`
+	// Retired are hosts that Nova no longer lists. The monitor first deletes their marks, but never its own. A question
+	// that only does this needs no Source.
+	Retired []string `json:"retired,omitempty"`
 }
 
 // DiskAnswer is what a monitor has found after it got a DiskQuestion. It is never from a cache.
@@ -63,6 +66,9 @@ type DiskAnswer struct {
 	// Found are the instances that have a root disk or an ephemeral disk in the storage.
 	Found []string `json:"found,omitempty"`
 }
+
+// AskDisksTimeout limits a question to a host, with the search for its address.
+const AskDisksTimeout = 10 * time.Second
 
 // AskDisks puts a question to the monitor of a host, by its name in Nova, and returns within ten seconds. An answer is
 // that of the host's own nova-compute. An error means that nothing is known, and its text can follow the host's name.

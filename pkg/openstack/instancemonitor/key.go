@@ -1,6 +1,7 @@
 package instancemonitor
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/ed25519"
 	"crypto/hkdf"
@@ -12,6 +13,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync/atomic"
 )
 
 const (
@@ -34,16 +36,31 @@ func KeyFile() string { return cmp.Or(os.Getenv(KeyFileVariable), DefaultKeyFile
 
 // LoadKey returns the TLS configuration with which a Server and a Client prove to each other that they have the key in
 // a file. The key itself is never sent, and cannot be recovered from the derived one.
-func LoadKey(path string) (*tls.Config, error) {
+func LoadKey(path string) (*tls.Config, error) { return new(keyCache).load(path) }
+
+// keyCache saves deriving the same configuration for each connection. It is safe for concurrent use.
+type keyCache struct{ last atomic.Pointer[derivedKey] }
+
+type derivedKey struct {
+	secret []byte
+	config *tls.Config
+}
+
+// load is LoadKey. It reads the file each time, and the caller may change the result.
+func (c *keyCache) load(path string) (*tls.Config, error) {
 	secret, err := readKey(path)
 	if err != nil {
 		return nil, fmt.Errorf("read Pacemaker's key: %w", err)
+	}
+	if last := c.last.Load(); last != nil && bytes.Equal(last.secret, secret) {
+		return last.config.Clone(), nil
 	}
 	config, err := deriveConfig(secret)
 	if err != nil {
 		return nil, fmt.Errorf("derive a certificate from %s: %w", path, err)
 	}
-	return config, nil
+	c.last.Store(&derivedKey{secret, config})
+	return config.Clone(), nil
 }
 
 func readKey(path string) ([]byte, error) {

@@ -151,7 +151,7 @@ func TestWhichReportsAreAccepted(t *testing.T) {
 		`{"domains":[{"id":"` + crashed.ID + `\n","state":1}]}`:                      "no UUID",
 		`{"domains":[{"id":"` + crashed.ID + `"`:                                     "unexpected EOF",
 		``:                                                                           "EOF",
-		`{"libvirt_error":"` + strings.Repeat("x", maxReportSize) + `"}`:             "larger than",
+		`{"libvirt_error":"` + strings.Repeat("x", maxMessageSize) + `"}`:            "larger than",
 	} {
 		_, err := readReport(strings.NewReader(text))
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
@@ -159,7 +159,7 @@ func TestWhichReportsAreAccepted(t *testing.T) {
 		}
 	}
 	long, err := readReport(strings.NewReader(`{"libvirt_error":"` + strings.Repeat("x", 5000) + `"}`))
-	if err != nil || len(long.LibvirtError) != maxErrorLength {
+	if err != nil || len(long.LibvirtError) != maxTextLength {
 		t.Errorf("a long error has %d characters: %v", len(long.LibvirtError), err)
 	}
 }

@@ -3,14 +3,7 @@
 // or hang the controller that holds the host's connection. A Client asks it. Package guests interprets the reports.
 package instancemonitor
 
-import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"io"
-	"regexp"
-	"slices"
-)
+import "fmt"
 
 // Report is a host's answer. Its JSON is the whole protocol: keys may be added, but never renamed.
 type Report struct {
@@ -76,31 +69,4 @@ func (d Domain) String() string {
 		return "shut off"
 	}
 	return fmt.Sprintf("in libvirt's state %d", d.State)
-}
-
-const (
-	// maxReportSize is enough for more than ten thousand domains.
-	maxReportSize = 1 << 20
-	// maxErrorLength is how many characters of a host's error are kept.
-	maxErrorLength = 200
-)
-
-var uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-
-// readReport decodes a report. Its IDs end up in requests to Nova and in commands for operators, so it accepts only
-// UUIDs.
-func readReport(from io.Reader) (Report, error) {
-	var r Report
-	limited := &io.LimitedReader{R: from, N: maxReportSize}
-	if err := json.NewDecoder(limited).Decode(&r); err != nil {
-		if limited.N == 0 {
-			return Report{}, fmt.Errorf("its report is larger than %d bytes", maxReportSize)
-		}
-		return Report{}, err
-	}
-	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return !uuid.MatchString(d.ID) }) {
-		return Report{}, errors.New("its report has an ID that is no UUID")
-	}
-	r.LibvirtError = fmt.Sprintf("%.*s", maxErrorLength, r.LibvirtError)
-	return r, nil
 }

@@ -1,0 +1,145 @@
+package instancemonitor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// This file reads what another process has sent. IDs and names end up in paths, in requests to Nova and in commands for
+// operators, so nothing passes unchecked.
+
+// disksProtocol is the TLS application protocol of a connection that begins with a DiskQuestion, and ends with a
+// diskReply. Without one, the monitor sends a Report. A monitor of 0.8.0 agrees to none.
+const disksProtocol = "nova-evac-disks/1"
+
+const (
+	// maxMessageSize is enough for more than ten thousand domains, instances or marks.
+	maxMessageSize = 1 << 20
+	// maxTextLength is how many characters of a host's error, or of its storage's name, are kept.
+	maxTextLength = 200
+)
+
+var (
+	uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
+	// hostName matches the names that can have a mark. Each is also the name of a file.
+	hostName = regexp.MustCompile(`^\w[\w.:@-]*$`)
+)
+
+func isHostName(name string) bool { return len(name) <= maxTextLength && hostName.MatchString(name) }
+
+// diskReply is a DiskAnswer, or why there is none.
+type diskReply struct {
+	DiskAnswer
+	Error string `json:"error,omitempty"`
+}
+
+// decode reads one message. what names it in an error.
+func decode(from io.Reader, what string, message any) error {
+	limited := &io.LimitedReader{R: from, N: maxMessageSize}
+	err := json.NewDecoder(limited).Decode(message)
+	if err != nil && limited.N == 0 {
+		return fmt.Errorf("%s is larger than %d bytes", what, maxMessageSize)
+	}
+	return err
+}
+
+// printable returns a text that is fit for one line of a message.
+func printable(text string) string {
+	return strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return '?'
+		}
+		return r
+	}, fmt.Sprintf("%.*s", maxTextLength, text))
+}
+
+func readReport(from io.Reader) (Report, error) {
+	var r Report
+	if err := decode(from, "its report", &r); err != nil {
+		return Report{}, err
+	}
+	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return !uuid.MatchString(d.ID) }) {
+		return Report{}, errors.New("its report has an ID that is no UUID")
+	}
+	r.LibvirtError = printable(r.LibvirtError)
+	if r.Marks != nil {
+		*r.Marks = r.Marks.checked()
+	}
+	return r, nil
+}
+
+// checked returns the marks that can be used. A fault in them is their Error, so that it does not cost the domains.
+func (m Marks) checked() Marks {
+	m.Error = printable(m.Error)
+	if m.Storage == (Storage{}) && m.Error != "" { // no attempt has succeeded
+		return Marks{Error: m.Error}
+	}
+	var err error
+	if m.Storage, err = m.Storage.checked(); err != nil {
+		return Marks{Error: err.Error()}
+	}
+	maps.DeleteFunc(m.Seen, func(host string, at time.Time) bool { return !isHostName(host) || at.IsZero() })
+	return m
+}
+
+func (s Storage) checked() (Storage, error) {
+	if !isHostName(s.Host) {
+		return Storage{}, fmt.Errorf("nova-compute calls itself %q, which is no host name", printable(s.Host))
+	}
+	if !slices.Contains([]StorageKind{Files, Ceph, LVM}, s.Kind) {
+		return Storage{}, fmt.Errorf("its storage is of the unknown kind %q", printable(string(s.Kind)))
+	}
+	s.Name = printable(s.Name)
+	return s, nil
+}
+
+func (q DiskQuestion) check() error {
+	hosts := q.Retired
+	if q.Source != "" || len(q.Instances) > 0 {
+		hosts = append([]string{q.Source}, hosts...)
+	}
+	for _, host := range hosts {
+		if !isHostName(host) {
+			return fmt.Errorf("the question has %q, which is no host name", printable(host))
+		}
+	}
+	if slices.ContainsFunc(q.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+		return errors.New("the question has an ID that is no UUID")
+	}
+	return nil
+}
+
+func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
+	var reply diskReply
+	if err := decode(from, "its answer", &reply); err != nil {
+		return DiskAnswer{}, err
+	}
+	if reply.Error != "" {
+		return DiskAnswer{}, errors.New(printable(reply.Error))
+	}
+	storage, err := reply.Storage.checked()
+	if err != nil {
+		return DiskAnswer{}, err
+	}
+	isAsked := setOf(q.Instances)
+	if slices.ContainsFunc(reply.Found, func(id string) bool { return !isAsked[id] }) {
+		return DiskAnswer{}, errors.New("its answer has an instance that the question lacks")
+	}
+	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found}, nil
+}
+
+func setOf(values []string) map[string]bool {
+	set := make(map[string]bool, len(values))
+	for _, value := range values {
+		set[value] = true
+	}
+	return set
+}
