@@ -56,11 +56,18 @@ func startLab(t *testing.T, cloud string, remotes int) *cluster {
 	return startLabWith(t, lab.Options{Cloud: cloud, Remotes: remotes, Config: exampleForLab(t, cloud, remotes)})
 }
 
-// startLabWith is startLab with options of the test's own.
+// startLabWith is startLab with options of the test's own. Real guests get the supervisors' defaults.
 func startLabWith(t *testing.T, o lab.Options) *cluster {
 	t.Helper()
 	lab.RequireRoot(t)
 	t.Parallel()
+	if o.Guests != "" {
+		config, err := os.ReadFile(o.Config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o.Config = (&cluster{T: t}).writeConfig(lab.ForGuests(string(config)))
+	}
 	turn, _ := labs.LoadOrStore(o.Kind(), new(sync.Mutex))
 	turn.(*sync.Mutex).Lock()
 	t.Cleanup(turn.(*sync.Mutex).Unlock)

@@ -14,7 +14,7 @@ import (
 
 // localDisks: with local_disks=leave, supervisors do not evacuate instances that were booted from an image. These run
 // on their host again when it is back, with their old disks, although Nova does not start them by itself. If an
-// aggregate says that its hosts share their disks, supervisors evacuate them.
+// aggregate says that all hosts share their disks, supervisors evacuate them, also without instance monitors.
 func localDisks(c *cluster) {
 	const host = "compute-1"
 	for _, host := range computes {
@@ -65,7 +65,10 @@ func localDisks(c *cluster) {
 		return nil
 	}))
 
-	defer c.createAggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, "compute-2")()
+	defer c.declareShared(computes...)()
+	for _, host := range computes {
+		c.setKnobForTest(host, "storage", "ceph")
+	}
 	c.must(c.Kill(c.Context(), host, "power"))
 	if h := c.awaitEvacuated(host); h.Done < len(ids) || h.Skipped != 0 {
 		c.Errorf("with shared disks: %+v", h)

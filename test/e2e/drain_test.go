@@ -29,10 +29,6 @@ func TestDrainOnCeph(t *testing.T) {
 // The same with disks that each migration copies, and with instance monitors.
 func TestDrainOnLocalDisks(t *testing.T) {
 	c := startLabWithGuests(t, lab.LocalDisks, false)
-	for _, host := range lab.Hypervisors {
-		c.startInstanceMonitor(host)
-	}
-	c.setParameter("instance_monitor", "yes")
 	c.scenario("no disk is copied unasked", noDiskIsCopiedUnasked)
 	c.scenario("undeclared shared disks move", undeclaredSharedDisksMove)
 	c.scenario("no disk leaves its shared storage", disksStayShared)

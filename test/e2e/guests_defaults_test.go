@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,12 +20,7 @@ func TestGuestsOnTheDefaults(t *testing.T) {
 	lab.RequireRoot(t)
 	source, old := older.Source(t, older.Previous), filepath.Join(dirForNodes(t), "nova-evac")
 	command(t, source, "go", "build", "-buildvcs=false", "-o", old, "./cmd/nova-evac")
-	example, err := os.ReadFile(exampleOf(t, source, lab.Nova, 3))
-	if err != nil {
-		t.Fatal(err)
-	}
-	config := (&cluster{T: t}).writeConfig(strings.ReplaceAll(string(example), lab.MovesLocalDisks, ""))
-	c := startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: lab.LocalDisks, Config: config,
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova, Guests: lab.LocalDisks, Config: exampleOf(t, source, lab.Nova, 3),
 		Report: 10 * time.Second, DefaultToken: true})
 	for _, node := range lab.Controllers {
 		c.shell(node, ownFiles+"\nmv /usr/sbin/nova-evac /usr/sbin/nova-evac.today && cp "+old+" /usr/sbin/nova-evac")

@@ -19,13 +19,9 @@ const restartedHost = "compute-1"
 
 // TestGuestsThatAreRestarted has nova-evac start real guests without an evacuation, beside the real Neutron with OVN.
 func TestGuestsThatAreRestarted(t *testing.T) {
-	c := startRecommendedLab(t, lab.Options{Guests: lab.SharedDisks, OVN: true})
-	for _, host := range lab.Hypervisors {
-		c.startInstanceMonitor(host)
-	}
+	c := startRecommendedLab(t, lab.Options{Guests: lab.LocalDisks, OVN: true})
 	c.setParameter("local_disks", rules.Leave)
 	c.setParameter("restart_rules", "restart all")
-	c.setParameter("instance_monitor", "yes")
 	guests := c.bootGuests(restartedHost, "a", "b", "c", "d", "e")
 	step := func(name string, test func(c *cluster)) {
 		c.Run(name, func(t *testing.T) { test(&cluster{T: t, Lab: c.Lab}) })

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -17,7 +16,6 @@ import (
 func TestGuestsMoveInOneWave(t *testing.T) {
 	const host, batches, perBatch = "compute-1", 4, 5
 	c := startRecommendedLab(t, lab.Options{Guests: lab.SharedDisks, OVN: true})
-	c.createAggregate("shared", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), lab.Hypervisors...)
 	var guests []guest
 	for range batches { // a boot has five minutes
 		var names []string

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/command/plan"
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
@@ -287,7 +286,6 @@ func (c storageLab) awaitAttribute(host string) {
 func TestGuestsLoseTheirStorage(t *testing.T) {
 	const sick, dead, healthy = "compute-1", "compute-2", "compute-3"
 	c := startStorageLab(t, lab.Options{Cloud: lab.Nova, Guests: lab.Ceph}, 2*time.Minute)
-	c.createAggregate("ceph", `{"`+rules.SharedDisks+`":"true"}`, lab.Hypervisors...)
 	hanging, others := c.bootGuests(sick, "image-a", "volume-a"), c.bootGuests(dead, "image-b", "image-c")
 	c.awaitGoodAttributes()
 	began := time.Now()

@@ -16,12 +16,8 @@ import (
 // The instance monitors beside the real libvirt, with real guests, the real Nova and three supervisors.
 func TestInstanceMonitor(t *testing.T) {
 	c := startLabWithGuests(t, lab.SharedDisks, false)
-	for _, host := range lab.Hypervisors {
-		c.startInstanceMonitor(host)
-	}
 	c.setParameter("metrics", "127.0.0.1:9817")
 	c.setParameter("restart_rules", "leave name:no-rule, restart all")
-	c.setParameter("instance_monitor", "yes")
 	c.scenario("moves page nobody", movesPageNobody)
 	c.scenario("only a crashed guest is restarted, three times", crashedGuestIsRestarted)
 	c.scenario("a confirmed resize ends no page", confirmedResizeEndsNoPage)
@@ -37,13 +33,6 @@ func (c *cluster) hypervisorShell(host, script string, args ...any) string {
 	out, err := c.OnHypervisor(c.Context(), host, "sh", "-ec", fmt.Sprintf(script, args...))
 	c.must(err)
 	return strings.TrimSpace(out)
-}
-
-// startInstanceMonitor stands in for systemctl enable --now.
-func (c *cluster) startInstanceMonitor(host string) {
-	c.Helper()
-	c.hypervisorShell(host, `echo 'setsid %s </dev/null >/run/monitor.log 2>&1 & echo $! >/run/monitor.pid' >/etc/lab-services
-		sh /etc/lab-services`, c.InstanceMonitor())
 }
 
 // killCommand ends the QEMU of an instance, as a crash does.
@@ -263,6 +252,6 @@ func troublesAreNamed(c *cluster) {
 	c.Log(out)
 	c.hypervisorShell(frozen, `kill -CONT "$(cat /run/libvirtd.pid)"`)
 	c.hypervisorShell(full, "mount -o remount,size=20m /run/small; virsh resume %s", g.ID)
-	c.startInstanceMonitor(silent)
+	c.hypervisorShell(silent, "instance-monitor")
 	c.awaitAllProtected()
 }

@@ -31,7 +31,7 @@ func TestFiveControllers(t *testing.T) {
 	const starts = `cibadmin --query --xpath "//lrm_resource[@type='remote']/*[@operation='start']" | grep -o 'call-id="[0-9]*"'`
 	before, err := c.execOnAnyController("sh", "-c", starts)
 	c.must(err)
-	if said, code := c.setup("", "--apply", "--yes", "--save", "/root/undo.xml"); code != 0 {
+	if said, code := c.setup("", "--apply", "--yes", "--set", lab.NoMonitors, "--save", "/root/undo.xml"); code != 0 {
 		t.Fatalf("exit code %d: %s", code, said)
 	}
 	if after, err := c.execOnAnyController("sh", "-c", starts); err != nil || after != before {

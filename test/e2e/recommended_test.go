@@ -1,11 +1,9 @@
 package e2e
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/support/promise"
@@ -31,15 +29,9 @@ func startRecommendedLab(t *testing.T, o lab.Options) *cluster {
 	return c
 }
 
-// TestGuestsOnARecommendedSite has real guests on Ceph, with Cinder, OVN, three brokers and instance monitors.
+// TestGuestsOnARecommendedSite has real guests on Ceph, with Cinder, OVN and three brokers. It declares nothing.
 func TestGuestsOnARecommendedSite(t *testing.T) {
 	c := startRecommendedLab(t, lab.Options{Guests: lab.Ceph, OVN: true, Brokers: brokerNodes})
-	c.createAggregate("ceph", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), lab.Hypervisors...)
-	for _, host := range lab.Hypervisors {
-		c.startInstanceMonitor(host)
-	}
-	c.setParameter("instance_monitor", "yes")
-	c.setParameter("local_disks", rules.Leave)
 	timed := []string{"image-a", "image-b", "volume-a", "volume-b"} // the README compares the next two times
 	c.scenario("a host loses its power", powerCut(timed...))
 	c.scenario("a host loses its network", func(c *cluster) { hostLosesNetwork(c, timed) })

@@ -11,42 +11,31 @@ import (
 // TestSoftAntiAffinityOnSharedDisks evacuates members of soft anti-affinity groups. The host that they should go to has
 // the most instances, so that only their groups speak for it.
 func TestSoftAntiAffinityOnSharedDisks(t *testing.T) {
-	for _, test := range []struct {
-		name string
-		// Each group has a member on each of members. peers share their disks.
-		members, peers []string
-	}{
-		{"all hosts share them", []string{failingHost, "compute-2", "compute-3"}, computes},
-		{"an empty host does not", []string{failingHost, "compute-2"}, []string{failingHost, "compute-2", "compute-4"}},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			const want = "compute-4"
-			c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
-			cloud := planCloudOf(c)
-			c.createAggregate("ceph", `{"nova-evac:shared_disks": "true"}`, test.peers...)
-			for _, host := range test.peers {
-				c.must(c.SetKnob(host, "storage", "ceph"))
-			}
-			_, err := c.Boot(c.Context(), 6, want)
-			c.must(err)
-			var ids []string
-			for n := range 4 {
-				ids = append(ids, cloud.bootApart(fmt.Sprint("cluster-", n), test.members)[0])
-			}
+	const want = "compute-4"
+	c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
+	cloud := planCloudOf(c)
+	c.declareShared(computes...)
+	for _, host := range computes {
+		c.must(c.SetKnob(host, "storage", "ceph"))
+	}
+	_, err := c.Boot(c.Context(), 6, want)
+	c.must(err)
+	var ids []string
+	for n := range 4 {
+		ids = append(ids, cloud.bootApart(fmt.Sprint("cluster-", n), []string{failingHost, "compute-2", "compute-3"})[0])
+	}
 
-			program, err := filepath.Abs("../../bin/nova-evac")
-			c.must(err)
-			c.must(c.ComputeKill(failingHost))
-			dir := t.TempDir()
-			_, err = c.BesideNova(c.Context(), program, "host", "--records", filepath.Join(dir, "records"),
-				"--state-dir", dir, "--i-have-powered-it-off", failingHost)
-			c.must(err)
-			for _, id := range ids {
-				if host := cloud.server(c, id).Host; host != want {
-					t.Errorf("%s is on %s, and not on %s", id, host, want)
-				}
-			}
-		})
+	program, err := filepath.Abs("../../bin/nova-evac")
+	c.must(err)
+	c.must(c.ComputeKill(failingHost))
+	dir := t.TempDir()
+	_, err = c.BesideNova(c.Context(), program, "host", "--records", filepath.Join(dir, "records"),
+		"--state-dir", dir, "--i-have-powered-it-off", failingHost)
+	c.must(err)
+	for _, id := range ids {
+		if host := cloud.server(c, id).Host; host != want {
+			t.Errorf("%s is on %s, and not on %s", id, host, want)
+		}
 	}
 }
 

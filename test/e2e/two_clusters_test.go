@@ -106,8 +106,8 @@ node-svc start`, s.name, port, &nodes))
 	for _, node := range s.controllers {
 		c.writeFile(node, "/root/password", lab.Password)
 	}
-	c.shell(at, fmt.Sprintf("nova-evac setup --apply --yes --auth-url %s/v3 --username %s --password-file /root/password --project-name %s",
-		c.CloudURL(), lab.User, lab.Project))
+	c.shell(at, fmt.Sprintf("nova-evac setup --apply --yes --auth-url %s/v3 --username %s --project-name %s "+
+		"--password-file /root/password --set %s", c.CloudURL(), lab.User, lab.Project, lab.NoMonitors))
 	for _, node := range s.controllers {
 		c.awaitShell(node, "crm_resource --locate --resource nova-evacuate-clone | grep -w "+node)
 	}

@@ -26,9 +26,18 @@ func ExampleWithIPMI(text, cloud string, remotes int) string {
 	})
 }
 
-// MovesLocalDisks is the parameter that a lab with the real Nova adds to the example. Its instances boot from images,
-// and would otherwise wait for their hosts.
-const MovesLocalDisks = "local_disks=evacuate"
+// The parameters that a lab without real guests adds to the example.
+const (
+	// NoMonitors is for all of them, since an instance monitor needs libvirt.
+	NoMonitors = "instance_monitor=no"
+	// movesLocalDisks is for the real Nova. Its instances boot from images, and would otherwise wait for their hosts.
+	movesLocalDisks = "local_disks=evacuate"
+)
+
+// ForGuests takes those parameters out of a result of [Example], so that real guests get the defaults.
+func ForGuests(config string) string {
+	return strings.NewReplacer(NoMonitors+" ", "", movesLocalDisks+" ", "").Replace(config)
+}
 
 var supervisorParameters = regexp.MustCompile(`primitive nova-evacuate .*\n +params `)
 
@@ -36,12 +45,13 @@ var supervisorParameters = regexp.MustCompile(`primitive nova-evacuate .*\n +par
 func example(text, cloud string, remotes int, power [][2]string) string {
 	// A lab's controllers have no nova.conf. Older examples lack this line.
 	text = regexp.MustCompile(` +transport_url_file=\S+ \\\n`).ReplaceAllString(text, "")
+	text = supervisorParameters.ReplaceAllString(text, "${0}"+NoMonitors+" ")
 	apiTimeout := "10"
 	if cloud == Nova {
 		// On a busy machine a request lives for close to a minute in Nova's API, for which eventlet has no limit.
 		// An instance that is sent again before that is evacuated twice.
 		apiTimeout = "30"
-		text = supervisorParameters.ReplaceAllString(text, "${0}"+MovesLocalDisks+" ")
+		text = supervisorParameters.ReplaceAllString(text, "${0}"+movesLocalDisks+" ")
 	}
 	for _, r := range append(power, [][2]string{
 		{`192\.0\.2\.`, `@NET@.`},

@@ -34,7 +34,7 @@ type Guest struct {
 // Disk is what a guest has written to its disk.
 type Disk struct {
 	ID    string // of the instance, or of its volume
-	Store string // "ceph", "shared", or the host that has it
+	Store string // a pool of Ceph, "shared", or the host that has it
 	Boots []Boot // oldest first
 	// TwoWriters reports whether a guest wrote to the disk after a later one had begun to.
 	TwoWriters bool `json:"two_writers"`
@@ -103,12 +103,6 @@ func (l *Lab) Operator(ctx context.Context, args ...string) (string, error) {
 // OnHypervisor runs a command, such as virsh or nova-manage, on a host with real guests.
 func (l *Lab) OnHypervisor(ctx context.Context, host string, args ...string) (string, error) {
 	return l.guests(ctx, "host.sh", append([]string{"exec", host}, args...)...)
-}
-
-// InstanceMonitor returns the command line that runs the instance monitor on a host with real guests.
-func (l *Lab) InstanceMonitor() string {
-	state := "/tmp/nova-evac-lab-" + l.name
-	return state + "/agents/sbin/nova-evac instance-monitor --key-file " + state + "/authkey"
 }
 
 // Running lists the instances whose guests libvirt runs on a host.

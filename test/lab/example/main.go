@@ -1,5 +1,5 @@
 // Command example prints the configuration that the project ships, crm-examples/nova-evac.crm, as a
-// lab of so many compute hosts can load it: example FILE CLOUD REMOTES [ipmi].
+// lab of so many compute hosts can load it: example FILE CLOUD REMOTES [ipmi|guests].
 package main
 
 import (
@@ -22,8 +22,12 @@ func run(args []string) error {
 	if len(args) == 4 && args[3] == "ipmi" {
 		example, args = lab.ExampleWithIPMI, args[:3]
 	}
+	if len(args) == 4 && args[3] == "guests" {
+		example = func(text, cloud string, remotes int) string { return lab.ForGuests(lab.Example(text, cloud, remotes)) }
+		args = args[:3]
+	}
 	if len(args) != 3 {
-		return fmt.Errorf("usage: example FILE CLOUD REMOTES [ipmi]")
+		return fmt.Errorf("usage: example FILE CLOUD REMOTES [ipmi|guests]")
 	}
 	remotes, err := strconv.Atoi(args[2])
 	if err != nil {

@@ -1,5 +1,6 @@
 #!/bin/bash
-# ceph.sh run COMMAND...: run ceph or rbd as the administrator; the pool is vms
+# ceph.sh run COMMAND...: run ceph or rbd as the administrator; the pool is vms, and own for a
+# host that boots with the knob own_disks
 # ceph.sh caps profile|old: give nova-compute "profile rbd", with which it can break a dead host's
 # lock, or the capabilities that guides had before Luminous, with which it cannot
 # ceph.sh key HOST add|remove: whether libvirt there has the key; without it no guest starts
@@ -22,7 +23,7 @@ key() {
 
 caps() {
     case $1 in
-    profile) ceph auth caps client.nova mon 'profile rbd' osd 'profile rbd pool=vms' mgr 'profile rbd pool=vms';;
+    profile) ceph auth caps client.nova mon 'profile rbd' osd 'profile rbd pool=vms, profile rbd pool=own' mgr 'profile rbd pool=vms';;
     old)     ceph auth caps client.nova mon 'allow r' osd 'allow class-read object_prefix rbd_children, allow rwx pool=vms';;
     *)       usage;;
     esac
@@ -75,8 +76,8 @@ C
     start ceph-osd ceph-osd -f -i 0 -c "$CEPH_CONF"
     start ceph-mgr ceph-mgr -f -i a -c "$CEPH_CONF"
     caps profile
-    ceph osd pool create vms 8
-    timeout 600 rbd pool init vms
+    for pool in vms own; do ceph osd pool create $pool 8; done
+    for pool in vms own; do timeout 600 rbd pool init $pool; done
     cat >"$REAL/nova.d/ceph.conf" <<C
 [libvirt]
 images_type = rbd

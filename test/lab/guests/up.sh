@@ -17,6 +17,7 @@ inside "$0" "$@"
 "$GUESTS/image/build.sh" "$IMAGE" || die "the guest does not compile"
 for host in $COMPUTES; do stop "$host" KILL; done
 mkdir -p "$REAL/nova.d"
+ln -s "$NOVA/py/launch.py" "$REAL/nova-compute"     # the instance monitor knows it by this name
 # nova-compute no longer runs in the cloud's network namespace
 sed "s/127\.0\.0\.1/$CLOUD_IP/" "$RUN/etc/nova.conf" >"$REAL/nova.conf"
 cat >"$REAL/nova.d/libvirt.conf" <<C

@@ -36,7 +36,8 @@ start_fake() {
 start_libvirt() {
     "$hypervisor" on "$name" || exit 1
     { configuration /var/lib/nova; echo "my_ip = $(node_ip "$name")"; } >"$RUN/etc/$name.conf"
-    start "$name" XDG_CACHE_HOME="$RUN/cache" "$hypervisor" exec "$name" $PY "$NOVA/py/launch.py" nova-compute \
+    [ ! -e "$S/ctl/own_disks" ] || printf '[libvirt]\nimages_rbd_pool = own\n' >>"$RUN/etc/$name.conf"
+    start "$name" XDG_CACHE_HOME="$RUN/cache" "$hypervisor" exec "$name" $PY "$REAL/nova-compute" \
         $(printf -- '--config-file %s ' "$REAL/nova.conf" "$REAL"/nova.d/*.conf "$RUN/etc/$name.conf")
 }
 

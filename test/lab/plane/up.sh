@@ -74,6 +74,6 @@ for node in "${CONTROLLERS[@]}"; do
     echo 180 >"$disk/etc-corosync/boot-seconds"     # a server's firmware: see node-init
 done
 "$LABDIR/exec.sh" ctl1 nova-evac setup --apply --yes --auth-url "$(auth_url nova)" --username admin --project-name admin \
-    --password-file /root/password --transport-url-file /root/nova.conf --save /root/undo.xml || exit
+    --password-file /root/password --transport-url-file /root/nova.conf --set instance_monitor=no --save /root/undo.xml || exit
 for host in $COMPUTES; do "$LABDIR/exec.sh" "$host" nova-evac gate --announce || exit; done
 has_vip ctl1 || die "ctl1 has lost the virtual IP"

@@ -15,10 +15,10 @@ JOURNAL, SIZE = 128 * SECTOR, 128 * SECTOR
 
 
 @contextlib.contextmanager
-def pool():
+def pool(name: str = 'vms'):
     import rados    # only a lab with Ceph has it
-    with rados.Rados(conffile=os.environ['CEPH_CONF']) as ceph, ceph.open_ioctx('vms') as vms:
-        yield vms
+    with rados.Rados(conffile=os.environ['CEPH_CONF']) as ceph, ceph.open_ioctx(name) as images:
+        yield images
 
 
 def boots(journal):
@@ -38,11 +38,12 @@ def two_writers(boots):
 
 def in_ceph():
     import rbd
-    with pool() as vms:
-        for name in rbd.RBD().list(vms):
-            with contextlib.suppress(rbd.ImageNotFound, rbd.InvalidArgument):   # being deleted, or made
-                with rbd.Image(vms, name, read_only=True) as image:
-                    yield name.removeprefix('volume-').removesuffix('_disk'), 'ceph', image.read(JOURNAL, SIZE)
+    for store in 'vms', 'own':
+        with pool(store) as images:
+            for name in rbd.RBD().list(images):
+                with contextlib.suppress(rbd.ImageNotFound, rbd.InvalidArgument):   # being deleted, or made
+                    with rbd.Image(images, name, read_only=True) as image:
+                        yield name.removeprefix('volume-').removesuffix('_disk'), store, image.read(JOURNAL, SIZE)
 
 
 def in_files():
@@ -60,7 +61,7 @@ def in_files():
 
 
 def read_all():
-    """Each disk has the id of its instance or volume, and is stored in ceph, in shared, or on a host."""
+    """Each disk has the id of its instance or volume, and is stored in a pool of Ceph, in shared, or on a host."""
     disks = []
     for id, store, journal in in_ceph() if os.path.isdir(GUESTS + '/ceph') else in_files():
         found = boots(journal)
