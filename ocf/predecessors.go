@@ -41,10 +41,21 @@ var (
 
 	NovaEvacuate = Agent{
 		Name:       "NovaEvacuate",
-		Parameters: append(config.Offered(config.OCFAgent...), noSharedStorage),
+		Parameters: olderSupervisorParameters(),
+		defaults:   config.WithoutMonitors,
 		template:   supervisorTemplate,
 	}
 )
+
+// olderSupervisorParameters returns the parameters of NovaEvacuate.
+func olderSupervisorParameters() []config.Parameter {
+	var parameters []config.Parameter
+	for _, p := range config.Offered(config.OCFAgent...) {
+		p.Default = cmp.Or(config.WithoutMonitors[p.Name], p.Default)
+		parameters = append(parameters, p)
+	}
+	return append(parameters, noSharedStorage)
+}
 
 // olderFenceParameters returns the parameters of an older fence agent: the hook's, minus those in except, followed by
 // compatibilityParameters.
@@ -112,10 +123,12 @@ var noSharedStorage = config.Parameter{Name: "no_shared_storage", Kind: config.Y
 
 // WithDefaults returns a copy of parameters, completed with the defaults that are specific to the agent.
 func (a Agent) WithDefaults(parameters map[string]string) map[string]string {
-	given := maps.Clone(a.defaults)
-	if given == nil {
-		given = map[string]string{}
-	}
+	given, set := map[string]string{}, config.Canonicalize(parameters)
 	maps.Copy(given, parameters)
+	for name, value := range a.defaults {
+		if set[name] == "" {
+			given[name] = value
+		}
+	}
 	return given
 }

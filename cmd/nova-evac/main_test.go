@@ -69,6 +69,8 @@ func TestScripts(t *testing.T) {
 		RequireExplicitExec: true,
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("HOME", env.WorkDir)
+			// With this machine's key, a command would dial the monitors at the recorded cluster's addresses.
+			env.Setenv("PCMK_authkey_location", filepath.Join(env.WorkDir, "authkey"))
 			env.Setenv("OCF_RESKEY_CRM_meta_timeout", "180000") // a busy machine may take longer than the default to start a supervisor
 			return os.WriteFile(filepath.Join(env.WorkDir, "ocf.xml"), []byte(ocf.Supervisor.Metadata()), 0o600)
 		},
@@ -259,10 +261,13 @@ func hangup(ts *testscript.TestScript, _ bool, args []string) {
 func startCluster(ts *testscript.TestScript, _ bool, _ []string) {
 	tools := ts.MkAbs("tools")
 	ts.Check(os.Mkdir(tools, 0o755))
+	const project = `<nvpair name="tenant_name" value="admin" id="nova-evacuate`
+	adapt := strings.NewReplacer("http://cloud:5000/v3", ts.Getenv("AUTH"),
+		project, `<nvpair name="instance_monitor" value="no" id="m"/>`+project) // its hosts do not exist
 	for file, recorded := range map[string]string{"cib.xml": "../../pkg/pacemaker/cib/testdata/lab.xml", "mon.xml": "testdata/mon.xml"} {
 		text, err := os.ReadFile(recorded)
 		ts.Check(err)
-		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(strings.ReplaceAll(string(text), "http://cloud:5000/v3", ts.Getenv("AUTH"))), 0o600))
+		ts.Check(os.WriteFile(ts.MkAbs(file), []byte(adapt.Replace(string(text))), 0o600))
 	}
 	// A query by XPath gets the whole CIB, in which the program finds what it asks for. Queries for the records and
 	// for the constraints nova-evac-off-NODE find nothing, and changes find nothing to change.

@@ -19,6 +19,8 @@ type Resource struct {
 	Parameters map[string]string
 	// Unreadable holds the cause for each parameter whose value is unavailable here. The other parameters still apply.
 	Unreadable map[string]error
+	// IsOlder is true if the resource's type is NovaEvacuate, which has other defaults.
+	IsOlder bool
 }
 
 // UnreadableResource returns the Resource of a cluster whose configuration cannot be read.
@@ -40,6 +42,7 @@ func FromResource(c cib.Config, secretsDir string) Resource {
 			continue
 		}
 		r := readResource(resources[0], secretsDir)
+		r.IsOlder = kind == "NovaEvacuate"
 		for _, primitive := range resources[1:] {
 			other := readResource(primitive, secretsDir)
 			for _, p := range parameters {
@@ -68,7 +71,7 @@ func readResource(primitive cib.Primitive, secretsDir string) Resource {
 			unreadable[name] = err
 		}
 	}
-	return Resource{Canonicalize(values), unreadable}
+	return Resource{Parameters: Canonicalize(values), Unreadable: unreadable}
 }
 
 // isLogin reports whether p is part of the cloud's address or credentials. All other parameters are settings.
@@ -95,7 +98,7 @@ func (r Resource) login(given map[string]string) (map[string]string, error) {
 // settings returns the resource without its credentials, and without the parameters in given. An option with an empty
 // value therefore selects the default.
 func (r Resource) settings(given map[string]string) Resource {
-	settings := Resource{map[string]string{}, map[string]error{}}
+	settings := Resource{Parameters: map[string]string{}, Unreadable: map[string]error{}}
 	for _, p := range parameters {
 		switch _, replaced := given[p.Name]; {
 		case replaced || p.isLogin():

@@ -117,7 +117,8 @@ func TestAnUnreadableParameterMattersOnlyWhereItIsNeeded(t *testing.T) {
 	openrc := env("OS_AUTH_URL", "http://openrc")
 	secret := func(name string) func() Resource {
 		return func() Resource {
-			return Resource{map[string]string{"auth_url": "http://resource"}, map[string]error{name: errors.New("a secret")}}
+			return Resource{Parameters: map[string]string{"auth_url": "http://resource"},
+				Unreadable: map[string]error{name: errors.New("a secret")}}
 		}
 	}
 	for _, tt := range []struct {

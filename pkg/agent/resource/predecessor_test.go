@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/ocf"
+	"github.com/nova-evac/nova-evac/pkg/config"
 )
 
 // TestItAnswersAsNovaEvacuateDid compares the agent with what testdata/record.sh has recorded of the
@@ -48,5 +49,19 @@ func TestItAnswersAsNovaEvacuateDid(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestNovaEvacuateAsksNoMonitorUnlessItIsSet(t *testing.T) {
+	for _, c := range []struct {
+		as    ocf.Agent
+		value string
+		want  bool
+	}{{ocf.Supervisor, "", true}, {ocf.NovaEvacuate, "", false}, {ocf.NovaEvacuate, "yes", true}} {
+		agent := ResourceAgent{As: c.as, Parameters: map[string]string{"instance_monitor": c.value}}
+		cfg, _, err := config.Load(agent.sources())
+		if got := cfg.Supervisor.InstanceMonitor; err != nil || got != c.want {
+			t.Errorf("%s with instance_monitor=%q: got %v (%v), want %v", c.as.Name, c.value, got, err, c.want)
+		}
 	}
 }

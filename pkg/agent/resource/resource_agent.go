@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -195,7 +194,7 @@ func (a *ResourceAgent) socket() string { return control.Socket(a.stateDir()) }
 // sources returns the inputs of the supervisor's configuration. They exclude the environment: it belongs to Pacemaker,
 // so its OS_* variables are meaningless.
 func (a *ResourceAgent) sources() config.Sources {
-	given := maps.Clone(a.Parameters)
+	given := a.As.WithDefaults(a.Parameters)
 	for _, p := range a.As.Parameters {
 		path := strings.TrimSpace(given[p.Name])
 		if p.Kind != config.File || path == "" || path[0] == '~' {
