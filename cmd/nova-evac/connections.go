@@ -45,7 +45,7 @@ func openConnections(c *cli.Context) (conn connections, err error) {
 // operator returns the executor of an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings,
+		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings, AskDisks: conn.diskAsker(),
 		Node: conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 

@@ -194,12 +194,14 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 		log.SetLevel(logrus.WarnLevel)
 	}
 	options := conn.supervisorOptions(owner, logrus.NewEntry(log))
+	if options.AskDisks != nil {
+		options.AskDisks = conn.monitorAsker().withNodes()
+	}
 	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already
 	// decided that.
 	configured := conn.cfg.Supervisor
 	options.Settings = settings.Settings{Policy: configured.Policy, Domain: configured.Domain,
-		KeepOff: configured.KeepOff,
-		Refence: configured.Refence}
+		KeepOff: configured.KeepOff, Refence: configured.Refence, InstanceMonitor: configured.InstanceMonitor}
 	options.Only = only
 	local = supervisor.New(options)
 	fmt.Fprintf(c.App.Writer, "no supervisor is running, so this command does the work, as %s (%s)\n", owner, dir)

@@ -10,20 +10,35 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
-// diskAsker returns the way to ask a host for disks by its name in Nova, or nil if the monitors are not asked.
-func (s *Supervisor) diskAsker() instancemonitor.AskDisks {
-	if !s.InstanceMonitor || s.AskDisks == nil {
-		return nil
-	}
+// AskDisks puts a question to a host's instance monitor. The host's Node is empty if the caller knows none.
+type AskDisks = func(
+	context.Context, hostmonitor.HostState, instancemonitor.DiskQuestion,
+) (instancemonitor.DiskAnswer, error)
+
+// DiskAsker returns the way to ask a host for disks by its name in Nova. It accepts only that host's own answer.
+func DiskAsker(ask AskDisks, stateOf func(host string) hostmonitor.HostState) instancemonitor.AskDisks {
 	return func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-		state, known := hostmonitor.HostState{Service: nova.Service{Host: host}}, s.account().Hosts
-		if n := slices.IndexFunc(known, func(h hostmonitor.HostState) bool { return h.Service.Host == host }); n >= 0 {
-			state = known[n]
-		}
-		answer, err := s.AskDisks(ctx, state, q)
+		answer, err := ask(ctx, stateOf(host), q)
 		if err == nil && answer.Host != host {
 			return instancemonitor.DiskAnswer{}, fmt.Errorf("the monitor of %s answers at its address", answer.Host)
 		}
 		return answer, err
 	}
+}
+
+// diskAsker returns this supervisor's DiskAsker, or nil if the monitors are not asked.
+func (s *Supervisor) diskAsker() instancemonitor.AskDisks {
+	if !s.InstanceMonitor || s.AskDisks == nil {
+		return nil
+	}
+	return DiskAsker(s.AskDisks, s.hostState)
+}
+
+// hostState returns what the account has of a host, by its name in Nova. Its Node is empty if the account lacks it.
+func (s *Supervisor) hostState(host string) hostmonitor.HostState {
+	known := s.account().Hosts
+	if n := slices.IndexFunc(known, func(h hostmonitor.HostState) bool { return h.Service.Host == host }); n >= 0 {
+		return known[n]
+	}
+	return hostmonitor.HostState{Service: nova.Service{Host: host}}
 }

@@ -87,7 +87,7 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
-		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.facts.Gap,
+		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.facts.Gap, Disks: s.disksOf(r),
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.facts.FencingTimeBy(r, c, marker)
 		},

@@ -149,6 +149,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
 	read, _ := s.facts.Cache.LastRead()
 	probes := s.facts.StartProbes(ctx, f.step.Next)
+	f.step.Next.Storage = s.storageOf(f.step.Next)
 	c, err := s.claim(ctx, r, f.step.Next)
 	if c == nil {
 		return err

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -86,7 +87,7 @@ func (o Commands) disksAtStake(
 		return nil, err
 	}
 	// An observer revises the verdicts on a finished record, and the question is what a new owner would do.
-	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating)}
+	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating), Disks: o.disksOf(r)}
 	listing, err := observation.Run(ctx, o.Nova, policy.For(r), o.Now)
 	if err != nil {
 		return nil, err
@@ -102,6 +103,12 @@ func (o Commands) disksAtStake(
 		}
 	}
 	return atStake, nil
+}
+
+// disksOf returns the means to ask for the disks of r's host. Until a claim has stored a better time, the fencing counts.
+func (o Commands) disksOf(r record.Record) evacuate.Disks {
+	lastMark := cmp.Or(r.Storage.LastMark, r.Since)
+	return evacuate.Disks{Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() }}
 }
 
 // WithOldDisks returns the verifications of those hosts whose admission deletes old disks: their nova-compute has yet

@@ -1,0 +1,176 @@
+package supervisor
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
+)
+
+// This file keeps record.Storage. The claim stores what its supervisor knows, the watch adds what another one knows
+// better, and the owner adds what the destinations answer.
+
+// lastListing is what this supervisor keeps of the lists of Nova's services.
+type lastListing struct {
+	mu       sync.Mutex
+	services []nova.Service
+	// silences are by host. Forcing a host down overwrites the time of its last heartbeat in Nova.
+	silences map[string]silence
+}
+
+// silence is the last heartbeat of a host that Nova had as down at seenAt.
+type silence struct{ lastHeartbeat, seenAt time.Time }
+
+func (l *lastListing) observe(services []nova.Service, now time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	silences := map[string]silence{}
+	for _, s := range services {
+		before, wasSilent := l.silences[s.Host]
+		switch isHidden := s.ForcedDown || s.Partial; {
+		case isHidden && wasSilent:
+			silences[s.Host] = before
+		case !isHidden && !s.Up && !s.Updated.IsZero():
+			silences[s.Host] = silence{s.Updated, now}
+		}
+	}
+	l.services, l.silences = services, silences
+}
+
+// get returns the last list and the silences. The caller must modify neither.
+func (l *lastListing) get() ([]nova.Service, map[string]silence) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.services, l.silences
+}
+
+// storageOf returns what a record and this supervisor know of a host's storage. It sends no query.
+func (s *Supervisor) storageOf(r record.Record) record.Storage {
+	if s.diskAsker() == nil {
+		return r.Storage
+	}
+	services, silences := s.listing.get()
+	host := ""
+	if m := s.facts.Directory(services).Of(r); m.State == hostname.Unique {
+		host = m.Service.Host
+	}
+	// A host that was not silent before its fencing was heard until about then. It may have run since an old silence.
+	known := record.Storage{LastMark: r.Since}
+	if last, wasSilent := silences[host]; wasSilent && s.facts.FencedAt(r).Sub(last.seenAt) < rules.MarkLifetime {
+		known.LastMark = last.lastHeartbeat
+	}
+	return r.Storage.With(known).With(reportedStorage(s.guestFindings().LastMarks, host))
+}
+
+// reportedStorage returns what the monitors' reports show of a host's storage. A mark that another host has seen proves
+// that the host had a monitor. It may be in a copy, so its time proves nothing.
+func reportedStorage(reports map[string]instancemonitor.Marks, host string) record.Storage {
+	if own, hasReported := reports[host]; hasReported {
+		return record.Storage{LastMark: own.Written, IsReported: true, Kind: string(own.Kind)}
+	}
+	var found record.Storage
+	var newest time.Time
+	for _, peer := range slices.Sorted(maps.Keys(reports)) {
+		if mark := reports[peer].Seen[host]; mark.After(newest) {
+			found.Kind, newest = string(reports[peer].Kind), mark
+		}
+	}
+	return found
+}
+
+// disksOf returns the means to ask for the disks of r's host, for an observer of its evacuation.
+func (s *Supervisor) disksOf(r record.Record) evacuate.Disks {
+	return evacuate.Disks{Ask: s.diskAsker(), LastMark: func() (time.Time, bool) {
+		known := s.storageOf(r)
+		return known.LastMark, known.HasMarked()
+	}}
+}
+
+// completeStorages adds to the records what their owners do not know: those may have just started, or run in a shell.
+// A hold may also outlast this supervisor's memory.
+func (s *Supervisor) completeStorages(ctx context.Context, records []record.Stored) error {
+	for _, r := range records {
+		if r.Err != nil || !r.Unfinished() || r.IsKnownToRun() {
+			continue
+		}
+		next := r.Record
+		next.Storage = s.storageOf(r.Record)
+		// Supervisors ask a monitor at different moments, so their times may differ by one mark.
+		isOtherTime := next.Storage.LastMark.Sub(r.Storage.LastMark).Abs() > 2*instancemonitor.MarkInterval
+		isNews := isOtherTime || next.Storage.Kind != r.Storage.Kind
+		awaitsClaim := r.Owner == "" && !r.OnHold() // which stores it, and must not fail for this write
+		if !isNews || awaitsClaim || s.Now().Sub(s.facts.FencedBy(r.Record)) < facts.WatchInterval {
+			continue
+		}
+		if err := s.facts.Change(ctx, r, next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// disks returns the engine's means to ask for the disks of the claimed host.
+func (e *evacuator) disks() evacuate.Disks {
+	ask := e.s.diskAsker()
+	if ask == nil {
+		return evacuate.Disks{}
+	}
+	return evacuate.Disks{
+		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+			answer, err := ask(ctx, host, q)
+			if err != nil {
+				return answer, err
+			}
+			return answer, e.noteSharing(answer)
+		},
+		LastMark: func() (time.Time, bool) {
+			r := e.stored().Record
+			return e.s.storageOf(r).LastMark, r.Storage.HasMarked()
+		},
+		Note: func(_ context.Context, kind instancemonitor.StorageKind) error {
+			return e.storeStorage(record.Storage{Kind: string(kind)})
+		},
+	}
+}
+
+// noteSharing notes an answer that shows a disk beside a fresh mark. Only that tells a later owner that a blank disk was
+// not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
+func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
+	r := e.stored().Record
+	isFresh := !answer.Mark.IsZero() && e.s.storageOf(r).LastMark.Sub(answer.Mark) <= rules.MarkLifetime
+	if r.Storage.IsShared || !isFresh || len(answer.Found) == 0 {
+		return nil
+	}
+	e.mu.Lock()
+	e.isShared = true
+	e.mu.Unlock()
+	if answer.Kind != instancemonitor.Files {
+		return nil
+	}
+	return e.storeStorage(record.Storage{Kind: string(answer.Kind), IsShared: true})
+}
+
+// storeStorage adds to the record's Storage. Many destinations answer at once, and only the first of them writes.
+func (e *evacuator) storeStorage(learned record.Storage) error {
+	e.storing <- struct{}{} // a simulation's clock would stand still under a mutex
+	defer func() { <-e.storing }()
+	if known := e.stored().Storage; known.With(learned) == known {
+		return nil
+	}
+	if err := e.update(sameGeneration, func(r *record.Record) { r.Storage = r.Storage.With(learned) }); err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.record.Storage = e.record.Storage.With(learned) // until the main loop reads the record again
+	return nil
+}
