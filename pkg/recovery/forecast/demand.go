@@ -53,8 +53,10 @@ func (c *Cloud) Demands() func(host string, i nova.Server) Demand {
 		if i.Image != "" {
 			image, fetched := c.Images.Value[i.Image]
 			d.image, d.imageUnknown = image.Properties, image.Deleted || !fetched && c.Images.Err != nil
-			d.imageMissing = image.Deleted && !c.RootOnVolume.Value[i.ID] && !pooled[i.ID] &&
-				!factsOf(host).SharesDisks()
+			if image.Deleted {
+				isShared, _ := factsOf(host).SharesDiskOf(i)
+				d.imageMissing = !isShared && !c.RootOnVolume.Value[i.ID] && !pooled[i.ID]
+			}
 		}
 		return d
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Facts are the input of a forecast.
@@ -26,6 +27,9 @@ type Facts struct {
 	Unhealthy []string
 	// Disarmed are the operators' maintenance windows.
 	Disarmed []record.Disarmed
+	// IgnoresDisks is for an evacuation, which asks the destinations itself. No instance is then left out or kept off a
+	// host because of its disk.
+	IgnoresDisks bool
 }
 
 // Cloud holds the hosts, their instances, and all that restricts where those can go.
@@ -60,6 +64,9 @@ type Cloud struct {
 	// Aggregates and server Groups further restrict where instances fit.
 	Aggregates Result[[]nova.Aggregate]
 	Groups     Result[[]nova.Group]
+	// Marks show which hosts share their storage, and Disks which of them have each disk. QueryDisks fills in both.
+	Marks shareddisks.View
+	Disks shareddisks.Answers
 }
 
 // Result is the value or the error of a query.
@@ -109,7 +116,7 @@ func (c *Cloud) HostFacts() func(host string) rules.HostFacts {
 		services[s.Host] = s
 	}
 	cloud := rules.CloudFacts{Images: c.Images.Value, RootOnVolume: c.RootOnVolume.Value,
-		CanEvacuateStopped: c.StopsEvacuated}
+		CanEvacuateStopped: c.StopsEvacuated, Looks: c.Disks.Looks}
 	if c.Aggregates.Err == nil {
 		cloud = cloud.WithAggregates(c.Aggregates.Value)
 	}

@@ -58,7 +58,7 @@ func Drain(f Facts, hosts []string, batches ...[]nova.Server) Drained {
 		before.hosts[h.host] = h.clone()
 	}
 	restore := inv.withoutReserve()
-	demandOf, factsOf := f.Cloud.Demands(), f.Cloud.HostFacts()
+	demandOf, diskHostsOf := f.Cloud.Demands(), f.DiskHostsOf(hosts...)
 	for _, batch := range batches {
 		byHost := map[string][]instance{}
 		for _, i := range batch {
@@ -72,9 +72,7 @@ func Drain(f Facts, hosts []string, batches ...[]nova.Server) Drained {
 			}
 			inst := inv.instanceOf(d, d.hypervisor.ID, homes[0])
 			inst.minVersion = d.hypervisor.Version
-			if shared, _ := factsOf(i.Host).SharesDiskOf(i); shared {
-				inst.peers, inst.shape = factsOf(i.Host).Peers(), inst.shape+" of "+i.Host
-			}
+			inst.restrict(diskHostsOf(i.Host, i))
 			byHost[i.Host], before.instances[i.ID] = append(byHost[i.Host], inst), inst
 		}
 		for _, host := range hosts {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
@@ -126,7 +125,7 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		providers[provider.Root] = append(providers[provider.Root], provider)
 	}
 	factsOf, demandOf, confined := f.Cloud.HostFacts(), f.Cloud.Demands(), f.Cloud.confinedProjects()
-	peersOf := map[string]map[string]bool{} // by the names of a host's aggregates
+	diskHostsOf := f.DiskHostsOf()
 	services := map[string]nova.Service{}
 	for _, service := range hostname.Distinct(f.Cloud.Services.Value) {
 		services[service.Host] = service
@@ -162,15 +161,12 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 		dest.isReserve, dest.version = reserve, h.Version
 		inv.hosts = append(inv.hosts, dest)
 		inv.byName[h.Host] = append(inv.byName[h.Host], dest)
-		aggregates := keyOf(facts.Aggregates)
-		if peersOf[aggregates] == nil {
-			peersOf[aggregates] = facts.Peers()
-		}
 		for _, i := range f.Cloud.Instances[h.Host].Value {
 			if g, inGroup := groups[i.ID]; inGroup {
 				dest.members[g.ID]++
 			}
 			policy := f.Supervisor.Policy
+			policy.Rules.GivesUpDisks = policy.Rules.GivesUpDisks || f.IgnoresDisks
 			if FailedToEvacuate(i, service) && FoundNoHost(i) {
 				policy.LeaveError = false // its evacuation has put it in error
 			}
@@ -180,14 +176,15 @@ func newInventory(f Facts) (inv inventory, ok bool) {
 			}
 			isListed[h.Host+" "+i.ID] = true
 			d := demandOf(h.Host, i)
+			d.imageMissing = d.imageMissing && !f.IgnoresDisks
 			if obstacle := d.Obstacle(); obstacle.Prevents() {
 				inv.blocked[h.Host] = append(inv.blocked[h.Host], i.ID)
 				inv.unclaimable[i.ID] = obstacle.Outcome == NoHost
 				continue
 			}
 			inst := inv.instanceOf(d, h.ID, dest)
-			if shared, _ := facts.SharesDiskOf(i); shared {
-				inst.peers, inst.shape = peersOf[aggregates], inst.shape+" of "+h.Host
+			if !f.IgnoresDisks {
+				inst.restrict(diskHostsOf(h.Host, i))
 			}
 			inv.instances[h.Host] = append(inv.instances[h.Host], inst)
 		}
@@ -432,11 +429,4 @@ func (s *Scheduler) Fits(instanceID, host string, others []string) bool {
 		}
 	}
 	return current.shortage(inst) == "" && h.usable && (inst.pin.Known || h.zone == s.origin[instanceID].zone)
-}
-
-func keyOf(aggregates []nova.Aggregate) (key string) {
-	for _, a := range aggregates {
-		key += strconv.Quote(a.Name)
-	}
-	return key
 }

@@ -1,0 +1,184 @@
+package shareddisks
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// This file asks the monitors, for whoever is not evacuating. An evacuation asks each destination itself.
+
+const (
+	// concurrency is how many monitors are asked at once.
+	concurrency = 64
+	// maxAsked is how many hosts of a group are asked about one source, if they fail to answer for the group.
+	maxAsked = 2
+)
+
+// Monitor asks the instance monitor of one host for its report.
+type Monitor func(ctx context.Context) (instancemonitor.Report, error)
+
+// Monitors are the means to ask the hosts. With the zero value nobody is asked.
+type Monitors struct {
+	// ByHost is by Nova's name of the host.
+	ByHost   map[string]Monitor
+	AskDisks instancemonitor.AskDisks
+}
+
+// Reports asks each monitor for its marks. It returns nil if ByHost is nil.
+func (m Monitors) Reports(ctx context.Context) Reports {
+	if m.ByHost == nil {
+		return nil
+	}
+	reports := Reports{}
+	var mu sync.Mutex
+	each(slices.Collect(maps.Keys(m.ByHost)), func(_ int, host string) {
+		report, err := m.ByHost[host](ctx)
+		mu.Lock()
+		defer mu.Unlock()
+		reports[host] = ReportOf(host, report, err)
+	})
+	return reports
+}
+
+// Source is a host about whose disks the others are asked.
+type Source struct {
+	Service nova.Service
+	// Instances are the IDs of those that may have a disk in its storage.
+	Instances []string
+	facts     rules.HostFacts
+}
+
+// SourceOf returns the Source of a host with these instances.
+func SourceOf(s nova.Service, facts rules.HostFacts, servers []nova.Server) Source {
+	source := Source{Service: s, facts: facts}
+	for _, server := range servers {
+		if mayHaveDisk, _ := facts.HasDiskOf(server); mayHaveDisk {
+			source.Instances = append(source.Instances, server.ID)
+		}
+	}
+	return source
+}
+
+// Answers is what the monitors have said about some sources. In the zero value none has said anything.
+type Answers struct {
+	// Looks is the value of rules.CloudFacts.Looks.
+	Looks map[string]rules.Looks
+	// finders names, by instance, the hosts that were asked for its disk and have found it.
+	finders map[string]string
+}
+
+// PlaceOf returns a key that is equal for the instances of one source whose disks the same hosts have.
+func (a Answers) PlaceOf(id string) string { return a.finders[id] }
+
+// Ask asks about the disks of the sources. One host answers for its group, and only the groups that may have a source's
+// disks are asked. So a source usually costs one question, and each host gets one.
+func (v View) Ask(ctx context.Context, ask instancemonitor.AskDisks, sources []Source) Answers {
+	if len(v.reports) == 0 {
+		return Answers{}
+	}
+	answers := Answers{Looks: map[string]rules.Looks{}, finders: map[string]string{}}
+	var mu sync.Mutex
+	each(sources, func(n int, source Source) {
+		in := inquiry{View: v, ask: ask, turn: n, looks: v.unanswered(source.Service),
+			question: instancemonitor.DiskQuestion{Source: source.Service.Host, Instances: source.Instances},
+			declared: source.facts.Peers(), finders: map[string]string{}}
+		in.none = rules.LookOf(in.question, instancemonitor.DiskAnswer{}, nil).Found
+		for _, group := range v.Groups {
+			in.askGroup(ctx, group)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		answers.Looks[source.Service.Host] = in.looks
+		maps.Copy(answers.finders, in.finders)
+	})
+	return answers
+}
+
+// inquiry gathers the looks at one source.
+type inquiry struct {
+	View
+	declared map[string]bool
+	ask      instancemonitor.AskDisks
+	question instancemonitor.DiskQuestion
+	// turn spreads the sources over the hosts of a group.
+	turn int
+	// none is the value of rules.Look.Found for a host that has none of the disks.
+	none    map[string]bool
+	looks   rules.Looks
+	finders map[string]string
+}
+
+var (
+	errNotAsked = errors.New("it was not asked, since no mark or declaration connects the two hosts")
+	errNoMark   = errors.New("the hosts that were asked for its storage no longer find the mark")
+)
+
+// askGroup adds the looks of a group's hosts.
+func (in *inquiry) askGroup(ctx context.Context, group Group) {
+	source := in.question.Source
+	hasNoMarks := !in.looks.HasMarked && !in.IsCurrent(source)
+	var candidates []string
+	for _, host := range group.Hosts {
+		switch {
+		case host == source:
+		case hasNoMarks && len(group.Hosts) == 1 && !in.declared[host]:
+			in.looks.By[host] = rules.Look{Err: errNotAsked}
+		case hasNoMarks, !in.markAt(host, source).IsZero():
+			candidates = append(candidates, host)
+		default:
+			in.looks.By[host] = in.lookBy(host, source, in.none)
+		}
+	}
+	if len(candidates) == 0 {
+		return
+	}
+	first := in.turn % len(candidates)
+	candidates = slices.Concat(candidates[first:], candidates[:first])
+	forGroup := rules.Look{Err: errNoMark}
+	for n, host := range candidates {
+		switch {
+		case forGroup.Err == nil:
+			in.looks.By[host] = in.lookBy(host, source, forGroup.Found)
+		case n >= maxAsked:
+			in.looks.By[host] = forGroup
+		default:
+			look := in.askHost(ctx, host)
+			in.looks.By[host] = look
+			if hasLostMark := look.Err == nil && look.Mark.IsZero() && !hasNoMarks; !hasLostMark {
+				forGroup = look
+			}
+		}
+	}
+}
+
+func (in *inquiry) askHost(ctx context.Context, host string) rules.Look {
+	answer, err := in.ask(ctx, host, in.question)
+	if err == nil && answer.Host != host {
+		err = otherHost(answer.Host)
+	}
+	look := rules.LookOf(in.question, answer, err)
+	for id, isFound := range look.Found {
+		if isFound {
+			in.finders[id] += host + " "
+		}
+	}
+	return look
+}
+
+func each[T any](items []T, do func(n int, item T)) {
+	var group errgroup.Group
+	group.SetLimit(concurrency)
+	for n, item := range items {
+		group.Go(func() error { do(n, item); return nil })
+	}
+	_ = group.Wait() // do has no errors
+}
