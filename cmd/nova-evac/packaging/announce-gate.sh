@@ -1,10 +1,21 @@
 #!/bin/sh
-# Lets `nova-evac check` see the new gate without a restart of nova-compute.
+# Starts the instance monitor, and lets `nova-evac check` see the new gate without a restart of nova-compute.
 set -e
+monitor=nova-evac-instance-monitor.service stamp=/var/lib/nova-evac/monitor-was-enabled
+
+# The monitor is enabled once, so an upgrade keeps an administrator's choice. 0.8.0 has neither enabled it nor left a
+# stamp. A masked unit refuses. For a first installation, dpkg names no earlier version, and rpm counts one.
+case ${1:-}:${2:-} in configure:|1:) rm -f $stamp;; esac
+start=try-restart
+if [ ! -e $stamp ]; then
+    systemctl enable $monitor 2>/dev/null || :
+    (umask 077; mkdir -p "${stamp%/*}"; : >$stamp)
+    start=restart
+fi
+
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
-# An instance monitor that runs has the old program. One that does not run stays off: it would open a port.
-systemctl try-restart nova-evac-instance-monitor.service 2>/dev/null || :
+systemctl $start $monitor 2>/dev/null || :
 systemctl --no-block restart nova-evac-announce-gate.timer 2>/dev/null || :
 # The host may have a record already. nova-compute's next start would come too late for that.
 for watch in /usr/lib/systemd/system/*.service.wants/nova-evac-restart@*.service; do

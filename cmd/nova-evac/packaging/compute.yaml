@@ -12,7 +12,8 @@ description: |-
   evacuate the instances of fenced OpenStack compute hosts: the gate
   Keeps nova-compute on a fenced host from starting until its instances have
   moved, and keeps Pacemaker from fencing a host that reboots or shuts down.
-  Contains systemd drop-ins, the instance monitor's unit and the resource agent
+  Starts the instance monitor, which listens on TCP port 3122, and finds the
+  instances' disks. Contains systemd drop-ins and the resource agent
   ocf:openstack:nova-evac-gate. Install it on all compute hosts.
 umask: 0o022
 contents:
@@ -33,7 +34,7 @@ contents:
   - {src: copyright, dst: /usr/share/doc/nova-evac-compute/copyright, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../LICENSE, dst: /usr/share/licenses/nova-evac-compute/LICENSE, packager: rpm, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.crm, dst: /usr/share/doc/nova-evac-compute/examples/nova-compute-gate.crm, file_info: {mode: 0o644}}
-scripts: {preinstall: stamp-gate.sh, postinstall: announce-gate.sh, preremove: withdraw-gate.sh, postremove: reload-units.sh}
+scripts: {preinstall: stamp-gate.sh, postinstall: announce-gate.sh, preremove: withdraw-gate.sh, postremove: forget-compute.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)"], recommends: ["pacemaker-remote | pacemaker"]}
   rpm: {depends: ["nova-evac-common = ${PACKAGE_VERSION}-1"], recommends: [pacemaker-remote]}

@@ -4,6 +4,7 @@
 set -e
 case ${1:-} in remove|0)
     systemctl disable nova-evac-instance-monitor.service 2>/dev/null || :
+    rm -f /var/lib/nova-evac/monitor-was-enabled
     [ ! -d /run/systemd/system ] || systemctl stop nova-evac-instance-monitor.service 2>/dev/null || :;;
 esac
 [ -d /run/systemd/system ] || exit 0

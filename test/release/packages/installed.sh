@@ -94,14 +94,34 @@ printf '[Service]\nExecStart=/bin/true\n' >/etc/systemd/system/nova-compute.serv
 systemd-analyze verify nova-compute.service 2>"$tmp/verify" || { cat "$tmp/verify"; fail "systemd does not take the drop-in"; }
 ! grep -q nova-evac "$tmp/verify" || fail "$(cat "$tmp/verify")"
 
-echo "== the instance monitor is left to the operator"
-monitor=nova-evac-instance-monitor.service
-[ "$(systemctl is-enabled $monitor)" = disabled ] || fail "the package has enabled $monitor"
+echo "== the instance monitor is enabled once, and then left to the operator"
+monitor=nova-evac-instance-monitor.service stamp=/var/lib/nova-evac/monitor-was-enabled
+expect_monitor() { [ "$(systemctl is-enabled $monitor)" = "$1" ] || fail "$2, $monitor is not $1"; }
+install_compute() { dpkg --install "$packages"/nova-evac-compute_*.deb >/dev/null; }
+expect_monitor enabled "after the installation"
 systemd-analyze verify --man=no $monitor >"$tmp/verify" 2>&1 || fail "$(cat "$tmp/verify")"
 ! grep -q $monitor "$tmp/verify" || fail "$(cat "$tmp/verify")"
-systemctl enable $monitor 2>/dev/null
-dpkg --install "$packages"/nova-evac-compute_*.deb >/dev/null
-[ "$(systemctl is-enabled $monitor)" = enabled ] || fail "an upgrade has disabled $monitor"
+install_compute
+expect_monitor enabled "after an upgrade"
+systemctl --quiet disable $monitor
+install_compute
+expect_monitor disabled "after the operator has disabled it"
+/var/lib/dpkg/info/nova-evac-compute.postinst 2
+expect_monitor disabled "after rpm's upgrade"
+/var/lib/dpkg/info/nova-evac-compute.postinst 1
+expect_monitor enabled "after rpm's first installation"
+systemctl --quiet disable $monitor
+systemctl --quiet mask $monitor
+rm $stamp
+install_compute
+expect_monitor masked "after an upgrade from 0.8.0 with a mask"
+systemctl --quiet unmask $monitor
+rm $stamp
+install_compute
+expect_monitor enabled "after an upgrade from 0.8.0"
+dpkg --remove nova-evac-compute >/dev/null
+install_compute
+expect_monitor enabled "after a removal and a new installation"
 
 echo "== the gate makes no ordering cycle if Pacemaker starts nova-compute"
 printf '[Unit]\nWants=pacemaker.service pacemaker_remote.service libvirt-guests.service\n' >>/etc/systemd/system/nova-compute.service
@@ -151,8 +171,10 @@ rm -r /run/systemd/system
 echo "== removed"
 systemctl enable nova-evac-check.timer 2>/dev/null
 [ -L /etc/systemd/system/timers.target.wants/nova-evac-check.timer ] || fail "the timer was not enabled"
+echo "nfs4 /var/lib/nova/instances" >/etc/nova-evac/gate-mounts
 dpkg --purge nova-evac nova-evac-compute nova-evac-common >"$tmp/dpkg" 2>&1 || { cat "$tmp/dpkg"; fail "purging"; }
 left=$(find /usr /etc/logrotate.d /etc/systemd /var/log -name '*nova[-_]evac*' -not -path '*/src/*')
 [ -z "$left" ] || fail "left behind: $left"
+[ ! -e /etc/nova-evac/gate-mounts ] || fail "the noted mounts are left behind"
 [ "$(cat /etc/nova-evac/password)" = secret ] || fail "the operator's file went with the package"
 echo "== done"
