@@ -17,8 +17,8 @@ all:
     nova_evac_bmc_password: "{{ vault_bmc_password }}"
     # Nova's transport_url. Remove this line if the controllers have a nova.conf.
     nova_evac_transport_url: "{{ vault_transport_url }}"
-    # An instance whose disk is not declared as shared waits for its failed host. If such disks are really local,
-    # this line accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
+    # An instance whose disk no other host has waits for its failed host. If such disks are really local, this line
+    # accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
     # nova_evac_parameters: {local_disks: leave}
 # The controllers. The cluster uses ansible_host, unless a machine has a nova_evac_address.
 hacluster:
@@ -30,9 +30,6 @@ hacluster:
 hacluster-remote:
   children:
     hacluster:
-  # If the preflight finds that these hosts share their instances' disks, it prints the line to add here:
-  # vars:
-  #   nova_evac_shared_disks: NAME
 # The machines with Prometheus and Grafana. Only the playbooks monitoring and uninstall use them.
 monitoring:
   hosts:

@@ -22,8 +22,8 @@ all:
     nova_evac_bmc_password: "{{ vault_bmc_password }}"
     # Nova's transport_url. Remove this line if the controllers have nova-conductor.
     nova_evac_transport_url: "{{ vault_transport_url }}"
-    # An instance whose disk is not declared as shared waits for its failed host. If such disks are really local,
-    # this line accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
+    # An instance whose disk no other host has waits for its failed host. If such disks are really local, this line
+    # accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
     # nova_evac_parameters: {local_disks: leave}
 # The controllers, with the addresses of Kolla's api_interface. One that computes is also in Kolla's group compute.
 hacluster:
@@ -33,9 +33,6 @@ hacluster:
     ctl3: {nova_evac_address: 192.0.2.13, nova_evac_bmc: ipmi-ctl3.example.org}
 # The other compute hosts. No controller may be in this group, in Kolla's inventory either.
 hacluster-remote:
-  # If the preflight finds that these hosts share their instances' disks, it prints the line to add here:
-  # vars:
-  #   nova_evac_shared_disks: NAME
   hosts:
     compute-1: {nova_evac_address: 192.0.2.101, nova_evac_bmc: ipmi-compute-1.example.org}
     compute-2: {nova_evac_address: 192.0.2.102, nova_evac_bmc: ipmi-compute-2.example.org}

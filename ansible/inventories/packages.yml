@@ -17,8 +17,8 @@ all:
     nova_evac_bmc_password: "{{ vault_bmc_password }}"
     # Nova's transport_url. Remove this line if the controllers have a nova.conf.
     nova_evac_transport_url: "{{ vault_transport_url }}"
-    # An instance whose disk is not declared as shared waits for its failed host. If such disks are really local,
-    # this line accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
+    # An instance whose disk no other host has waits for its failed host. If such disks are really local, this line
+    # accepts that, and ends the warnings. With evacuate, the instance would move, and get a blank disk.
     # nova_evac_parameters: {local_disks: leave}
 # The controllers. The cluster uses ansible_host, unless a machine has a nova_evac_address.
 hacluster:
@@ -28,9 +28,6 @@ hacluster:
     ctl3: {ansible_host: 192.0.2.13, nova_evac_bmc: ipmi-ctl3.example.org}
 # The compute hosts.
 hacluster-remote:
-  # If the preflight finds that these hosts share their instances' disks, it prints the line to add here:
-  # vars:
-  #   nova_evac_shared_disks: NAME
   hosts:
     compute-1: {ansible_host: 192.0.2.101, nova_evac_bmc: ipmi-compute-1.example.org}
     compute-2: {ansible_host: 192.0.2.102, nova_evac_bmc: ipmi-compute-2.example.org}

@@ -11,7 +11,6 @@
     - name: Note the summary
       ansible.builtin.set_fact:
         nova_evac_headline: ["The preflight has passed on {{ ansible_play_hosts | length }} machines."]
-        nova_evac_warnings: "{{ nova_evac_warnings + nova_evac_disks.advice }}"
         nova_evac_next_step: "Next: run the playbook nova_evac.ha.install."
       run_once: true
 

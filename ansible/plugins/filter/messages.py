@@ -70,7 +70,7 @@ def check_verdict(findings: list[Any]) -> dict[str, list[str]]:
 def status_warnings(hosts: list[Any]) -> list[str]:
     """Returns what `nova-evac status` lists, and its --wait-protected ignores."""
     return [f"WARNING: {line}" for line in merged([
-        f"{host['host']}: not protected, because instances with undeclared disks would wait for their host. "
+        f"{host['host']}: not protected, because instances whose disks no other host has would wait for it. "
         "To see the choices: nova-evac check" for host in hosts if host.get("cause") == DISKS_NOT_CHOSEN])]
 
 

@@ -153,13 +153,11 @@ class Site:
             yield problem(node, f"{node} is online, and would keep its old secrets. Do not leave it out with --limit.")
 
     def asks_monitors(self) -> bool:
-        current = self.cluster["instance_monitor"] or not self.cluster["has_supervisor"]
-        return str(self.settings["parameters"].get("instance_monitor", current)).lower() in YES
-
-    def local_disks(self) -> str:
-        """Returns the value that the parameter will have, or an empty text for its default."""
+        """Returns what instance_monitor will be. The cluster's value counts too, so a later host is like the others."""
         given = {name.replace("-", "_"): value for name, value in self.settings["parameters"].items()}
-        return str(given.get("local_disks", self.cluster["local_disks"]) or "").strip().lower()
+        value = given.get("instance_monitor", self.cluster["instance_monitor"])
+        text = "" if value is None else str(value).strip().lower()
+        return text in YES if text else not self.cluster["has_older_name"]
 
     def routable(self, name: str) -> str:
         """Returns the address of a name of the inventory, or an empty text. The probe resolves any other name."""
@@ -191,7 +189,7 @@ def judge_site(machines: list[Any], settings: Any) -> dict[str, Any]:
     site = Site(list(machines), settings)
     return {"problems": list(site.problems()), "ports": {m["node"]: site.ports(m) for m in site.machines},
             "is_installed": site.cluster["has_supervisor"], "starts_anew": site.starts_anew,
-            "builds_cluster": site.builds_cluster(), "local_disks": site.local_disks()}
+            "builds_cluster": site.builds_cluster(), "asks_monitors": site.asks_monitors()}
 
 
 def port_problems(opened: list[Any], blocked: list[Any]) -> list[Problem]:

@@ -33,14 +33,15 @@ def supervisors(config: Element) -> list[Element]:
     return [p for p in config.iter("primitive") if p.get("type") in ("nova-evacuate", "NovaEvacuate")]
 
 
-def parameter_values(config: Element, name: str) -> list[str]:
-    """Returns the values that the supervisors' resources have for a parameter."""
-    return [pair.get("value", "") for p in supervisors(config)
-            for pair in p.iterfind(f"instance_attributes/nvpair[@name='{name}']")]
+def parameter(config: Element, name: str) -> str:
+    """Returns the value that the supervisors' resources have for a parameter, or an empty text."""
+    pairs = (pair for p in supervisors(config) for pair in p.iterfind(f"instance_attributes/nvpair[@name='{name}']"))
+    return next((pair.get("value", "") for pair in pairs), "")
 
 
-def asks_instance_monitors(config: Element) -> bool:
-    return any(value.strip().lower() in YES for value in parameter_values(config, "instance_monitor"))
+def has_older_name(config: Element) -> bool:
+    """Under the name NovaEvacuate, some parameters have other defaults."""
+    return {p.get("type") for p in supervisors(config)} == {"NovaEvacuate"}
 
 
 def has_record(cib: Element, node: str) -> bool:

@@ -79,8 +79,8 @@ def describe(whole: Element) -> dict[str, Any]:
         "remotes": {primitive.attrib["id"]: connection(primitive) for primitive in remotes},
         "has_resources": whole.find("configuration/resources/*") is not None,
         "has_supervisor": bool(cib.supervisors(whole)),
-        "instance_monitor": cib.asks_instance_monitors(whole),
-        "local_disks": next(iter(cib.parameter_values(whole, "local_disks")), ""),
+        "has_older_name": cib.has_older_name(whole),
+        "instance_monitor": cib.parameter(whole, "instance_monitor"),
         "can_fence": is_enabled and whole.find("configuration//primitive[@class='stonith']") is not None,
     }
 

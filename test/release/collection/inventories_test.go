@@ -23,26 +23,12 @@ func TestInventoriesOfEarlierReleases(t *testing.T) {
 	}
 	for _, file := range files {
 		release := strings.TrimSuffix(file.Name(), ".yml")
-		t.Run(release, func(t *testing.T) {
-			if out := upgrade(t, release); strings.Contains(out, olderDefault) {
-				t.Errorf("it warns of undeclared disks, although all are declared:\n%s", out)
-			}
-		})
+		t.Run(release, func(t *testing.T) { upgrade(t, release) })
 	}
 }
 
-// olderDefault is part of the warning that an upgrade keeps instances with undeclared disks from moving.
-const olderDefault = "A supervisor of 0.8.0 still"
-
-func TestAnUpgradeWarnsOfUndeclaredDisks(t *testing.T) {
-	skipUnlessSlow(t)
-	if out := upgrade(t, "0.8.0", "nova_evac_shared_disks"); !strings.Contains(out, olderDefault) {
-		t.Errorf("it does not warn:\n%s", out)
-	}
-}
-
-// upgrade runs the playbook install up to the fence devices, checks those, and returns the output.
-func upgrade(t *testing.T, release string, without ...string) string {
+// upgrade runs the playbook install up to the fence devices, and checks those.
+func upgrade(t *testing.T, release string) {
 	s := newSite(t)
 	s.require("/usr/sbin/fence_redfish")
 	ports := s.startBMCs()
@@ -53,12 +39,9 @@ func upgrade(t *testing.T, release string, without ...string) string {
 	s.cut("roles/install/tasks/main.yml", "- name: Write the secrets", configure)
 
 	variables := object{"keystone": keystone, "ports": ports, "nova_evac_dist": "dist"}
-	out, err := s.play("install", release, variables, without...)
+	out, err := s.play("install", release, variables)
 	if err != nil || strings.Contains(out, "has no effect") || strings.Contains(out, "-secret") {
 		t.Fatalf("%v\n%s", err, out)
-	}
-	if !strings.Contains(out, "is not verified") {
-		t.Errorf("it does not say that the disks are not verified:\n%s", out)
 	}
 	for _, want := range []string{
 		`"privlvl" value="operator"`, `"pcmk_off_retries" value="1"`, "compute-1-1-1-password",
@@ -68,7 +51,6 @@ func upgrade(t *testing.T, release string, without ...string) string {
 			t.Errorf("the CIB lacks %s:\n%s", want, s.cib())
 		}
 	}
-	return out
 }
 
 // pretendInstalled makes this machine look like each node of a site that has nova-evac, and these fence devices. Its
@@ -80,7 +62,6 @@ func (s *site) pretendInstalled(devices ...string) {
 	s.edit("roles/site/tasks/main.yml", "/var/lib/pacemaker/cib/cib.xml", s.path("cib.xml"))
 	s.write(collection+"roles/site/tasks/debs.yml", "- ansible.builtin.set_fact: {nova_evac_debs: {ipmitool: '1'}}")
 	s.edit("roles/install/tasks/trial.yml", "nova_evac_new_program is file", "false")
-	s.edit("plugins/module_utils/nova_conf.py", "/etc/nova", s.path("nova"))
 	for _, name := range []string{"nova-evac", "nova-evac-common", "nova-evac-compute"} {
 		s.write("dist/"+name+"_1_"+runtime.GOARCH+".deb", "")
 	}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http/httptest"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -90,5 +91,23 @@ func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
 		"local_disks":                {"local_disks": "keep"},
 	} {
 		ask(object{"login": account, "password": "secret", "cacert": ca, "parameters": parameters}, want)
+	}
+}
+
+func TestTheVariableForSharedDisksWritesTheAggregate(t *testing.T) {
+	s := newSite(t)
+	cloud, keystone := s.startCloud()
+	s.write("password", "secret\n")
+	s.edit("plugins/modules/nova.py", "/etc/nova-evac/password", s.path("password"))
+	args := object{"shared_disks": object{"compute-1": "ceph", "compute-2": "ceph", "compute-3": ""},
+		"login": object{"auth_url": keystone, "username": "admin", "project_name": "admin", "user_domain": "Default",
+			"project_domain": "Default"}}
+	if first, second := s.module("nova", args, ""), s.module("nova", args, ""); !first.Changed || second.Changed {
+		t.Errorf("changed: got %v and then %v, want true and then false", first.Changed, second.Changed)
+	}
+	want := []nova.Aggregate{{Name: "ceph", Hosts: []string{"compute-1", "compute-2"},
+		Metadata: map[string]string{"nova-evac:shared_disks": "true"}}}
+	if got := cloud.Aggregates(); !reflect.DeepEqual(got, want) {
+		t.Errorf("aggregates: got %+v, want %+v", got, want)
 	}
 }

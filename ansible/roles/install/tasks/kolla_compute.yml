@@ -4,7 +4,9 @@
 - name: Write the compute host's files
   ansible.builtin.import_tasks: kolla_files.yml
   vars:
-    nova_evac_host_files: "{{ nova_evac_kolla_files.compute | combine({} if nova_evac_is_controller else nova_evac_kolla_files.remote) }}"
+    nova_evac_host_files: >-
+      {{ nova_evac_kolla_files.compute
+         | combine(nova_evac_kolla_files.monitor, {} if nova_evac_is_controller else nova_evac_kolla_files.remote) }}
 
 - name: Link Pacemaker's tools
   ansible.builtin.shell:

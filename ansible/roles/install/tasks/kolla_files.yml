@@ -23,6 +23,7 @@
   when: >-
     (lookup('template', 'kolla/' ~ item.value ~ '.j2') | hash('sha256') ~ '  ' ~ item.key)
     not in nova_evac_sums.stdout_lines
+  register: nova_evac_written
 
 - name: Have systemd read them
   ansible.builtin.systemd: {daemon_reload: true}

@@ -18,18 +18,19 @@
   vars: {nova_evac_package: nova-evac-compute}
   when: nova_evac_is_compute
 
-- name: Tell the gate about the storage
-  ansible.builtin.include_tasks: gate_mount.yml
-  when: nova_evac_machine.node in nova_evac_disks.gate_mounts
-
 # The unit's timer would come too late for the check.
 - name: Announce the gate
   ansible.builtin.command: systemctl start nova-evac-announce-gate.service  # noqa: command-instead-of-module
   changed_when: false
   when: nova_evac_is_compute
 
-- name: Have the instance monitors follow their parameter
+- name: Turn the instance monitor on
   ansible.builtin.import_tasks: instance_monitor.yml
+  when: nova_evac_is_compute and nova_evac_site.asks_monitors
+
+- name: Turn the instance monitor off
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: no_instance_monitor}
+  when: nova_evac_is_compute and not nova_evac_site.asks_monitors
 
 - name: Check the result
   ansible.builtin.import_tasks: result.yml

@@ -17,9 +17,6 @@
   ansible.builtin.include_tasks: trial.yml
   when: inventory_hostname == nova_evac_leader
 
-- name: Look at the storage
-  ansible.builtin.import_tasks: storage.yml
-
 - name: Collect the machine's problems
   ansible.builtin.set_fact:
     nova_evac_problems: >-
@@ -33,15 +30,13 @@
       ansible.builtin.set_fact:
         nova_evac_verdict: >-
           {{ (nova_evac_site.problems + nova_evac_open_ports | nova_evac.ha.port_problems(nova_evac_blocked_ports)
-              + nova_evac_disks.problems
               + ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_problems') | flatten)
              | nova_evac.ha.verdict(nova_evac_site.is_installed) }}
 
     - name: Show the problems
       ansible.builtin.debug: {msg: "{{ nova_evac_lines }}"}
       vars:
-        nova_evac_lines: >-
-          {{ nova_evac_verdict.errors + nova_evac_verdict.warnings + nova_evac_disks.warnings + nova_evac_disks.advice }}
+        nova_evac_lines: "{{ nova_evac_verdict.errors + nova_evac_verdict.warnings }}"
       when: nova_evac_lines | length > 0
 
     - name: Stop before the cluster is changed
@@ -54,6 +49,6 @@
     - name: Note what needs attention
       ansible.builtin.set_fact:
         nova_evac_warnings: >-
-          {{ nova_evac_verdict.warnings + nova_evac_disks.warnings + nova_evac_surveys | nova_evac.ha.nfs_warnings
+          {{ nova_evac_verdict.warnings + nova_evac_surveys | nova_evac.ha.nfs_warnings
              + hostvars[nova_evac_leader].nova_evac_trial.notes
                | default(['The fence devices were not tried: a dry run builds no image.']) }}

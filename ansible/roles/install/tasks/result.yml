@@ -29,7 +29,7 @@
       ansible.builtin.set_fact:
         nova_evac_headline: "{{ nova_evac_status.stdout_lines[:1] }}"
         nova_evac_warnings: >-
-          {{ nova_evac_warnings + nova_evac_disks.reminders + nova_evac_found.warnings
+          {{ nova_evac_warnings + nova_evac_found.warnings
              + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared') | list
              + ([] if nova_evac_controllers == groups.hacluster else
              ['WARNING: run this playbook again when these are back, which may have old secrets: '

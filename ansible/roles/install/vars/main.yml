@@ -19,7 +19,7 @@ nova_evac_needs_kolla_role: "{{ ansible_play_hosts | map('extract', hostvars, 'n
 nova_evac_has_kolla_cluster: >-
   {{ 'hacluster_pacemaker' in ansible_play_hosts | map('extract', hostvars, ['nova_evac_containers', 'stdout_lines']) | flatten }}
 nova_evac_shared_disks_by_node: "{{ nova_evac_computes | items2dict(key_name='node', value_name='shared_disks') }}"
-nova_evac_compute_vars: "{{ ansible_play_hosts_all | map('extract', hostvars) | selectattr('nova_evac_machine.is_compute') | list }}"
+nova_evac_has_other_supervisors: "{{ nova_evac_cluster.versions | difference([nova_evac_version.stdout.split()[1]]) | length > 0 }}"
 nova_evac_surveys: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_survey') | list }}"
 nova_evac_open_ports: "{{ ansible_play_hosts_all | map('extract', hostvars, ['nova_evac_opened', 'ports']) | flatten }}"
 nova_evac_blocked_ports: "{{ nova_evac_controllers | map('extract', hostvars, ['nova_evac_probed', 'ports']) | flatten }}"

@@ -36,7 +36,9 @@ argument_specs:
         type: list
         elements: str
       nova_evac_shared_disks:
-        description: The aggregate of the hosts that share this compute host's instance disks. The preflight verifies it.
+        description: >-
+          The aggregate that declares which hosts share this compute host's instance disks. A site with instance monitors
+          needs none.
       nova_evac_username:
         description: nova-evac's OpenStack user.
       nova_evac_project_name:

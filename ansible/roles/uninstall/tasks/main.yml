@@ -76,7 +76,8 @@
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
-- name: Remove the gate's file
+# After the instance monitor has stopped, which would note them again.
+- name: Remove the mounts for which the gate has waited
   ansible.builtin.file: {path: /etc/nova-evac/gate-mounts, state: absent}
   when: nova_evac_is_compute
 

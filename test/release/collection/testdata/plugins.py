@@ -7,6 +7,7 @@ from xml.etree.ElementTree import fromstring
 
 from ansible.errors import AnsibleFilterError
 from ansible_collections.nova_evac.ha.plugins.filter import site
+from ansible_collections.nova_evac.ha.plugins.module_utils.cib import has_older_name, parameter, supervisors
 from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
 from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing, program
 
@@ -301,21 +302,20 @@ class Filters(unittest.TestCase):
 
 
 class Supervisors(unittest.TestCase):
-    def test_whether_the_site_exists_and_asks_the_monitors(self):
-        def primitive(agent, name="instance_monitor", value="yes"):
-            return (f'<primitive type="{agent}"><instance_attributes><nvpair name="{name}" value="{value}"/>'
+    def test_whether_the_site_exists_and_what_it_has_set(self):
+        def primitive(agent, name="instance_monitor"):
+            return (f'<primitive type="{agent}"><instance_attributes><nvpair name="{name}" value="yes"/>'
                     '</instance_attributes></primitive>')
 
-        for resources, exists, asks in [
-            (primitive("remote"), False, False),
-            (primitive("nova-evacuate", "refence"), True, False),
-            (primitive("nova-evacuate", value="False"), True, False),
-            (f'<clone>{primitive("nova-evacuate", value="True")}</clone>', True, True),
-            (f'<clone><group>{primitive("NovaEvacuate", value="1")}</group></clone>', True, True),
+        for resources, *want in [
+            (primitive("remote"), False, False, ""),
+            (primitive("nova-evacuate", "refence"), True, False, ""),
+            (f'<clone>{primitive("nova-evacuate")}</clone>', True, False, "yes"),
+            (f'<clone><group>{primitive("NovaEvacuate")}</group></clone>', True, True, "yes"),
         ]:
             config = fromstring(f"<configuration><resources>{resources}</resources></configuration>")
-            self.assertEqual((bool(cluster_info.supervisors(config)), cluster_info.asks_instance_monitors(config)),
-                             (exists, asks), resources)
+            got = [bool(supervisors(config)), has_older_name(config), parameter(config, "instance_monitor")]
+            self.assertEqual(got, want, resources)
 
 
 unittest.main()

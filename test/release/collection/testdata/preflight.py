@@ -9,11 +9,11 @@ from ansible_collections.nova_evac.ha.plugins.modules import kolla_image, ports
 
 CONF = "totem {\n}\nnodelist {\n    node {\n        ring0_addr: %s\n    }\n}\n"
 RESOLVED = {"a": ["192.0.2.1"], "b": ["192.0.2.2"], "c": ["192.0.2.3"], "a2": ["192.0.2.4"], "b2": ["192.0.2.5"]}
-NO_CLUSTER = {"members": [], "remotes": {}, "has_resources": False, "has_supervisor": False, "instance_monitor": False,
-              "can_fence": False, "local_disks": ""}
+NO_CLUSTER = {"members": [], "remotes": {}, "has_resources": False, "has_supervisor": False, "instance_monitor": "",
+              "can_fence": False, "has_older_name": False}
 UNUSED = {**NO_CLUSTER, "members": ["a", "b"]}
 INSTALLED = {**UNUSED, "remotes": {"c": {"server": "c", "port": ""}}, "has_resources": True, "has_supervisor": True,
-             "instance_monitor": True, "can_fence": True}
+             "can_fence": True}
 FILES = {"nova_evac_dist": "dist", "nova_evac_program": "/bin/sh", "nova_evac_cacert": "",
          "nova_evac_kolla_sources": ""}
 KOLLA = {"engine": "docker"}
@@ -100,11 +100,15 @@ class Site(unittest.TestCase):
         ]:
             self.assertEqual(judge(**given)["builds_cluster"], want, given)
 
-    def test_the_inventory_overrides_local_disks(self):
-        for parameters, want in [({}, "leave"), ({"local_disks": "evacuate"}, "evacuate"), ({"local_disks": ""}, ""),
-                                 ({"local_disks": None}, "")]:
-            site = judge({**INSTALLED, "local_disks": "leave"}, {"parameters": parameters})
-            self.assertEqual(site["local_disks"], want)
+    def test_the_monitors_are_on_unless_they_are_turned_off(self):
+        off, older = {"instance_monitor": "No"}, {"has_older_name": True}
+        for cluster, parameters, want in [
+            ({}, {}, True), (off, {}, False), ({}, {"instance-monitor": False}, False),
+            (off, {"instance_monitor": True}, True), (off, {"instance_monitor": ""}, True),
+            (off, {"instance_monitor": None}, True), (older, {}, False), (older, {"instance_monitor": 1}, True),
+        ]:
+            site = judge({**INSTALLED, **cluster}, {"parameters": parameters})
+            self.assertEqual(site["asks_monitors"], want, (cluster, parameters))
 
     def test_an_installed_site_only_gets_a_warning_from_a_new_check(self):
         for cluster, counts in [(NO_CLUSTER, [2, 0]), (INSTALLED, [1, 1])]:
