@@ -23,6 +23,7 @@ func drill(s *site) {
 // powerCut cuts a host's power in a cluster that only `setup --apply` has configured, and then only watches.
 func powerCut(s *site) {
 	const host = "compute-2"
+	s.addSharedDisk(host)
 	instances := len(s.host(host).Guests)
 	cut := time.Now()
 	s.must(s.Power(s.Context(), "off", host))
@@ -43,6 +44,7 @@ func powerCut(s *site) {
 
 	s.awaitService(host)
 	s.awaitInstances()
+	s.expectNoBlankDisk()
 	if h := s.host(host); instances == 0 || len(h.Guests) > 0 {
 		s.Errorf("it had %d instances, and is now %+v", instances, h)
 	}

@@ -22,7 +22,11 @@ func installGate(s *site) {
 	// A power cut right after this message hangs Pacemaker 3.0.0's controller. That is a known problem until the
 	// supervisors have read the announcement, which they do at their start, and then every five minutes.
 	s.runOnAll(computes, "systemctl start nova-evac-announce-gate.service")
-	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone; nova-evac status --wait-protected 5m")
+	s.applySetup("--set instance_monitor=") // which restarts them
+	s.awaitIdle(computes...)
+	s.run("ctl1", "nova-evac status --wait-protected 5m")
+	s.expectMonitorsOn()
+	s.follow(s.manual.verify)
 }
 
 // earlyBoot powers a fenced host on while its instances are still being rebuilt. In the boot before, its gate was open.

@@ -89,19 +89,20 @@ func breakMonitors(key string) func(*site) {
 	}
 }
 
-// switchMonitors turns the monitors off by the inventory. A later run without that variable must leave them off, as on
-// any site that exists. It then follows a parameter that was set by hand.
+// switchMonitors turns the monitors off by the inventory. A later run without that variable must leave them off. It
+// then follows a parameter that was set by hand.
 func switchMonitors(s *site) {
 	s.playbook(`install --extra-vars '{"nova_evac_parameters": {"instance_monitor": false}}'`)
 	s.expectNoMonitor(computes...)
-	s.awaitMonitorFindings()
+	s.awaitMonitorFindings("hint")
 	s.expectNoChange("install")
 	s.applySetup("--set instance_monitor=on")
 	s.playbook("install")
 	s.expectMonitorsOn()
 }
 
-// reinstallMonitor: the package restarts a monitor that runs, and starts none. The monitor reads Pacemaker's settings.
+// reinstallMonitor: the package restarts a monitor that runs, and leaves one alone that an operator has disabled. The
+// monitor reads Pacemaker's settings.
 func reinstallMonitor(s *site) {
 	const host = "compute-3"
 	reinstall := noHang + "apt install --reinstall " + gatePackages

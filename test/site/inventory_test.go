@@ -50,7 +50,7 @@ const configureAnsible = `printf '[defaults]\ninterpreter_python = /usr/bin/pyth
 
 // writeInventory gives an example the site's addresses.
 func (s *site) writeInventory(example string) {
-	inventory := strings.Replace(s.adapt(commentLines.ReplaceAllString(withDeclaration(example), "")), "prometheus-1", deployer, 1)
+	inventory := strings.Replace(s.adapt(commentLines.ReplaceAllString(example, "")), "prometheus-1", deployer, 1)
 	for _, node := range slices.Concat(controllers, computes) {
 		bmc := strings.Replace(forNode(node, "ip=ipmi-compute-1.example.org"), "ip=bmc ipport=", "bmc, nova_evac_bmc_port: ", 1)
 		inventory = strings.Replace(inventory, "ipmi-"+node+".example.org", bmc, 1)

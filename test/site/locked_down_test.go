@@ -96,7 +96,7 @@ func (s *site) expectProblems(playbook string, want ...string) {
 	}
 }
 
-// makeFirstMistakes has five in the inventory, three in the firewalls, and a missing mount.
+// makeFirstMistakes has five in the inventory, and three in the firewalls.
 func makeFirstMistakes(s *site) {
 	machines := slices.Concat(controllers, computes)
 	s.run("ctl2", "sed -i '1a 127.0.1.1 ctl2.example.org' /etc/hosts")
@@ -110,18 +110,15 @@ func makeFirstMistakes(s *site) {
     ctl2: {nova_evac_address: ctl2.example.org}
     compute-1: {nova_evac_bmc_password: mistyped}
     compute-3: {nova_evac_bmc_agent: fence_ipmi}`)
-	s.whileUnmounted(func() {
-		s.expectProblems("install --inventory mistakes.yml",
-			falseDeclaration,
-			"ctl2: ctl2.example.org is a loopback address on ctl2",
-			"ctl1: .*certificate.*nova_evac_cacert",
-			"inventory: .*Did you mean max_in_flight",
-			"compute-1: the BMC of compute-1 .* does not answer",
-			"compute-3: the agent fence_ipmi is missing",
-			"ctl3: UDP port 5405 .* from ctl1, ctl2:",
-			"compute-1: TCP port 3121 .* from ctl2:",
-			"compute-2: TCP port 3122 .* from ctl1, ctl2, ctl3:")
-	})
+	s.expectProblems("install --inventory mistakes.yml",
+		"ctl2: ctl2.example.org is a loopback address on ctl2",
+		"ctl1: .*certificate.*nova_evac_cacert",
+		"inventory: .*Did you mean max_in_flight",
+		"compute-1: the BMC of compute-1 .* does not answer",
+		"compute-3: the agent fence_ipmi is missing",
+		"ctl3: UDP port 5405 .* from ctl1, ctl2:",
+		"compute-1: TCP port 3121 .* from ctl2:",
+		"compute-2: TCP port 3122 .* from ctl1, ctl2, ctl3:")
 	s.runOnAll(machines, `test ! -e /etc/nova-evac -a ! -e /etc/corosync -a ! -e /etc/pacemaker
 		test -z "$(ss --no-header --listening --numeric | grep -E ':(312[12]|5405) |nova-evac')"
 		systemctl reload nftables`)

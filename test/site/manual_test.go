@@ -46,10 +46,9 @@ func readManual(t *testing.T) manual {
 			*fields[n] = block
 		}
 	}
-	var declareSharedDisks string // the site has no OpenStack client
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.installCluster, &m.configureCluster,
 		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.proveBMC, &m.installRemote, &m.addRemoteNode, &m.confine, &m.build,
-		&m.install, &m.writePassword, &m.propose, &m.installGate, &declareSharedDisks, &m.exposeMetrics, &m.verify, &m.drill,
+		&m.install, &m.writePassword, &m.propose, &m.installGate, &m.exposeMetrics, &m.verify, &m.drill,
 		&m.report, &m.protectHost, &m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure,
 		&m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)

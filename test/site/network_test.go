@@ -81,7 +81,7 @@ func prepareMixedKolla(s *site) {
 	s.editInventory(func(line string) bool {
 		return strings.Contains(line, "compute-2:") || strings.Contains(line, "compute-3:")
 	}, "")
-	s.share("inventory.yml", s.inventory()+"compute:\n  children: {hacluster: }\n  vars: {"+lineToAdd+"}")
+	s.share("inventory.yml", s.inventory()+"compute:\n  children: {hacluster: }")
 	s.prepareKolla(*engine, s.novaHosts)
 	s.share("globals.yml", "setting: first")
 	s.run(deployer, "cp globals.yml /etc/kolla/; "+plainKollaRun)

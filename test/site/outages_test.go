@@ -36,7 +36,7 @@ func TestHostsGoAway(t *testing.T) {
 	})
 }
 
-// buildSite follows the manual, and adds metrics. Only compute-1 has the gate.
+// buildSite follows the manual, and adds metrics. Only compute-1 has the gate, and no monitor is asked.
 func buildSite(s *site) {
 	startCloud(s)
 	s.run(hyperconverged, "apt install nova-compute")
@@ -44,7 +44,7 @@ func buildSite(s *site) {
 	s.addInstances(novasim.Batch{Host: hyperconverged, Count: 4})
 	buildCluster(s)
 	install(s)
-	s.follow(s.manual.quickStart)
+	s.setUpWithoutMonitors()
 	s.run("compute-1", noHang+"apt install "+gatePackages)
 	s.run("ctl1", "crm_resource --resource nova-evacuate --set-parameter metrics --parameter-value 127.0.0.1:"+metricsPort)
 	s.awaitService(allHosts...)

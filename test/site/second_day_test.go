@@ -183,9 +183,7 @@ func removeEmptyHost(s *site) {
 // reinstallHost follows the manual's steps for that.
 func reinstallHost(s *site) {
 	const host = "compute-3"
-	for _, name := range s.novaHosts { // as the inventory declares
-		s.must(s.cloud.ChangeHost(s.Context(), name, novasim.HostChange{Storage: "shared"}))
-	}
+	s.shareStorage()
 	s.follow("nova-evac maintenance " + host + " --migrate --drain-only --reason reinstall")
 	s.playbook(s.manual.removeHost)
 	s.runLocally("test/lab/systemd/replace.sh " + host)

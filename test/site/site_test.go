@@ -5,11 +5,13 @@ package site
 import (
 	"slices"
 	"testing"
+
+	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
 // TestSite takes a site from bare machines to the removal of nova-evac. Each step builds on those before it.
 func TestSite(t *testing.T) {
-	runSteps(t, []step{
+	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{ // that image has libvirt
 		{"a cloud without a cluster", startCloud, nil},
 		{"no cluster yet", buildCluster, nil},
 		{"installation", install, nil},

@@ -6,41 +6,62 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 const (
 	// instancesPath is where each machine of the lab mounts the storage that all share.
 	instancesPath = "/srv/nova/instances"
 	gateMounts    = "/etc/nova-evac/gate-mounts"
-	// lineToAdd is what the preflight prints for that storage.
-	lineToAdd = "nova_evac_shared_disks: shared-directory"
-	// falseDeclaration matches its line while compute-3 lacks the mount.
-	falseDeclaration = "nova_evac_shared_disks: shared-directory is declared falsely.*: compute-1, compute-2 share " +
-		"the directory " + instancesPath + "; compute-3 has the directory " + instancesPath + " alone"
 )
 
-// withDeclaration returns an example inventory to which its reader has added the preflight's line.
-func withDeclaration(example string) string {
-	return strings.Replace(example, "  # vars:\n  #   nova_evac_shared_disks: NAME", "  vars:\n    "+lineToAdd, 1)
-}
-
-// whileUnmounted takes the shared storage from compute-3 for a while. A container sees that only once it is restarted.
-func (s *site) whileUnmounted(during func()) {
-	const restart = "; if systemctl --quiet is-active " + computeUnit + "; then systemctl restart " + computeUnit + "; fi"
-	s.run("compute-3", "umount "+instancesPath+restart)
-	during()
-	s.run("compute-3", "mount "+instancesPath+restart)
-	s.run("compute-1", `test -z "$(ls -A `+instancesPath+`)"`) // no probe file is left
-}
-
-// installUndeclared: the instances on that storage would wait for their hosts.
-func installUndeclared(s *site) {
-	summary := summaryOf(s.playbook("install --extra-vars nova_evac_shared_disks="))
-	s.Log(summary)
-	if !strings.Contains(summary, "undeclared disks are not evacuated") || !strings.Contains(summary, lineToAdd) {
-		s.Error("the summary lacks the line to add")
+// shareStorage tells the simulated cloud what the machines have.
+func (s *site) shareStorage() {
+	s.Helper()
+	state, err := s.cloud.State(s.Context())
+	s.must(err)
+	for _, h := range state.Hosts {
+		s.must(s.cloud.ChangeHost(s.Context(), h.Name, novasim.HostChange{Storage: "shared"}))
 	}
-	s.expectDisksNotChosen()
+}
+
+// addDisk gives a host an instance whose disk is a file in the host's directory, where the monitors look for it.
+func (s *site) addDisk(host string) {
+	s.Helper()
+	ids, err := s.cloud.AddInstances(s.Context(), novasim.Batch{Host: host, FromImage: true})
+	s.must(err)
+	s.run(host, "cd "+instancesPath+"; runuser -u nova -- install -D -m 0644 /dev/null "+ids[0]+"/disk")
+}
+
+// addSharedDisk gives a host an instance whose disk is on the shared storage.
+func (s *site) addSharedDisk(host string) {
+	s.Helper()
+	s.shareStorage()
+	s.addDisk(host)
+}
+
+// keepDisksLocal takes the shared storage from a host for good.
+func (s *site) keepDisksLocal(host string) {
+	s.Helper()
+	s.run(host, ": >/etc/fstab; umount "+instancesPath+"; chown nova "+instancesPath)
+	s.must(s.cloud.ChangeHost(s.Context(), host, novasim.HostChange{Storage: host}))
+}
+
+// awaitNewMark waits until a host's monitor has written its mark once more, as Nova's user, to the shared storage.
+func (s *site) awaitNewMark(host string) {
+	s.Helper()
+	s.run(deployer, "touch /run/now")
+	s.awaitScript(host+" to write its mark", deployer,
+		"find "+instancesPath+"/.nova-evac-marks -name '"+host+"@*' -user nova -newer /run/now | grep .")
+}
+
+// declareSharedDisks: the variable writes the aggregate, and a second run finds it complete.
+func declareSharedDisks(s *site) {
+	const install = "install --extra-vars nova_evac_shared_disks=shared-directory"
+	if out := s.playbook(install); !changes.MatchString(out) {
+		s.Errorf("the variable has changed nothing:\n%s", out)
+	}
+	s.expectNoChange(install)
 }
 
 // expectDisksNotChosen: an explicit local_disks would end the warnings, so no playbook may write one unasked.
@@ -51,11 +72,13 @@ func (s *site) expectDisksNotChosen() {
 	}
 }
 
-// bootWithoutMount: the host keeps its power and its instances, and an operator is told. Meanwhile the playbook must not
-// take the missing mount for a change of the storage.
+// bootWithoutMount: the monitors have noted the mount, so the gate waits for it. The host keeps its power and its
+// instances, and an operator is told.
 func bootWithoutMount(s *site) {
 	const host = "compute-3"
-	s.runOnAll(computes, "grep ' "+instancesPath+"$' "+gateMounts)
+	for _, name := range computes {
+		s.awaitScript("the monitor to note the mount", name, "grep ' "+instancesPath+"$' "+gateMounts)
+	}
 	s.run(host, "sed -i s/nofail/noauto/ /etc/fstab")
 	s.expectNoEvacuation(func() {
 		s.shutDownAll([]string{host}, "reboot")
@@ -63,12 +86,6 @@ func bootWithoutMount(s *site) {
 		isExplained := func(h status.Host) bool { return strings.Contains(h.WaitingFor, instancesPath+" is not mounted") }
 		s.awaitRecord(host, "to wait for its mount", isExplained)
 		s.Log(s.run(host, "journalctl --boot --output cat | grep 'nova-evac gate: .*not mounted'"))
-
-		summary := summaryOf(s.playbook("preflight"))
-		s.Log(summary)
-		if !strings.Contains(summary, "WARNING: "+host+": "+instancesPath+" is not mounted") {
-			s.Error("the preflight does not warn of the missing mount")
-		}
 		s.awaitRecord(host, "to ask for an operator", func(h status.Host) bool {
 			return isExplained(h) && h.Urgency == record.ActionRequired
 		})
@@ -81,4 +98,5 @@ func bootWithoutMount(s *site) {
 		s.awaitWithin(5*time.Minute, "all instances to run", s.allRun)
 		s.awaitService(host)
 	})
+	s.awaitNewMark(host)
 }

@@ -15,12 +15,18 @@ import (
 // blackouts.
 func TestTutorial(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
-		{"a cloud without a cluster", startCloud, nil},
+		{"a cloud without a cluster", func(s *site) {
+			startCloud(s)
+			for _, host := range computes {
+				s.addSharedDisk(host)
+			}
+		}, nil},
 		{"the inventory", describeSite, nil},
 		{"the playbooks", runFirstPlaybooks, nil},
 		{"the ACLs", expectACLs, nil},
 		{"the drill", runFirstDrill, []string{"compute-1"}},
 		{"a reboot", rebootUnannounced, nil},
+		{"a boot without the mount", bootWithoutMount, nil},
 		{"a maintenance", maintainHost, nil},
 		{"a health probe fails", failHealthProbe, nil},
 		{"a blackout", func(s *site) { promise.Blackout.Measured(s, s.surviveBlackout(computes)) }, nil},
@@ -59,7 +65,7 @@ func describeSite(s *site) {
 	s.run(deployer, "ln -s /mnt /root/dist")
 	s.typeOnDeployer(s.manual.tutorial.copyExample)
 	s.writeInventory(s.run(deployer, "cat /root/inventory.yml"))
-	s.run(deployer, `sed '/nova_evac_shared_disks/s/:.*/: ""/' inventory.yml >/root/inventory.yml`)
+	s.run(deployer, "cp inventory.yml /root/")
 	s.share("secrets.yml", s.vaultVariables())
 	s.typeOnDeployer(s.manual.tutorial.createVault)
 }
@@ -78,15 +84,12 @@ func runFirstPlaybooks(s *site) {
 				s.Errorf("the tutorial does not show the line %q of:\n%s", line, out)
 			}
 		}
-		if isPreflight := command == s.manual.tutorial.preflight; strings.Contains(lines, lineToAdd) != isPreflight {
-			s.Errorf("the line to add is missing, or has had no effect:\n%s", lines)
-		}
-		s.run(deployer, "cp inventory.yml /root/") // it has that line
 	}
 }
 
 func runFirstDrill(s *site) {
 	const host = "compute-1"
+	s.expectDisksNotChosen()
 	s.follow(s.manual.tutorial.plan)
 	s.share("drill.sh", s.manual.tutorial.drill)
 	s.run("ctl1", "systemd-run --unit drill --property StandardOutput=file:/root/drill.log sh -e /mnt/drill.sh")
@@ -95,6 +98,7 @@ func runFirstDrill(s *site) {
 	s.awaitService(host)
 	s.Log(s.run("ctl1", "systemctl is-active drill; systemctl kill --signal INT drill; cat /root/drill.log"))
 	s.follow(s.manual.tutorial.report)
+	s.expectNoBlankDisk()
 	if h := s.host(host); len(h.Guests) > 0 {
 		s.Errorf("the drill has left instances on the host: %+v", h)
 	}

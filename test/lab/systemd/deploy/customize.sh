@@ -14,6 +14,9 @@ install_libvirt() {
     rm /etc/systemd/system/multi-user.target.wants/{libvirtd,libvirt-guests}.service
 }
 
+# The instance monitors read Nova's configuration with this library, which every real nova-compute has.
+apt-get "${archive[@]}" install -y --no-install-recommends python3-oslo.config >/dev/null
+
 # Debian 12 is here for its ansible-core, and runs no containers.
 if grep -q '^VERSION_ID="12"' /etc/os-release; then
     apt-get "${archive[@]}" install -y --no-install-recommends ansible-core python3-apt >/dev/null
