@@ -24,6 +24,9 @@ type instance struct {
 	deleted                           bool
 	created, updated, launched        time.Time
 
+	zone string // as in Batch
+	size int    // as in Batch
+
 	attempts []*attempt // its accepted evacuations
 	actions  []*action
 	asked    *action // the action of the request that ask carries out; nil if actions do not list it
@@ -88,7 +91,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			bootVolume: batch.BootVolume, dataVolume: batch.DataVolume, ephemeral: batch.Ephemeral,
 			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
 			created: c.now, updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
-			migrationFault: batch.MigrationFault,
+			migrationFault: batch.MigrationFault, zone: batch.Zone, size: batch.Size,
 		}
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""

@@ -29,7 +29,7 @@ func (c *Cloud) service(h *host) Service {
 		Address: cmp.Or(h.address, "127.0.0.1"),
 		Service: nova.Service{
 			ID: h.id, Host: h.name, Up: c.up(h), Enabled: h.enabled, ForcedDown: h.forced, DisabledReason: h.reason,
-			Updated: seconds(c.shown(h)),
+			Updated: seconds(c.shown(h)), Zone: h.zone(),
 		},
 	}
 }

@@ -9,12 +9,14 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// aggregates returns an aggregate of all hosts, which is their availability zone, and the aggregates of the cloud. An
+// aggregates returns an aggregate of the hosts in the default availability zone, and the aggregates of the cloud. An
 // aggregate's id is its position, from 1.
 func (s *Server) aggregates() []nova.Aggregate {
-	zone := nova.Aggregate{Name: "all", Metadata: map[string]string{"availability_zone": "nova"}}
+	zone := nova.Aggregate{Name: "all", Metadata: map[string]string{"availability_zone": novasim.DefaultZone}}
 	for _, service := range s.cloud.Services() {
-		zone.Hosts = append(zone.Hosts, service.Host)
+		if service.Zone == novasim.DefaultZone {
+			zone.Hosts = append(zone.Hosts, service.Host)
+		}
 	}
 	return append([]nova.Aggregate{zone}, s.cloud.Aggregates()...)
 }
@@ -66,7 +68,7 @@ func (s *Server) changeAggregate(r *request) (any, error) {
 	maps.Copy(a.Metadata, body.SetMetadata.Metadata)
 	switch add := body.AddHost; {
 	case add == nil:
-	case !slices.Contains(all[0].Hosts, add.Host):
+	case !slices.ContainsFunc(s.cloud.Services(), func(s novasim.Service) bool { return s.Host == add.Host }):
 		return nil, novasim.Refuse(404, "Compute host %s could not be found.", add.Host)
 	case slices.Contains(a.Hosts, add.Host):
 		return nil, novasim.Refuse(409, "Aggregate %d already has host %s.", id, add.Host)

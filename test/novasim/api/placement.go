@@ -10,13 +10,20 @@ func (s *Server) placementVersion(*request) (any, error) {
 	return object{"versions": []any{version}}, nil
 }
 
-// flavorNeeds is what an instance takes of its host: every one has the flavor m1.tiny.
+// flavorNeeds is what an instance of the flavor m1.tiny takes of its host.
 func flavorNeeds() map[string]int { return map[string]int{"VCPU": 1, "MEMORY_MB": 512, "DISK_GB": 1} }
+
+// allocation is what a consumer takes of a host. Its size multiplies its memory.
+func (s *Server) allocation(consumer string) object {
+	needs := flavorNeeds()
+	needs["MEMORY_MB"] *= s.cloud.Size(consumer)
+	return object{"resources": needs}
+}
 
 func (s *Server) showAllocations(r *request) (any, error) {
 	allocations := object{}
 	for _, service := range s.cloud.Allocations(r.PathValue("id")) {
-		allocations[service.Hypervisor] = object{"resources": flavorNeeds()}
+		allocations[service.Hypervisor] = s.allocation(r.PathValue("id"))
 	}
 	return object{"allocations": allocations}, nil
 }
@@ -92,7 +99,7 @@ func (s *Server) showTraits(_ *request, service novasim.Service) (any, error) {
 func (s *Server) showProviderAllocations(_ *request, service novasim.Service) (any, error) {
 	allocations := object{}
 	for _, id := range s.cloud.AllocatedOn(service.Host) {
-		allocations[id] = object{"resources": flavorNeeds()}
+		allocations[id] = s.allocation(id)
 	}
 	return object{"allocations": allocations}, nil
 }

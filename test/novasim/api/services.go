@@ -60,7 +60,6 @@ func (s *Server) listServices(r *request) (any, error) {
 		}
 	}
 	for _, service := range s.cloud.Services() {
-		service.Zone = "nova"
 		switch {
 		case slices.Contains(dead, service.Host):
 		case r.lost:
