@@ -2,6 +2,7 @@
 //
 //	timing, loop, prefetch    assumed durations, waiting, and queries in the background
 //	safefile, systemca        files and certificates
+//	mounts                    the kernel's table of mounts, and the list of those that a gate wants
 //	screen, suggest           text for people
 //
 // A turn, in package loop, is the time at which a supervisor steps in for those before it.

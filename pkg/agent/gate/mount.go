@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/util/mounts"
 )
 
 // ErrNotMounted is what Wait returns if its context ends while only a mount is missing.
@@ -51,32 +52,6 @@ func NewMountWait() *MountWait {
 		}}
 }
 
-// mount is a file system at a path. An empty kind stands for any.
-type mount struct{ kind, path string }
-
-// hasKindOf tells the storage from a bind mount of it, which succeeds even if its source is not mounted.
-func (m mount) hasKindOf(present tableEntry) bool {
-	isSameKind := m.kind == "" || strings.Replace(m.kind, "nfs4", "nfs", 1) == strings.Replace(present.kind, "nfs4", "nfs", 1)
-	return isSameKind && present.kind != "autofs"
-}
-
-// parseWanted parses lines of the form "[KIND] PATH". A malformed line names a mount that never exists.
-func parseWanted(text string) (wanted []mount) {
-	for line := range strings.Lines(text) {
-		words := strings.Fields(line)
-		if len(words) == 0 || strings.HasPrefix(words[0], "#") {
-			continue
-		}
-		var m mount
-		if len(words) > 1 && !filepath.IsAbs(words[0]) {
-			m.kind = words[0]
-		}
-		m.path = filepath.Clean(strings.TrimSpace(strings.Replace(line, m.kind, "", 1)))
-		wanted = append(wanted, m)
-	}
-	return wanted
-}
-
 // missingMount is why a MountWait lasts. The zero value means that nothing is missing.
 type missingMount struct{ path, reason string }
 
@@ -93,58 +68,58 @@ func (w *MountWait) findMissing() missingMount {
 	if err != nil || tableErr != nil {
 		return missingMount{w.file, errors.Join(err, tableErr).Error()}
 	}
-	present := parseTable(string(table))
-	for _, m := range parseWanted(string(wanted)) {
+	present := mounts.ParseTable(string(table))
+	for _, m := range mounts.ParseWanted(string(wanted)) {
 		if reason := w.whyUnusable(m, present); reason != "" {
-			return missingMount{m.path, reason}
+			return missingMount{m.Path, reason}
 		}
 	}
 	return missingMount{}
 }
 
 // whyUnusable returns why nova-compute could not keep disks on a mount, or "" if it could.
-func (w *MountWait) whyUnusable(m mount, table mountTable) string {
-	path, hasAnswer := w.resolve(m.path, table)
+func (w *MountWait) whyUnusable(m mounts.Wanted, table mounts.Table) string {
+	path, hasAnswer := w.resolve(m.Path, table)
 	if !hasAnswer {
-		return fmt.Sprintf("a file system on the way to %s does not answer", m.path)
+		return fmt.Sprintf("a file system on the way to %s does not answer", m.Path)
 	}
-	name := m.path
-	if path != m.path {
+	name := m.Path
+	if path != m.Path {
 		name += ", which leads to " + path + ","
 	}
-	visible, isMounted := table.at(path)
-	isWanted := isMounted && m.hasKindOf(visible)
-	isListed := slices.ContainsFunc(table, func(e tableEntry) bool { return e.path == path && m.hasKindOf(e) })
+	visible, isMounted := table.At(path)
+	isWanted := isMounted && m.HasKindOf(visible)
+	isListed := slices.ContainsFunc(table, func(e mounts.Entry) bool { return e.Path == path && m.HasKindOf(e) })
 	switch {
-	case isWanted && visible.isReadOnly && !w.isWritableOnHost(visible):
+	case isWanted && visible.IsReadOnly && !w.isWritableOnHost(visible):
 		return name + " is read-only"
 	case isWanted:
 		return ""
 	case isListed:
 		return name + " is hidden by a later mount"
 	}
-	return fmt.Sprintf("%s has no %s", name, strings.TrimSpace(m.kind+" mount"))
+	return fmt.Sprintf("%s has no %s", name, strings.TrimSpace(m.Kind+" mount"))
 }
 
 // isWritableOnHost reports whether only the gate's own sandbox makes a mount read-only, as ProtectSystem=strict does.
 // That says nothing of nova-compute.
-func (w *MountWait) isWritableOnHost(own tableEntry) bool {
+func (w *MountWait) isWritableOnHost(own mounts.Entry) bool {
 	table, _ := os.ReadFile(w.hostTable) // without it, the gate's own view stands
-	onHost, isMounted := parseTable(string(table)).at(own.path)
-	return isMounted && onHost.device == own.device && !onHost.isReadOnly
+	onHost, isMounted := mounts.ParseTable(string(table)).At(own.Path)
+	return isMounted && onHost.Device == own.Device && !onHost.IsReadOnly
 }
 
-// resolve is mountTable.followLinks, which it awaits for at most linkTimeout. A lookup that hangs goes on, and the next
-// call awaits the same one.
-func (w *MountWait) resolve(path string, table mountTable) (resolved string, hasAnswer bool) {
-	if _, isMounted := table.at(path); isMounted || !filepath.IsAbs(path) {
+// resolve is mounts.Table.FollowLinks, which it awaits for at most linkTimeout. A lookup that hangs goes on, and the
+// next call awaits the same one.
+func (w *MountWait) resolve(path string, table mounts.Table) (resolved string, hasAnswer bool) {
+	if _, isMounted := table.At(path); isMounted || !filepath.IsAbs(path) {
 		return path, true
 	}
 	lookup := w.lookups[path]
 	if lookup == nil {
 		lookup = make(chan string, 1)
 		w.lookups[path] = lookup
-		go func() { lookup <- table.followLinks(path, w.readLink) }()
+		go func() { lookup <- table.FollowLinks(path, w.readLink) }()
 	}
 	select {
 	case resolved = <-lookup:

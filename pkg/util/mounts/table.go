@@ -1,0 +1,91 @@
+// Package mounts reads the kernel's table of mounts, and the list of mounts for which a gate waits. It touches no
+// mounted file system, whose server may hang.
+package mounts
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// maxLinks is how many symbolic links the kernel follows in one path: see path_resolution(7).
+const maxLinks = 40
+
+// Entry is a line of proc_pid_mountinfo(5).
+type Entry struct {
+	id, parent         string
+	Device, Path, Kind string
+	// IsReadOnly is true if the mount or its file system is. The kernel turns the latter read-only after an error.
+	IsReadOnly bool
+}
+
+// Table has the mounts of one process.
+type Table []Entry
+
+// tableEscapes undoes those of getmntent(3).
+var tableEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+
+// ParseTable parses a mountinfo file. It skips malformed lines.
+func ParseTable(text string) (table Table) {
+	isReadOnly := func(options string) bool { return slices.Contains(strings.Split(options, ","), "ro") }
+	for line := range strings.Lines(text) {
+		before, after, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " - ")
+		ofMount, ofFileSystem := strings.Split(before, " "), strings.Split(after, " ")
+		if len(ofMount) < 6 || len(ofFileSystem) < 3 {
+			continue
+		}
+		table = append(table, Entry{id: ofMount[0], parent: ofMount[1], Device: ofMount[2],
+			Path: tableEscapes.Replace(ofMount[4]), Kind: ofFileSystem[0],
+			IsReadOnly: isReadOnly(ofMount[5]) || isReadOnly(ofFileSystem[2])})
+	}
+	return table
+}
+
+// At returns the mount whose root is at a path without symbolic links, unless a later mount hides it. It descends the
+// tree of mounts as the kernel does. The order of the lines tells nothing, because a mount can be moved.
+func (t Table) At(path string) (visible Entry, isMounted bool) {
+	leadsToPath := func(e Entry) bool { return e.Path == "/" || strings.HasPrefix(path+"/", e.Path+"/") }
+	onTheWay := slices.DeleteFunc(slices.Clone(t), func(e Entry) bool { return !leadsToPath(e) })
+	// The table lacks the mounts outside the process's root directory.
+	next := slices.DeleteFunc(slices.Clone(onTheWay), onTheWay.hasParentOf)
+	for range onTheWay {
+		if len(next) == 0 {
+			break
+		}
+		visible = slices.MinFunc(next, func(a, b Entry) int { return len(a.Path) - len(b.Path) })
+		// A lookup begins beneath any mount on top of the root directory.
+		next = slices.DeleteFunc(slices.Clone(onTheWay), func(e Entry) bool {
+			return e.parent != visible.id || e.Path == "/"
+		})
+	}
+	return visible, visible.Path == path
+}
+
+func (t Table) hasParentOf(child Entry) bool {
+	return slices.ContainsFunc(t, func(e Entry) bool { return e.id == child.parent && e.id != child.id })
+}
+
+// FollowLinks resolves the symbolic links in an absolute path. Unlike filepath.EvalSymlinks, it does not touch a mount
+// point, whose server may hang.
+func (t Table) FollowLinks(path string, readLink func(string) (string, error)) string {
+	resolved, names, links := "/", strings.Split(path, "/"), 0
+	for len(names) > 0 && links <= maxLinks {
+		dir := resolved
+		resolved, names = filepath.Join(dir, names[0]), names[1:]
+		if _, isMounted := t.At(resolved); isMounted {
+			continue
+		}
+		target, err := readLink(resolved)
+		if err != nil { // it is no link, or does not exist
+			continue
+		}
+		resolved, names, links = dir, append(strings.Split(target, "/"), names...), links+1
+		if filepath.IsAbs(target) {
+			resolved = "/"
+		}
+	}
+	if links > maxLinks {
+		return path
+	}
+	return resolved
+}
