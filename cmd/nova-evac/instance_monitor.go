@@ -22,9 +22,11 @@ import (
 func instanceMonitorCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "instance-monitor",
-		Usage: "report this host's libvirt domains to the supervisors",
+		Usage: "report this host's libvirt domains and disks to the supervisors",
 		Description: "Answers on TCP port " + instancemonitor.Port + " with the ID and the state of each domain, to " +
-			"clients that have Pacemaker's key.\nIt changes nothing. The supervisors ask it if instance_monitor=yes is set.",
+			"clients that have Pacemaker's key.\nIt also tells them which instances' disks nova-compute would find. " +
+			"Every minute it writes this host's mark\nbeside those disks. If other hosts share their directory, " +
+			"it adds the mount to " + cluster.MountsFile + ".",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "address", Usage: "listen only at this `IP` address (default: all)"},
 			&cli.StringFlag{Name: "key-file", Usage: "`FILE` with the key of Pacemaker's remote connections",
@@ -56,7 +58,11 @@ func runInstanceMonitor(c *cli.Context) error {
 	defer flush()
 	logger.Infof("the instance monitor listens at %s", listener.Addr())
 	libvirt := instancemonitor.Libvirt{Socket: c.String("socket")}
-	server := instancemonitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Log: logrus.NewEntry(logger)}
+	log := logrus.NewEntry(logger)
+	storage := instancemonitor.NewStorageWatch(log)
+	go storage.Run(c.Context) // a storage that hangs must not delay the exit
+	server := instancemonitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
+		Answer: storage.Answer, Log: log}
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}

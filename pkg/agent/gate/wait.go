@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -218,7 +219,7 @@ func (w *wait) hold(ctx context.Context, state gateState) {
 func (w *wait) awaitMount(ctx context.Context, isKnown bool) {
 	w.result = fmt.Errorf("%w: %s", ErrNotMounted, w.missing.reason)
 	w.notify(ctx, fmt.Sprintf("%v. nova-compute waits until it is mounted for writing. If the storage has changed for good, "+
-		"delete %s.", w.result, w.Mounts.file))
+		"run '%s'.", w.result, cluster.ForgetMountsCommand))
 	if !w.hasStoppedAttesting {
 		w.hasStoppedAttesting = w.attest(ctx, false) == "" // the gate may open at any moment
 	}

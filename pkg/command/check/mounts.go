@@ -18,6 +18,6 @@ func (ck *checker) checkMounts(c Cluster) {
 		ck.add(Warning, Gate, soleName(byPath[path]),
 			"The gate holds nova-compute on "+abridged(byPath[path])+", because "+path+" is not mounted, "+
 				"or is read-only or hidden",
-			"mount it for writing. If the storage has changed for good, delete "+cluster.MountsFile+" there")
+			"mount it for writing. If the storage has changed for good, run '"+cluster.ForgetMountsCommand+"' there")
 	}
 }

@@ -53,8 +53,8 @@ type DiskQuestion struct {
 	Source string `json:"source"`
 	// Instances are IDs. There may be none, to ask only for the mark.
 	Instances []string `json:"instances,omitempty"`
-	// Retired are hosts that Nova no longer lists. The monitor first deletes their marks, but never its own. A question
-	// that only does this needs no Source.
+	// Retired are hosts that Nova no longer lists. The monitor deletes their marks in the background, but never its
+	// own; Marks.Seen shows the result. A question that only does this needs no Source.
 	Retired []string `json:"retired,omitempty"`
 }
 
@@ -65,6 +65,8 @@ type DiskAnswer struct {
 	Mark time.Time `json:"mark,omitzero"`
 	// Found are the instances that have a root disk or an ephemeral disk in the storage.
 	Found []string `json:"found,omitempty"`
+	// Unknown are those that may have one, in a directory that nova-compute cannot read or write. That is not a no.
+	Unknown []string `json:"unknown,omitempty"`
 }
 
 // AskDisksTimeout limits a question to a host, with the search for its address.

@@ -19,7 +19,7 @@ import (
 
 var crashed = Domain{ID: "0a1b2c3d-0000-4000-8000-00000000000f", State: ShutOff, Reason: ShutOffByCrash}
 
-func keyFile(t *testing.T, content string) string {
+func keyFile(t testing.TB, content string) string {
 	path := filepath.Join(t.TempDir(), "authkey")
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
@@ -27,7 +27,7 @@ func keyFile(t *testing.T, content string) string {
 	return path
 }
 
-func clusterKey(t *testing.T) string { return keyFile(t, strings.Repeat("\xff\xfek", 100)) }
+func clusterKey(t testing.TB) string { return keyFile(t, strings.Repeat("\xff\xfek", 100)) }
 
 // serve runs a server with the cluster's key until the test ends, and returns its address.
 func serve(t *testing.T, domains func(context.Context) ([]Domain, error)) string {
@@ -35,14 +35,17 @@ func serve(t *testing.T, domains func(context.Context) ([]Domain, error)) string
 }
 
 func serveWithKey(t *testing.T, key string, domains func(context.Context) ([]Domain, error)) string {
+	return run(t, Server{KeyFile: key, Domains: domains})
+}
+
+func run(t testing.TB, server Server) string {
+	server.Log = logrus.NewEntry(logrus.New())
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	ended := make(chan error)
-	go func() {
-		ended <- Server{KeyFile: key, Domains: domains, Log: logrus.NewEntry(logrus.New())}.Serve(t.Context(), listener)
-	}()
+	go func() { ended <- server.Serve(t.Context(), listener) }()
 	t.Cleanup(func() {
 		if err := <-ended; err != nil {
 			t.Error(err)

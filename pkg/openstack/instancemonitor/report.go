@@ -1,6 +1,12 @@
-// Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains. A Server runs on
-// the host. It keeps no state, reads no request, changes nothing, and runs no tool of Pacemaker, since those can crash
-// or hang the controller that holds the host's connection. A Client asks it. Package guests interprets the reports.
+// Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains, and for the disks
+// that it finds. A Server runs on the host, and a Client asks it. The monitor runs no tool of Pacemaker, since those can
+// crash or hang the controller that holds the host's connection.
+//
+//	Client.Ask      -> Server -> Libvirt.Domains, StorageWatch.Marks
+//	Client.AskDisks -> Server -> StorageWatch.Answer -> compute.look -> look.py, in nova-compute's place
+//	every minute:                StorageWatch.Run    -> compute.look -> look.py writes the mark; mountNoter
+//
+// A mark is a host's name with a time, in the directory or the pool that has the disks of the host's instances.
 package instancemonitor
 
 import "fmt"

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -18,6 +19,9 @@ const Port = "3122"
 const (
 	// maxConnections is how many clients are served at once. Others wait in the kernel's backlog.
 	maxConnections = 32
+	// maxQuestions is how many questions wait at once. They have places of their own, so that a storage that hangs
+	// keeps no report waiting.
+	maxQuestions = 512
 	// handshakeTimeout is how long a client without the key can occupy one of those places.
 	handshakeTimeout = 2 * time.Second
 	// libvirtTimeout is how long libvirt may take to list its domains.
@@ -26,12 +30,16 @@ const (
 	exchangeTimeout = handshakeTimeout + libvirtTimeout + time.Second
 )
 
-// Server answers each connection that proves the key with one Report.
+// Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion.
 type Server struct {
 	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
 	KeyFile string
 	// Domains lists the host's domains, and returns when its context ends.
 	Domains func(context.Context) ([]Domain, error)
+	// Marks returns that part of a report at once. Answer returns within six seconds, and checks the question itself.
+	// Without these two, the server is like that of 0.8.0.
+	Marks  func() Marks
+	Answer func(context.Context, DiskQuestion) (DiskAnswer, error)
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 }
@@ -43,7 +51,8 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer connections.Wait()
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
-	places := make(chan struct{}, maxConnections)
+	places, questions := make(chan struct{}, maxConnections), make(chan struct{}, maxQuestions)
+	var keys keyCache
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
@@ -54,19 +63,32 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 			return fmt.Errorf("accept a connection: %w", err)
 		}
 		connections.Go(func() {
-			defer func() { <-places }()
-			if err := s.answer(ctx, conn); err != nil {
+			leave := sync.OnceFunc(func() { <-places })
+			defer leave()
+			err := s.exchange(ctx, conn, &keys, func(ctx context.Context, conn *tls.Conn) any {
+				if conn.ConnectionState().NegotiatedProtocol != disksProtocol {
+					return s.report(ctx)
+				}
+				leave()
+				return s.reply(ctx, conn, questions)
+			})
+			if err != nil {
 				s.Log.Debugf("answer %s: %v", conn.RemoteAddr(), err)
 			}
 		})
 	}
 }
 
-func (s Server) answer(ctx context.Context, plain net.Conn) error {
-	config, err := LoadKey(s.KeyFile)
+// exchange sends one message to a client that proves the key, and closes the connection.
+func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
+	message func(context.Context, *tls.Conn) any) error {
+	config, err := keys.load(s.KeyFile)
 	if err != nil {
 		s.Log.Warn(err) // the client sees only a closed connection
 		return plain.Close()
+	}
+	if s.Answer != nil {
+		config.NextProtos = []string{disksProtocol}
 	}
 	conn := tls.Server(plain, config)
 	defer conn.Close()
@@ -78,16 +100,38 @@ func (s Server) answer(ctx context.Context, plain net.Conn) error {
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err
 	}
-	return json.NewEncoder(conn).Encode(s.report(ctx))
+	return json.NewEncoder(conn).Encode(message(ctx, conn))
+}
+
+func (s Server) reply(ctx context.Context, from io.Reader, places chan struct{}) diskReply {
+	select {
+	case places <- struct{}{}:
+		defer func() { <-places }()
+	default:
+		return diskReply{Error: "its monitor has too many questions"}
+	}
+	var q DiskQuestion
+	if err := decode(from, "the question", &q); err != nil {
+		return diskReply{Error: err.Error()}
+	}
+	answer, err := s.Answer(ctx, q)
+	if err != nil {
+		return diskReply{Error: err.Error()}
+	}
+	return diskReply{DiskAnswer: answer}
 }
 
 func (s Server) report(ctx context.Context) Report {
 	ctx, cancel := context.WithTimeoutCause(ctx, libvirtTimeout, fmt.Errorf("no answer within %v", libvirtTimeout))
 	defer cancel()
 	domains, err := s.Domains(ctx)
+	report := Report{Domains: domains}
 	if err != nil {
 		s.Log.Debugf("query libvirt: %v", err)
-		return Report{LibvirtError: err.Error()}
+		report = Report{LibvirtError: err.Error()}
 	}
-	return Report{Domains: domains}
+	if s.Marks != nil {
+		report.Marks = new(s.Marks())
+	}
+	return report
 }

@@ -130,10 +130,10 @@ func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
 		return DiskAnswer{}, err
 	}
 	isAsked := setOf(q.Instances)
-	if slices.ContainsFunc(reply.Found, func(id string) bool { return !isAsked[id] }) {
+	if slices.ContainsFunc(slices.Concat(reply.Found, reply.Unknown), func(id string) bool { return !isAsked[id] }) {
 		return DiskAnswer{}, errors.New("its answer has an instance that the question lacks")
 	}
-	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found}, nil
+	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found, Unknown: reply.Unknown}, nil
 }
 
 func setOf(values []string) map[string]bool {

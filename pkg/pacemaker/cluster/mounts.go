@@ -9,6 +9,10 @@ import (
 // MountsFile names the mounts for which a compute host's gate waits.
 const MountsFile = "/etc/nova-evac/gate-mounts"
 
+// ForgetMountsCommand empties MountsFile. Unlike deleting the file, it keeps the instance monitor from noting a mount
+// again while the same nova-compute runs.
+const ForgetMountsCommand = "nova-evac gate --forget-mounts"
+
 // MountAttribute is the mount point for which a compute host's gate waits, while nothing else keeps it closed.
 const MountAttribute Attribute = "nova-evac-gate-mount"
 

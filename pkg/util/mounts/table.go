@@ -15,6 +15,8 @@ const maxLinks = 40
 type Entry struct {
 	id, parent         string
 	Device, Path, Kind string
+	// Origin is the file system's source, followed by the directory that is mounted. NFS has that in the source.
+	Origin string
 	// IsReadOnly is true if the mount or its file system is. The kernel turns the latter read-only after an error.
 	IsReadOnly bool
 }
@@ -22,7 +24,9 @@ type Entry struct {
 // Table has the mounts of one process.
 type Table []Entry
 
-// tableEscapes undoes those of getmntent(3).
+// Unescape undoes the escapes of getmntent(3), in a path of the kernel's table or of /etc/fstab.
+func Unescape(path string) string { return tableEscapes.Replace(path) }
+
 var tableEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 
 // ParseTable parses a mountinfo file. It skips malformed lines.
@@ -35,17 +39,36 @@ func ParseTable(text string) (table Table) {
 			continue
 		}
 		table = append(table, Entry{id: ofMount[0], parent: ofMount[1], Device: ofMount[2],
-			Path: tableEscapes.Replace(ofMount[4]), Kind: ofFileSystem[0],
+			Path: Unescape(ofMount[4]), Kind: ofFileSystem[0],
+			Origin:     filepath.Join("/", Unescape(ofFileSystem[1]), Unescape(ofMount[3])),
 			IsReadOnly: isReadOnly(ofMount[5]) || isReadOnly(ofFileSystem[2])})
 	}
 	return table
 }
 
-// At returns the mount whose root is at a path without symbolic links, unless a later mount hides it. It descends the
-// tree of mounts as the kernel does. The order of the lines tells nothing, because a mount can be moved.
+func isWithin(path, dir string) bool { return dir == "/" || strings.HasPrefix(path+"/", dir+"/") }
+
+// Reaches reports whether a path on another mount, which may be of another table, is also somewhere on this mount.
+func (e Entry) Reaches(other Entry, path string) bool {
+	origin := filepath.Join(other.Origin, strings.TrimPrefix(path, other.Path))
+	return e.Device == other.Device && isWithin(origin, e.Origin)
+}
+
+// IsAutomounted reports whether an automounter has made a mount.
+func (t Table) IsAutomounted(mount Entry) bool {
+	return slices.ContainsFunc(t, func(e Entry) bool { return e.id == mount.parent && e.Kind == "autofs" })
+}
+
+// At returns the mount whose root is at a path without symbolic links, unless a later mount hides it.
 func (t Table) At(path string) (visible Entry, isMounted bool) {
-	leadsToPath := func(e Entry) bool { return e.Path == "/" || strings.HasPrefix(path+"/", e.Path+"/") }
-	onTheWay := slices.DeleteFunc(slices.Clone(t), func(e Entry) bool { return !leadsToPath(e) })
+	visible, _ = t.Holding(path)
+	return visible, visible.Path == path
+}
+
+// Holding returns the mount that has a path without symbolic links. It descends the tree of mounts as the kernel does.
+// The order of the lines tells nothing, because a mount can be moved.
+func (t Table) Holding(path string) (visible Entry, isKnown bool) {
+	onTheWay := slices.DeleteFunc(slices.Clone(t), func(e Entry) bool { return !isWithin(path, e.Path) })
 	// The table lacks the mounts outside the process's root directory.
 	next := slices.DeleteFunc(slices.Clone(onTheWay), onTheWay.hasParentOf)
 	for range onTheWay {
@@ -58,7 +81,7 @@ func (t Table) At(path string) (visible Entry, isMounted bool) {
 			return e.parent != visible.id || e.Path == "/"
 		})
 	}
-	return visible, visible.Path == path
+	return visible, visible.Path != ""
 }
 
 func (t Table) hasParentOf(child Entry) bool {

@@ -8,6 +8,9 @@ import (
 // Wanted is a file system at a path. An empty Kind stands for any.
 type Wanted struct{ Kind, Path string }
 
+// String returns the mount's line in a list.
+func (m Wanted) String() string { return strings.TrimPrefix(m.Kind+" "+m.Path, " ") }
+
 // HasKindOf tells the storage from a bind mount of it, which succeeds even if its source is not mounted.
 func (m Wanted) HasKindOf(present Entry) bool {
 	family := func(kind string) string { return strings.Replace(kind, "nfs4", "nfs", 1) }

@@ -1,0 +1,171 @@
+package instancemonitor
+
+import (
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/mounts"
+)
+
+// This file chooses the host's nova-compute, and looks at its storage.
+
+var (
+	//go:embed settings.py
+	settingsScript string
+	//go:embed look.py
+	lookScript string
+)
+
+// startupTime is how long after its start a process may still get its configuration. Kolla's start script copies the
+// files, and then turns into nova-compute.
+const startupTime = time.Minute
+
+// settings is the output of settings.py.
+type settings struct {
+	Storage
+	IsLibvirt bool   `json:"is_libvirt"`
+	CephUser  string `json:"ceph_user"`
+	CephConf  string `json:"ceph_conf"`
+	// ChangedFile is the source of the configuration that has changed last, at the Unix time ChangedAt.
+	ChangedFile string `json:"changed_file"`
+	ChangedAt   int64  `json:"changed_at"`
+}
+
+// lookRequest is the input of look.py. Its IDs and names have passed DiskQuestion.check.
+type lookRequest struct {
+	Settings  settings `json:"settings"`
+	Instances []string `json:"instances"`
+	// Write is the Unix time of the mark to write, or zero. Only then are the marks of Retired deleted.
+	Write   int64    `json:"write"`
+	Retired []string `json:"retired"`
+}
+
+// lookResult is the output of look.py.
+type lookResult struct {
+	// Directory is the path of Files without symbolic links, in nova-compute's root directory.
+	Directory string           `json:"directory"`
+	Marks     map[string]int64 `json:"marks"`
+	Found     []string         `json:"found"`
+	Unknown   []string         `json:"unknown"`
+}
+
+// view is what nova-compute would see now.
+type view struct {
+	Storage
+	marks              map[string]time.Time
+	isFound, isUnknown map[string]bool
+
+	directory string
+	// mounts and started are nova-compute's.
+	mounts  mounts.Table
+	started time.Time
+}
+
+// compute is the one nova-compute of this host that drives libvirt. It is safe for concurrent use.
+type compute struct {
+	proc        string
+	startupTime time.Duration
+
+	mu sync.Mutex
+	// settings has those of each running process. Nova reads them once, so a later edit must not change them here.
+	settings map[processID]settings
+}
+
+// look runs its children one after another, each with the limit. It does not return while one hangs.
+func (c *compute) look(ctx context.Context, limit time.Duration, request lookRequest) (view, error) {
+	processes, err := findProcesses(c.proc)
+	if err != nil {
+		return view{}, err
+	}
+	for _, p := range processes {
+		defer p.close()
+	}
+	p, s, err := c.choose(ctx, limit, processes)
+	if err != nil {
+		return view{}, err
+	}
+	var result lookResult
+	if s.Kind != LVM { // Nova makes a new volume at each evacuation, even in a volume group that several hosts have
+		request.Settings = s
+		if err := p.run(ctx, lookScript, limit, request, &result); err != nil {
+			return view{}, fmt.Errorf("look at %s: %w", printable(s.Name), err)
+		}
+	}
+	v := view{Storage: s.Storage, marks: map[string]time.Time{}, isFound: setOf(result.Found),
+		isUnknown: setOf(result.Unknown), directory: result.Directory, mounts: p.mounts, started: p.id.started()}
+	for host, seconds := range result.Marks {
+		if isHostName(host) {
+			v.marks[host] = time.Unix(seconds, 0).UTC()
+		}
+	}
+	return v, nil
+}
+
+// choose returns the only process with libvirt's driver. Another nova-compute may serve Ironic.
+func (c *compute) choose(ctx context.Context, limit time.Duration, all []process) (process, settings, error) {
+	c.forgetAllBut(all)
+	var chosen []process
+	var itsSettings settings
+	for _, p := range all {
+		s, err := c.settingsOf(ctx, limit, p)
+		if err != nil {
+			return process{}, settings{}, err
+		}
+		if s.IsLibvirt {
+			chosen, itsSettings = append(chosen, p), s
+		}
+	}
+	switch len(chosen) {
+	case 0:
+		return process{}, settings{}, errors.New("no nova-compute with libvirt's driver runs")
+	case 1:
+		return chosen[0], itsSettings, nil
+	}
+	return process{}, settings{}, fmt.Errorf("%d processes are a nova-compute with libvirt's driver", len(chosen))
+}
+
+func (c *compute) forgetAllBut(running []process) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.settings, func(id processID, _ settings) bool {
+		return !slices.ContainsFunc(running, func(p process) bool { return p.id == id })
+	})
+}
+
+func (c *compute) settingsOf(ctx context.Context, limit time.Duration, p process) (settings, error) {
+	c.mu.Lock()
+	s, isKnown := c.settings[p.id]
+	c.mu.Unlock()
+	if isKnown {
+		return s, nil
+	}
+	if err := p.run(ctx, settingsScript, limit, append([]string{}, p.arguments...), &s); err != nil {
+		return settings{}, fmt.Errorf("read nova-compute's configuration: %w", err)
+	}
+	if s.IsLibvirt {
+		if err := s.check(p.id.started().Add(c.startupTime)); err != nil {
+			return settings{}, err
+		}
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.settings[p.id] = s
+	return s, nil
+}
+
+// check fails if the settings may not be those that nova-compute has read by a time. The monitor would then vouch for a
+// storage that Nova does not use.
+func (s settings) check(readBy time.Time) error {
+	if time.Unix(s.ChangedAt, 0).After(readBy) {
+		return fmt.Errorf("%s has changed since nova-compute started, so its storage is unknown until it restarts",
+			printable(s.ChangedFile))
+	}
+	_, err := s.Storage.checked()
+	return err
+}

@@ -1,0 +1,85 @@
+package instancemonitor
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// fakeProcess writes the directory of a nova-compute with the user nova. Each change replaces a file, or a link's target.
+func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) string {
+	dir := proc + "/" + pid
+	files := map[string]string{
+		"cmdline": "/usr/bin/python3\x00-s\x00/usr/bin/nova-compute\x00", "environ": "", "mountinfo": "",
+		"stat": pid + " (a) b) S" + strings.Repeat(" 1", 30), "status": status("42436 42436 42436 42436", "1"),
+		"../root-of-" + pid + "/etc/passwd": "root:x:0:0::/:\nnova:x:42436:42436::/:\n",
+	}
+	links := map[string]string{"exe": "/usr/bin/python3.11", "root": "../root-of-" + pid}
+	for _, name := range []string{"ns/user", "ns/net", "ns/mnt"} {
+		links[name], _ = os.Readlink("/proc/self/" + name)
+	}
+	must(t, os.MkdirAll(dir+"/ns", 0o700))
+	for name, text := range changes {
+		if _, isLink := links[name]; isLink {
+			links[name] = text
+		} else {
+			files[name] = text
+		}
+	}
+	for name, text := range files {
+		write(t, dir+"/"+name, text)
+	}
+	for name, target := range links {
+		must(t, os.Symlink(target, dir+"/"+name))
+	}
+	return dir
+}
+
+func status(uids, parent string) string {
+	return fmt.Sprintf("PPid:\t%s\nUid:\t%s\nGid:\t7 7 7 7\nGroups:\t8 9 \nCapPrm:\t00c0\n", parent, uids)
+}
+
+func TestAProcessThatOnlyLooksLikeNovaComputeIsIgnored(t *testing.T) {
+	for name, c := range map[string]struct{ file, text, want string }{
+		"the real one":            {"environ", "A=b\x00", ""},
+		"after Python's upgrade":  {"exe", "/usr/bin/python3.11 (deleted)", ""},
+		"a forged command line":   {"exe", "/usr/bin/qemu-system-x86_64", "does not run"},
+		"another script":          {"cmdline", "python3\x00/usr/bin/ansible\x00nova-compute\x00", "does not run"},
+		"another user":            {"status", status("54321 54321 54321 54321", "1"), "neither root, nor nova"},
+		"a setuid program":        {"status", status("42436 0 0 0", "1"), "more than one user"},
+		"a user's own namespace":  {"ns/user", "user:[1]", "another user namespace"},
+		"a container's own net":   {"ns/net", "net:[1]", "or network"},
+		"a status without a user": {"status", "", "more than one user"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			proc := t.TempDir()
+			fakeProcess(t, proc, "10", map[string]string{c.file: c.text})
+			found, err := findProcesses(proc)
+			expectError(t, err, c.want)
+			for _, p := range found {
+				if got := fmt.Sprint(p.attributes().Credential); got != "&{42436 7 [8 9] false}" || p.attributes().Chroot == "" {
+					t.Errorf("the child's user is %s, and its root %q", got, p.attributes().Chroot)
+				}
+				p.close()
+			}
+		})
+	}
+}
+
+func TestRootIsFollowedOnlyWithTheMonitorsCapabilities(t *testing.T) {
+	r := &procReader{dir: fakeProcess(t, t.TempDir(), "10", map[string]string{"status": status("0 0 0 0", "1")})}
+	for ours, want := range map[string]string{"0040": "", "00c0": "", "0800c0": "fewer capabilities"} {
+		expectError(t, r.checkRights(r.rights(), rights{capabilities: ours}), want)
+	}
+}
+
+func TestAForkOfNovaComputeIsNoSecondOne(t *testing.T) {
+	proc := t.TempDir()
+	fakeProcess(t, proc, "9", nil)
+	fakeProcess(t, proc, "10", map[string]string{"status": status("42436 42436 42436 42436", "9")})
+	found, err := findProcesses(proc)
+	if err != nil || len(found) != 1 || found[0].id.pid != "9" {
+		t.Errorf("got %+v, %v", found, err)
+	}
+}

@@ -1,0 +1,223 @@
+package instancemonitor
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+)
+
+const (
+	// lookTimeout is how long a child may take for questions, and questionTimeout is how long a question waits.
+	lookTimeout     = 5 * time.Second
+	questionTimeout = lookTimeout + time.Second
+	// markTimeout is how long a child may take for the mark. Nobody waits for it, so a busy host gets more time.
+	markTimeout = 20 * time.Second
+	// markRetryInterval is the pause after a failure. It is also how soon a nova-compute that has started is noticed.
+	markRetryInterval = 10 * time.Second
+)
+
+// StorageWatch writes this host's mark, and answers questions about disks. It has one loop for each, and a loop has at
+// most one child. So neither starves the other, and a storage that hangs holds two children at most.
+type StorageWatch struct {
+	look      func(ctx context.Context, limit time.Duration, request lookRequest) (view, error)
+	noteMount func(view) error
+	log       *logrus.Entry
+
+	questions chan pendingQuestion
+	// wake ends the pause between two marks.
+	wake chan struct{}
+
+	mu    sync.Mutex
+	marks Marks
+	// writingSince is zero between two attempts.
+	writingSince time.Time
+	retired      map[string]bool
+}
+
+// pendingQuestion waits for a look that begins after it has arrived.
+type pendingQuestion struct {
+	DiskQuestion
+	reply chan<- diskReply
+}
+
+// NewStorageWatch returns a watch of this machine's nova-compute. It does nothing before Run.
+func NewStorageWatch(log *logrus.Entry) *StorageWatch {
+	c := &compute{proc: "/proc", startupTime: startupTime, settings: map[processID]settings{}}
+	noter := &mountNoter{root: "/", file: cluster.MountsFile, log: log}
+	return newStorageWatch(c.look, noter.observe, log)
+}
+
+func newStorageWatch(look func(context.Context, time.Duration, lookRequest) (view, error), noteMount func(view) error,
+	log *logrus.Entry) *StorageWatch {
+	return &StorageWatch{look: look, noteMount: noteMount, log: log, questions: make(chan pendingQuestion),
+		wake: make(chan struct{}, 1), marks: Marks{Error: "its monitor has just started"}, retired: map[string]bool{}}
+}
+
+// Run works until ctx ends. It returns when its children have ended, which may be never if the storage hangs.
+func (w *StorageWatch) Run(ctx context.Context) {
+	var loops sync.WaitGroup
+	loops.Go(func() { w.answerQuestions(ctx) })
+	loops.Go(func() { w.writeMarks(ctx) })
+	loops.Wait()
+}
+
+// Marks is the value of Server.Marks.
+func (w *StorageWatch) Marks() Marks {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	marks := w.marks
+	if !w.writingSince.IsZero() && time.Since(w.writingSince) > markTimeout {
+		marks.Error = errTimeout.Error()
+	}
+	return marks
+}
+
+// Answer is the value of Server.Answer.
+func (w *StorageWatch) Answer(ctx context.Context, q DiskQuestion) (DiskAnswer, error) {
+	if err := q.check(); err != nil {
+		return DiskAnswer{}, err
+	}
+	w.retire(q.Retired)
+	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
+	defer cancel()
+	replies := make(chan diskReply, 1)
+	select {
+	case w.questions <- pendingQuestion{q, replies}:
+	case <-ctx.Done():
+		return DiskAnswer{}, errTimeout
+	}
+	select {
+	case reply := <-replies:
+		if reply.Error != "" {
+			return DiskAnswer{}, errors.New(reply.Error)
+		}
+		return reply.DiskAnswer, nil
+	case <-ctx.Done():
+		return DiskAnswer{}, errTimeout
+	}
+}
+
+// answerQuestions has one child answer all questions that wait. After a rack has failed, each supervisor asks about each
+// of its hosts at once.
+func (w *StorageWatch) answerQuestions(ctx context.Context) {
+	for {
+		select {
+		case first := <-w.questions:
+			w.answerAll(ctx, append(w.takeWaiting(), first))
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (w *StorageWatch) takeWaiting() (waiting []pendingQuestion) {
+	for {
+		select {
+		case q := <-w.questions:
+			waiting = append(waiting, q)
+		default:
+			return waiting
+		}
+	}
+}
+
+func (w *StorageWatch) answerAll(ctx context.Context, questions []pendingQuestion) {
+	var instances []string
+	for _, q := range questions {
+		instances = append(instances, q.Instances...)
+	}
+	slices.Sort(instances)
+	v, err := w.look(ctx, lookTimeout, lookRequest{Instances: slices.Compact(instances)})
+	for _, q := range questions {
+		if err != nil {
+			q.reply <- diskReply{Error: err.Error()}
+			continue
+		}
+		q.reply <- diskReply{DiskAnswer: v.answer(q.DiskQuestion)}
+	}
+}
+
+func (v view) answer(q DiskQuestion) DiskAnswer {
+	answer := DiskAnswer{Storage: v.Storage, Mark: v.marks[q.Source]}
+	for _, id := range q.Instances {
+		switch {
+		case v.isFound[id]:
+			answer.Found = append(answer.Found, id)
+		case v.isUnknown[id]:
+			answer.Unknown = append(answer.Unknown, id)
+		}
+	}
+	return answer
+}
+
+// retire leaves the deletion to the loop that writes, because a storage that is full may block a write but no read.
+func (w *StorageWatch) retire(hosts []string) {
+	if len(hosts) == 0 {
+		return
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.Copy(w.retired, setOf(hosts))
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *StorageWatch) writeMarks(ctx context.Context) {
+	var lastNoteError string
+	for ctx.Err() == nil {
+		pause := markRetryInterval
+		if v, isWritten := w.writeMark(ctx); isWritten {
+			pause = MarkInterval
+			if err := w.noteMount(v); err != nil && err.Error() != lastNoteError {
+				lastNoteError = err.Error()
+				w.log.Warn(err)
+			}
+		}
+		select {
+		case <-time.After(pause):
+		case <-w.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// writeMark makes one attempt, and logs its result if that is news.
+func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
+	now := time.Now()
+	w.mu.Lock()
+	before := w.marks
+	// A deletion gets one attempt. By a later one, Nova may list the host again.
+	request := lookRequest{Write: now.Unix(), Retired: slices.Sorted(maps.Keys(w.retired))}
+	clear(w.retired)
+	w.writingSince = now
+	w.mu.Unlock()
+
+	v, err := w.look(ctx, markTimeout, request)
+	marks := Marks{Storage: v.Storage, Written: v.marks[v.Host], Seen: v.marks}
+	if err != nil {
+		marks = before
+		marks.Error = printable(err.Error())
+	}
+	w.mu.Lock()
+	w.marks, w.writingSince = marks, time.Time{}
+	w.mu.Unlock()
+
+	isNews := marks.Error != before.Error || marks.Storage != before.Storage
+	switch {
+	case !isNews || ctx.Err() != nil:
+	case err != nil:
+		w.log.Warnf("mark the instances' storage: %s", marks.Error)
+	default:
+		w.log.Infof("nova-compute of %s keeps its disks in %s (%s)", v.Host, printable(v.Name), v.Kind)
+	}
+	return v, err == nil
+}
