@@ -218,8 +218,8 @@ func (w *wait) hold(ctx context.Context, state gateState) {
 // may get a record meanwhile.
 func (w *wait) awaitMount(ctx context.Context, isKnown bool) {
 	w.result = fmt.Errorf("%w: %s", ErrNotMounted, w.missing.reason)
-	w.notify(ctx, fmt.Sprintf("%v. nova-compute waits until it is mounted for writing. If the storage has changed for good, "+
-		"run '%s'.", w.result, cluster.ForgetMountsCommand))
+	w.notify(ctx, fmt.Sprintf("%v. nova-compute waits until it is mounted for writing. "+
+		"If the storage has changed for good, run '%s'.", w.result, cluster.ForgetMountsCommand))
 	if !w.hasStoppedAttesting {
 		w.hasStoppedAttesting = w.attest(ctx, false) == "" // the gate may open at any moment
 	}

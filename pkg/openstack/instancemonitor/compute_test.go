@@ -53,7 +53,8 @@ type machine struct {
 }
 
 func newMachine(t *testing.T) machine {
-	return machine{&compute{proc: t.TempDir(), startupTime: startupTime, settings: map[processID]settings{}}, t, t.TempDir()}
+	c := &compute{proc: t.TempDir(), startupTime: startupTime, settings: map[processID]settings{}}
+	return machine{c, t, t.TempDir()}
 }
 
 // start runs a Python script that only waits, and returns a function that ends it.
@@ -130,14 +131,16 @@ func TestHostsFindTheDisksAndMarksOfTheStorageThatTheyShare(t *testing.T) {
 
 			q := DiskQuestion{Source: "compute-1", Instances: append(all, instance(7))}
 			got := peer.mustLook(lookRequest{Instances: q.Instances, Write: 3000})
-			want := DiskAnswer{Storage: Storage{"compute-2", kind, got.Name}, Mark: time.Unix(1000, 0).UTC(), Found: all[:3]}
+			want := DiskAnswer{Storage: Storage{"compute-2", kind, got.Name}, Mark: time.Unix(1000, 0).UTC(),
+				Found: all[:3]}
 			if !reflect.DeepEqual(got.answer(q), want) || len(got.marks) != 2 {
 				t.Errorf("the peer: got %+v with the marks %v, want %+v", got.answer(q), got.marks, want)
 			}
 			if got := stranger.mustLook(lookRequest{Instances: all}).answer(q); !got.Mark.IsZero() || got.Found != nil {
 				t.Errorf("a host with another storage: got %+v", got)
 			}
-			left := peer.mustLook(lookRequest{Write: 4000, Retired: []string{"compute-1", "compute-2", "compute-9"}}).marks
+			retired := []string{"compute-1", "compute-2", "compute-9"}
+			left := peer.mustLook(lookRequest{Write: 4000, Retired: retired}).marks
 			if !maps.Equal(left, map[string]time.Time{"compute-2": time.Unix(4000, 0).UTC()}) {
 				t.Errorf("marks after a retirement: got %v, want only the writer's", left)
 			}

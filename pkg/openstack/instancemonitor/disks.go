@@ -32,13 +32,14 @@ type Storage struct {
 	Name string `json:"name"`
 }
 
-// Marks is the part of a Report that shows who shares the host's storage. It is the result of the monitor's last attempt
-// to write its mark, so a storage that hangs delays no report.
+// Marks is the part of a Report that shows who shares the host's storage. It is the result of the monitor's last
+// attempt to write its mark, so a storage that hangs delays no report.
 type Marks struct {
 	Storage
 	// Error is why that attempt has failed, or has not ended. The other fields are then those of the last success.
 	Error string `json:"error,omitempty"`
-	// Written is the time in the last mark that the monitor has written, or zero if it has written none since it started.
+	// Written is the time in the last mark that the monitor has written, or zero if it has written none since it
+	// started.
 	Written time.Time `json:"written,omitzero"`
 	// Seen has the time in each mark that it found then, by Nova's name of the host. Each is by its writer's clock.
 	Seen map[string]time.Time `json:"seen,omitempty"`

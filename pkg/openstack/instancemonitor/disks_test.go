@@ -106,8 +106,9 @@ func TestAFaultInTheMarksDoesNotCostTheReport(t *testing.T) {
 	const at = `"2027-01-01T00:00:00Z"`
 	for text, want := range map[string]string{
 		`{"host":"a","kind":"files","name":"/\u001b","seen":{"b":` + at + `,"c d":` + at + `}}`: "/? 1 ",
-		`{"host":"a","kind":"tape","seen":{"b":` + at + `}}`:                                    ` 0 its storage is of the unknown kind "tape"`,
-		`{"error":"two\nlines"}`: " 0 two?lines",
+
+		`{"host":"a","kind":"tape"}`: ` 0 its storage is of the unknown kind "tape"`,
+		`{"error":"two\nlines"}`:     " 0 two?lines",
 	} {
 		r, err := readReport(strings.NewReader(`{"marks":` + text + `}`))
 		must(t, err)
@@ -117,8 +118,8 @@ func TestAFaultInTheMarksDoesNotCostTheReport(t *testing.T) {
 	}
 }
 
-// BenchmarkAsk measures both ends of one report with 100 domains and 100 marks. A supervisor asks 100 monitors every ten
-// seconds, so each millisecond of CPU is at most 1% of a CPU there.
+// BenchmarkAsk measures both ends of one report with 100 domains and 100 marks. A supervisor asks 100 monitors every
+// ten seconds, so each millisecond of CPU is at most 1% of a CPU there.
 func BenchmarkAsk(b *testing.B) {
 	marks := Marks{Storage: Storage{"compute-1", Ceph, "vms"}, Seen: map[string]time.Time{}}
 	var domains []Domain

@@ -64,8 +64,8 @@ func hasOtherWriter(v view, earlier map[string]time.Time) bool {
 
 // hostsOwnMount returns the mount through which the host has a directory that nova-compute has on its mount inside.
 //
-// A container has the directory at another path. The host's mount may then be one that the container engine makes at the
-// container's start, for which the gate would wait in vain. So it counts only if the host is configured to make it.
+// A container has the directory at another path. The host's mount may then be one that the container engine makes at
+// the container's start, for which the gate would wait in vain. So it counts only if the host is configured to make it.
 func hostsOwnMount(inside mounts.Entry, directory string, host mounts.Table,
 	configured []string) (own mounts.Entry, isFound bool) {
 	if samePath, _ := host.Holding(directory); samePath.Reaches(inside, directory) {

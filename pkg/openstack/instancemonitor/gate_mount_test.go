@@ -38,9 +38,10 @@ func newGateHost(t *testing.T, table string) *gateHost {
 
 // see has the monitor write its mark, and find that of compute-2 with the time peer.
 func (h *gateHost) see(table string, peer, started int64) {
-	marks := map[string]time.Time{"compute-1": h.lastMarks["compute-1"].Add(time.Minute), "compute-2": time.Unix(peer, 0)}
-	must(h.t, h.observe(view{Storage: Storage{"compute-1", Files, instancesPath}, directory: instancesPath, marks: marks,
-		mounts: mounts.ParseTable(rootMount + table), started: time.Unix(started, 0)}))
+	own := h.lastMarks["compute-1"].Add(time.Minute)
+	marks := map[string]time.Time{"compute-1": own, "compute-2": time.Unix(peer, 0)}
+	must(h.t, h.observe(view{Storage: Storage{"compute-1", Files, instancesPath}, directory: instancesPath,
+		marks: marks, mounts: mounts.ParseTable(rootMount + table), started: time.Unix(started, 0)}))
 }
 
 func (h *gateHost) expect(when, want string) {
@@ -52,20 +53,19 @@ func (h *gateHost) expect(when, want string) {
 }
 
 func TestOnlyTheHostsOwnMountIsNoted(t *testing.T) {
-	inside := nfs(2, 1, "/nova", instancesPath)
+	inside, above := nfs(2, 1, "/nova", instancesPath), nfs(2, 1, "/nova", "/var/lib/nova")
+	volume := nfs(2, 1, "/nova", volumePath)
 	for name, c := range map[string]struct{ inside, host, file, text, want string }{
-		"no container": {inside, inside, "", "", "nfs4 " + instancesPath},
-		"a mount above the directory": {nfs(2, 1, "/nova", "/var/lib/nova"), nfs(2, 1, "/nova", "/var/lib/nova"), "", "",
-			"nfs4 /var/lib/nova"},
-		"a sandbox's bind mount": {nfs(2, 1, "/nova/instances", instancesPath), nfs(2, 1, "/nova", "/var/lib/nova"), "", "",
-			"nfs4 /var/lib/nova"},
+		"no container":         {inside, inside, "", "", "nfs4 " + instancesPath},
+		"a mount above it":     {above, above, "", "", "nfs4 /var/lib/nova"},
+		"a sandbox's bind":     {nfs(2, 1, "/nova/instances", instancesPath), above, "", "", "nfs4 /var/lib/nova"},
 		"the root file system": {"", "", "", "", ""},
-		"an engine's volume":   {inside, nfs(2, 1, "/nova", volumePath), "etc/fstab", "#nas:/nova " + volumePath + " nfs", ""},
-		"fstab mounts the volume": {inside, nfs(2, 1, "/nova", volumePath), "etc/fstab", "nas:/nova " + volumePath + "/ nfs",
-			"nfs4 " + volumePath},
-		"a mount unit": {inside, nfs(2, 1, "/nova", "/srv"), "etc/systemd/system/srv.mount", "[Mount]\nWhere=/srv\n", "nfs4 /srv"},
-		"an automounter": {inside, "2 1 0:40 / /net rw - autofs auto.net rw\n" + nfs(3, 2, "/nova", "/net/nova"), "", "",
-			"nfs4 /net/nova"},
+		"an engine's volume":   {inside, volume, "etc/fstab", "#nas:/nova " + volumePath + " x", ""},
+		"a volume in fstab":    {inside, volume, "etc/fstab", "x " + volumePath + "/", "nfs4 " + volumePath},
+		"a mount unit": {inside, nfs(2, 1, "/nova", "/srv"), "etc/systemd/system/srv.mount", "[Mount]\nWhere=/srv\n",
+			"nfs4 /srv"},
+		"an automounter": {inside, "2 1 0:40 / /net rw - autofs auto.net rw\n" + nfs(3, 2, "/nova", "/net/nova"),
+			"", "", "nfs4 /net/nova"},
 		"several exports": {inside, nfs(2, 1, "/glance", "/a") + nfs(3, 1, "/", "/b") + nfs(4, 1, "/nova", "/c"),
 			"etc/fstab", "x /a\nx /b\nx /c\n", "nfs4 /c"},
 		"only another export": {inside, nfs(2, 1, "/glance", "/a"), "etc/fstab", "x /a\n", ""},

@@ -98,8 +98,8 @@ func findProcesses(proc string) ([]process, error) {
 	return withoutForks(found), nil
 }
 
-// runsPython reports whether a process may be Python. Unlike its command line, the process cannot forge that, and it can
-// be read while the process hangs on its storage.
+// runsPython reports whether a process may be Python. Unlike its command line, the process cannot forge that, and it
+// can be read while the process hangs on its storage.
 func runsPython(dir string) bool {
 	executable, err := os.Readlink(dir + "/exe")
 	if errors.Is(err, fs.ErrPermission) { // readProcess is to report that

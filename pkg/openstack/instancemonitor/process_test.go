@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// fakeProcess writes the directory of a nova-compute with the user nova. Each change replaces a file, or a link's target.
+// fakeProcess writes the directory of a nova-compute with the user nova. Each change replaces a file, or a link's
+// target.
 func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) string {
 	dir := proc + "/" + pid
 	files := map[string]string{
@@ -58,7 +59,8 @@ func TestAProcessThatOnlyLooksLikeNovaComputeIsIgnored(t *testing.T) {
 			found, err := findProcesses(proc)
 			expectError(t, err, c.want)
 			for _, p := range found {
-				if got := fmt.Sprint(p.attributes().Credential); got != "&{42436 7 [8 9] false}" || p.attributes().Chroot == "" {
+				got := fmt.Sprint(p.attributes().Credential)
+				if got != "&{42436 7 [8 9] false}" || p.attributes().Chroot == "" {
 					t.Errorf("the child's user is %s, and its root %q", got, p.attributes().Chroot)
 				}
 				p.close()

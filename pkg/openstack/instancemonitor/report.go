@@ -1,6 +1,6 @@
 // Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains, and for the disks
-// that it finds. A Server runs on the host, and a Client asks it. The monitor runs no tool of Pacemaker, since those can
-// crash or hang the controller that holds the host's connection.
+// that it finds. A Server runs on the host, and a Client asks it. The monitor runs no tool of Pacemaker, since those
+// can crash or hang the controller that holds the host's connection.
 //
 //	Client.Ask      -> Server -> Libvirt.Domains, StorageWatch.Marks
 //	Client.AskDisks -> Server -> StorageWatch.Answer -> compute.look -> look.py, in nova-compute's place

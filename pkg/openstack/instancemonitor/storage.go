@@ -104,8 +104,8 @@ func (w *StorageWatch) Answer(ctx context.Context, q DiskQuestion) (DiskAnswer, 
 	}
 }
 
-// answerQuestions has one child answer all questions that wait. After a rack has failed, each supervisor asks about each
-// of its hosts at once.
+// answerQuestions has one child answer all questions that wait. After a rack has failed, each supervisor asks about
+// each of its hosts at once.
 func (w *StorageWatch) answerQuestions(ctx context.Context) {
 	for {
 		select {

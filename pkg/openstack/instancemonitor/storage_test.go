@@ -115,7 +115,8 @@ func TestTheMarkIsWrittenEveryMinuteAndSoonAfterAFailure(t *testing.T) {
 		expect := func(at time.Duration, wantError string, written time.Duration) {
 			t.Helper()
 			time.Sleep(time.Until(start.Add(at)))
-			if got := s.Marks(); got.Error != wantError || got.Written.Sub(start) != written || got.Host != "compute-1" {
+			got := s.Marks()
+			if got.Error != wantError || got.Written.Sub(start) != written || got.Host != "compute-1" {
 				t.Errorf("after %v: got %+v, want %q and the mark of %v", at, got, wantError, written)
 			}
 		}

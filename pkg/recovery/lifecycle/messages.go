@@ -193,8 +193,8 @@ func MountIsMissing(host, path string) record.Message {
 		fmt.Sprintf("The gate of %s holds nova-compute, because %s is not mounted, or is read-only or hidden.",
 			host, record.Foreign(path)),
 		"nova-compute starts when it is.",
-	).Requiring("Mount it for writing on the host. If the storage has changed for good, delete " +
-		cluster.MountsFile + " there.").Transient()
+	).Requiring("Mount it for writing on the host. If the storage has changed for good, run '" +
+		cluster.ForgetMountsCommand + "' there.").Transient()
 }
 
 // evacuationsOpen reports that the evacuations of these instances are not completed in Nova.

@@ -21,8 +21,8 @@ const (
 	forgottenPrefix = "# An operator has taken the mounts back at "
 )
 
-// Note adds a mount to the list in a file, and creates the file if necessary. It does nothing if the list has the mount,
-// or if Forget was called after usedSince: the operator is then about to change the storage.
+// Note adds a mount to the list in a file, and creates the file if necessary. It does nothing if the list has the
+// mount, or if Forget was called after usedSince: the operator is then about to change the storage.
 func Note(path string, mount Entry, usedSince time.Time) (isNew bool, err error) {
 	defer func() {
 		if err != nil {
