@@ -95,7 +95,11 @@ func (c *Cloud) moveStorage(h *host, name string, kind instancemonitor.StorageKi
 	}
 	to := c.stores[name]
 	to.kind = cmp.Or(kind, to.kind)
+	marked, hasMarked := h.storage.visible().marks[h.name]
 	c.eraseMarks(h)
+	if hasMarked { // it may be off now
+		to.marks[h.name] = marked
+	}
 	h.storage.named, h.storage.name = to, name
 	for id, d := range h.storage.used {
 		if c.byID[id].host == h.name && d.in != nil {

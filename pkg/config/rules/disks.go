@@ -9,7 +9,7 @@ import (
 
 // An instance has a host disk if its root disk is not a volume, or if it has an ephemeral disk; swap does not count.
 // A destination that cannot find that disk creates a blank one, and the source deletes the original at its next
-// start (seen on libvirt). Nova does not know which hosts share storage, so operators declare it with SharedDisks.
+// start (seen on libvirt). Nova does not know which hosts share storage, so their monitors are asked: see sight.go.
 
 // mayUseHostDisk reports whether an instance may have a host disk, judging by Nova's server listing alone.
 func mayUseHostDisk(s nova.Server) bool { return s.FromImage || s.Ephemeral }
@@ -75,18 +75,4 @@ func (r Set) localDisksOf(s nova.Server) string {
 		return Leave
 	}
 	return r.LocalDisks
-}
-
-// SameAggregates reports whether two hosts are known to be in the same aggregates, and so in the same zone. The aggregate
-// named except is ignored.
-func (c CloudFacts) SameAggregates(a, b, except string) bool {
-	names := func(host string) (all []string) {
-		for _, aggregate := range c.aggregates[host] {
-			if aggregate.Name != except {
-				all = append(all, aggregate.Name)
-			}
-		}
-		return all
-	}
-	return c.aggregates != nil && slices.Equal(names(a), names(b))
 }

@@ -48,6 +48,8 @@ type Looks struct {
 	LastMark time.Time
 	// HasMarked is true if the source's monitor is known to have written a mark.
 	HasMarked bool
+	// WasFound holds the instances whose disks an earlier answer has had. A host that falls silent gives no disk up.
+	WasFound map[string]bool
 }
 
 // isFresh reports whether a mark shows that the source has used the storage until its end.
@@ -94,7 +96,7 @@ func (l Looks) isFound(id string) bool {
 			return true
 		}
 	}
-	return false
+	return l.WasFound[id]
 }
 
 // Reach is where an instance can go with its disk.

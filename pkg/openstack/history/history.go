@@ -298,6 +298,16 @@ func Usable(s nova.Service) bool { return s.Up && s.Enabled }
 // Destinations returns the usable hosts other than the fenced one, in Nova's order.
 func (h History) Destinations() []string { return Destinations(h.reader.Services, h.Host) }
 
+// UnusableHosts returns the hosts that are neither among Destinations, nor the fenced one.
+func (h History) UnusableHosts() (hosts []string) {
+	for _, s := range h.reader.Services {
+		if !Usable(s) && s.Host != h.Host {
+			hosts = append(hosts, s.Host)
+		}
+	}
+	return hosts
+}
+
 // Destinations returns the usable hosts among services, except from.
 func Destinations(services []nova.Service, from string) []string {
 	var hosts []string

@@ -2,7 +2,6 @@ package history
 
 import (
 	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
@@ -47,17 +46,6 @@ func (i Instance) DiskRefusals() (hosts []string) {
 	for _, e := range i.Evacuations {
 		if e.Events.lacksDisk() && i.reader.sinceFencing(e) {
 			hosts = append(hosts, e.rebuildHosts()[0])
-		}
-	}
-	return hosts
-}
-
-// Rejections returns the named destinations that the conductor has rejected since t (as in NoValidHostCount). Unlike
-// LastRejections it also finds them if records cross, so that the newest one stays accepted.
-func (i Instance) Rejections(t time.Time) (hosts []string) {
-	for _, e := range i.Evacuations {
-		if i.reader.startedSince(e, t) && e.destinationRejected() {
-			hosts = append(hosts, e.Dest)
 		}
 	}
 	return hosts

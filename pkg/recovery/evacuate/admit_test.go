@@ -98,6 +98,7 @@ func TestBlockedAdmitAdvisesAnotherPeer(t *testing.T) {
 			s.Facts = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{
 				{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}},
 			}}
+			s.Facts.Looks.By = map[string]rules.Look{"d2": {Found: map[string]bool{"a": false}}}
 		})
 		says := record.Join(Messages(s.decide(policy), s.situation())...).String()
 		if !strings.Contains(says, "nova-evac admit d1") || strings.Contains(says, "mount the storage on another host") != admit {

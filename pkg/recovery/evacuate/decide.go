@@ -126,15 +126,13 @@ func send(plan *Plan, s Situation, p settings.Policy, slots int) {
 			inst := s.History.Instances[n]
 			fromError := cmp.Or(i.Reset, inst.Server.VMState) == "error"
 			starts := !s.Facts.CanEvacuateStopped || fromError // Nova will start it
-			request, isRouted := router.route(Send{
+			request := router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts, Retry: retryOf(inst),
 				Stop:           i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
 				CheckStopped:   mayHaveBeenStopped(inst),
 				CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
 			}, i, inst)
-			if isRouted {
-				plan.Send = append(plan.Send, request)
-			}
+			plan.Send = append(plan.Send, request)
 		}
 	}
 }
@@ -143,7 +141,7 @@ func send(plan *Plan, s Situation, p settings.Policy, slots int) {
 // those with fewer failures go first. Otherwise a few that always fail could take all its slots.
 func sendingOrder(plan Plan, s Situation, p settings.Policy) (order []int) {
 	for n, i := range plan.Instances {
-		if i.State == record.InstanceWaiting {
+		if i.isReady() {
 			order = append(order, n)
 		}
 	}
@@ -163,10 +161,12 @@ func until(plan Plan, s Situation) time.Time {
 	first := plan.TierBegins
 	for _, i := range plan.Instances {
 		var t time.Time
-		switch i.State {
-		case record.InstanceFailed:
+		switch {
+		case i.Reason == DiskInDoubt:
+			t = s.CapacitySince.Add(answerTimeout)
+		case i.State == record.InstanceFailed:
 			t = s.Attempts[i.ID].NotBefore
-		case record.InstanceUnconfirmed:
+		case i.State == record.InstanceUnconfirmed:
 			t = cmp.Or(s.Attempts[i.ID].Lost.Until, s.InFlight.Until)
 		}
 		if t.After(s.Now) && (first.IsZero() || t.Before(first)) {

@@ -1201,7 +1201,7 @@ func TestOfWhatIsLeftItIsAskedWhetherItHasAGuestElsewhere(t *testing.T) {
 }
 
 // sharedDisks is a host of an aggregate whose hosts share their disks.
-var sharedDisks = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}}
+var sharedDisks = rules.HostFacts{HasAggregates: true, Aggregates: []nova.Aggregate{{Hosts: []string{"src", "d1", "d2"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}}
 
 // withLocalDisk is an instance that was booted from an image.
 func withLocalDisk(id string) nova.Server {

@@ -10,15 +10,14 @@ import (
 )
 
 // router chooses the destinations that the requests of one plan name. From microversion 2.29 on, the scheduler still
-// validates a named host, so no request is forced unless a host has refused a disk: see disk_checks.go.
+// validates a named host, so no request is forced.
 type router struct {
 	s      Situation
 	usable []string
 	// sent counts the requests to each host since the fencing, and failed those that failed.
 	sent, failed map[string]int
-	// refusing is history.History.RefusingHosts. mayBeRefusing is true if that may be incomplete.
-	refusing      []string
-	mayBeRefusing bool
+	// refusing is history.History.RefusingHosts.
+	refusing []string
 	// outlook is nil without a forecast.
 	outlook Outlook
 }
@@ -26,7 +25,7 @@ type router struct {
 func newRouter(plan Plan, s Situation) *router {
 	r := &router{s: s, usable: s.History.Destinations()}
 	r.sent, r.failed = s.History.Requests()
-	r.refusing, r.mayBeRefusing = s.History.RefusingHosts(), len(s.History.UnreadFailures()) > 0
+	r.refusing = s.History.RefusingHosts()
 	if s.Forecast != nil {
 		r.outlook = s.Forecast()
 		for id, host := range s.History.Arrivals() {
@@ -52,59 +51,64 @@ func (r *router) count(send Send) {
 	}
 }
 
-// route sets the destination of a request and its check of the disk, and counts it. isRouted is false if the request
-// must not be sent, because the earlier ones of the plan have taken the room.
-func (r *router) route(send Send, i Verdict, inst history.Instance) (_ Send, isRouted bool) {
-	candidates, mayHaveGuest := r.usable, r.s.guest(inst).MayRun()
-	if i.NeedsPeer {
-		candidates = r.s.peers()
+// route sets the destination of a request, and counts it.
+func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
+	send.KeepsDisk, send.Dest = i.SharedDisk, r.s.boundHost(inst)
+	send.IsBound = send.Dest != ""
+	if !send.IsBound {
+		send.Dest = r.destination(i, inst)
 	}
-	if i.DiskCheck == AlwaysChecked && !mayHaveGuest {
-		send.Dest = r.forcedDestination(i, inst)
-		if send.Dest == "" && (i.NeedsPeer || len(inst.DiskRefusals()) > 0) {
-			return send, false
-		}
-		send.WithDisk = true
-	} else {
-		send.Dest = r.destination(i, inst, candidates)
-		// After a hidden refusal the host counts as having a guest. Without the flag it would make a blank disk.
-		send.WithDisk = i.DiskCheck != NeverChecked && (send.Dest == "" || inst.HasHiddenRefusal(send.Dest))
-	}
-	if send.WithDisk && send.Stopped { // no microversion has both
+	if send.HasDiskCheck() && send.Stopped { // no microversion has both
 		send.Stopped, send.Stop = false, true
 	}
-	// A request to a previous host has no flag. After a refusal, a request that Nova has a record of explains the allocation.
-	isAllocationExplained := i.DiskCheck == AlwaysChecked && inst.Last != nil
-	if !mayHaveGuest && send.Retry == nil && !isAllocationExplained {
-		send.PreviousHosts = r.previousHosts(inst, candidates)
+	if !r.s.guest(inst).MayRun() && send.Retry == nil {
+		send.PreviousHosts = r.previousHosts(i, inst)
 	}
 	r.count(send)
-	return send, true
+	return send
 }
 
-// destination returns the host that a request names, or "" to let the scheduler choose. candidates are the usable hosts
-// that can have the instance's disk. The first case that applies wins.
-func (r *router) destination(i Verdict, inst history.Instance, candidates []string) string {
-	healthy := r.s.healthyChoices(inst, candidates)
-	_, boundTo := inst.LostRequest()
-	isChecked := i.DiskCheck != NeverChecked // a named host would not look for the disk
-	switch guest := r.s.guest(inst); {
-	case guest.State == history.GuestHostUsable: // any other destination would cause split brain
-		return guest.Host
-	case slices.Contains(candidates, boundTo): // so would a lost request that does arrive
-		return boundTo
-	case isChecked && !i.NeedsPeer && r.mayBeRefusing:
-		return ""
+// destination returns the host that a request names, or "" to let the scheduler choose. The first case that applies wins.
+func (r *router) destination(i Verdict, inst history.Instance) string {
+	healthy := r.healthyChoices(i, inst)
+	switch {
 	case len(healthy) > 0:
 		return r.best(inst, healthy)
 	case i.NeedsPeer: // the scheduler does not know which hosts have the disk
-		return r.best(inst, candidates)
-	case isChecked && (history.IsDiskLocked(inst.Server) || inst.NoValidHost()): // no other host would do better
+		return r.best(inst, r.candidates(i, inst))
+	case i.SharedDisk && (history.IsDiskLocked(inst.Server) || inst.NoValidHost()): // no other host would do better
 		return ""
 	case len(inst.FailedRebuilds()) > 0: // the scheduler prefers the emptiest host, which is the one that fails
-		return r.best(inst, r.alternatives(inst, candidates))
+		return r.best(inst, r.alternatives(inst, r.candidates(i, inst)))
 	}
 	return ""
+}
+
+// candidates returns the hosts that a request may name.
+func (r *router) candidates(i Verdict, inst history.Instance) []string {
+	if i.SharedDisk {
+		return r.s.peers(inst.Server)
+	}
+	return r.usable
+}
+
+// healthyChoices returns the candidates among Situation.healthyChoices. For an instance that keeps its disk, a host that
+// has refused one is avoided like an unhealthy one.
+func (r *router) healthyChoices(i Verdict, inst history.Instance) []string {
+	if !i.SharedDisk {
+		return r.s.healthyChoices(inst, r.usable)
+	}
+	s := r.s
+	s.Unhealthy = slices.Concat(s.Unhealthy, r.refusing)
+	if i.NeedsPeer {
+		return s.healthyChoices(inst, s.peers(inst.Server))
+	}
+	healthy := s.healthyChoices(inst, r.usable)
+	if len(healthy) == 0 {
+		return nil
+	}
+	peers := s.peers(inst.Server)
+	return slices.DeleteFunc(healthy, func(host string) bool { return !slices.Contains(peers, host) })
 }
 
 // MaxRejections is how many hosts in a row may reject an instance before a host is repeated. Nova does not show which
@@ -124,10 +128,14 @@ func (r *router) alternatives(inst history.Instance, candidates []string) []stri
 // previousHosts returns the value of Send.PreviousHosts. If a cell's database is restored, or fails over to a lagging
 // replica, it shows instances on the dead host that run elsewhere, with no record of that. Placement has its own
 // database and still knows. But an allocation may also be stale, so hosts that have failed or rejected the instance are
-// excluded.
-func (r *router) previousHosts(inst history.Instance, candidates []string) []string {
+// excluded, and so are those that are not believed to have its disk.
+func (r *router) previousHosts(i Verdict, inst history.Instance) []string {
 	if !r.s.TakenOver && !r.s.Sent[inst.Server.ID] {
 		return nil
+	}
+	candidates := r.usable
+	if i.NeedsPeer || i.SharedDisk && len(r.refusing) > 0 {
+		candidates = r.s.peers(inst.Server)
 	}
 	if len(inst.FailedHosts())+len(r.s.Attempts[inst.Server.ID].RejectedHosts) == 0 {
 		return candidates // instances share the list
@@ -147,23 +155,10 @@ func (r *router) best(inst history.Instance, hosts []string) string {
 	return BestHost(inst.Server.ID, candidates, r.outlook)
 }
 
-// needsPeer reports whether an instance has a shared disk, and Nova has a host that does not share it. A host counts in
-// any state, because it may be enabled, or be up again, by the time that the scheduler chooses.
-func (s Situation) needsPeer(server nova.Server) bool {
-	shared, _ := s.Facts.SharesDiskOf(server)
-	return shared && !s.AllShareDisks
-}
-
 // AllShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.
 func AllShareDisks(facts rules.HostFacts, services []nova.Service) bool {
 	peers := facts.Peers()
 	return !slices.ContainsFunc(services, func(s nova.Service) bool { return !peers[s.Host] })
-}
-
-// peers returns the usable hosts that share their disks with the dead one.
-func (s Situation) peers() []string {
-	peers := s.Facts.Peers()
-	return slices.DeleteFunc(s.History.Destinations(), func(host string) bool { return !peers[host] })
 }
 
 // inZoneOf returns those of hosts that are in the same availability zone as host. An instance may be pinned to a zone,
@@ -187,8 +182,8 @@ func (s Situation) untried(inst history.Instance, hosts []string) []string {
 // hasUntriedHost reports whether a host that can have an instance's disk has neither failed nor refused it.
 func (s Situation) hasUntriedHost(inst history.Instance) bool {
 	hosts := s.History.Destinations()
-	if s.needsPeer(inst.Server) {
-		hosts = s.peers()
+	if isShared, _ := s.Facts.SharesDiskOf(inst.Server); isShared {
+		hosts = s.peers(inst.Server)
 	}
 	return len(s.untried(inst, s.preferred(hosts))) > 0
 }
@@ -210,7 +205,7 @@ func (s Situation) peersFull(inst history.Instance, since time.Time) int {
 		return 0
 	}
 	tries, n := s.tries(inst, since), 1
-	for _, host := range s.peers() {
+	for _, host := range s.peers(inst.Server) {
 		if tries[host] == 0 {
 			return 0
 		}

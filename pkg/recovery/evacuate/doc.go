@@ -27,6 +27,11 @@
 // so the engine waits for it. It also waits until a probe has found the fenced machine off or, if there is no address,
 // until its heartbeats have ended.
 //
+// # Disks
+//
+// An instance with a disk that is not a volume goes only where that disk is. looks.go asks the hosts, and disks.go has the
+// rules.
+//
 // # The wave
 //
 // A snapshot takes three requests, whatever the number of instances. In between, a short list of the instances that

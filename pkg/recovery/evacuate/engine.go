@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // Nova is the part of the OpenStack API that an evacuation uses. *nova.Client implements it.
@@ -163,7 +164,6 @@ type Engine struct {
 	hypervisor          nova.Hypervisor
 	forecast            Forecast
 	forecasting         *forecastQuery      // the latest; nil before the first
-	hasAskedForecast    bool                // the first one has ended
 	capacityGrew        bool                // a compute host has become usable, and the backoffs have yet to end
 	capacitySince       time.Time           // when Run began, or a compute host last became usable
 	obstacles           map[string]Obstacle // by instance; nil before the first check
@@ -189,6 +189,10 @@ type Engine struct {
 	abandon context.CancelFunc
 	// sharedHeartbeat is a copy of heartbeat for the goroutines of those requests.
 	sharedHeartbeat *atomic.Int32
+	// looker is nil unless the monitors are asked. looking is the context of its questions, which end with Run.
+	looker       *looker
+	looking      context.Context
+	noteFailures loop.FailureLog
 	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
 	purging context.Context
 	purges  map[string]*purge
@@ -305,6 +309,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	defer e.abandon()
 	e.sharedHeartbeat = new(atomic.Int32)
 	defer e.beginPurges(ctx)()
+	defer e.beginLooks(ctx)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
 	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
@@ -492,8 +497,8 @@ func (e *Engine) followInterval() time.Duration {
 	return min(e.Ledger.sinceLastRequest(e.Now())/2, maxFollowInterval)
 }
 
-// wait processes responses for the given time, and at least those that have already arrived. It returns false if ctx is
-// done.
+// wait processes responses for the given time or until the monitors have news, and at least those that have already
+// arrived. It returns false if ctx is done.
 func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 	for len(e.Ledger.answers) > 0 {
 		e.answered(<-e.Ledger.answers)
@@ -505,6 +510,8 @@ func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 		case response := <-e.Ledger.answers:
 			e.answered(response)
 		case <-timer.C:
+			return ctx.Err() == nil
+		case <-e.lookNews():
 			return ctx.Err() == nil
 		case <-ctx.Done():
 			return false

@@ -70,7 +70,7 @@ func (e *Engine) addForecast(ctx context.Context, s *Situation) {
 			}
 		}
 	}
-	s.Forecast, s.AwaitsForecast = e.forecast, e.Forecast != nil && !e.hasAskedForecast
+	s.Forecast = e.forecast
 }
 
 // takeForecast takes the result of the last query, if it has one, and reports whether the next is due.
@@ -80,7 +80,6 @@ func (e *Engine) takeForecast() (isDue bool) {
 	default:
 		return false
 	}
-	e.hasAskedForecast = true
 	if e.forecasting.forecast != nil {
 		e.forecast = e.forecasting.forecast
 	}
@@ -89,7 +88,9 @@ func (e *Engine) takeForecast() (isDue bool) {
 
 // mayNameHosts reports whether the next request for some instance may have to choose among hosts.
 func (s Situation) mayNameHosts() bool {
-	return len(s.History.RefusingHosts()) > 0 || slices.ContainsFunc(s.History.Instances, func(inst history.Instance) bool {
-		return !inst.InProgress && (len(s.Unhealthy) > 0 || inst.RebuildFailed()) || s.needsPeer(inst.Server)
+	return s.hasRefusal() || slices.ContainsFunc(s.History.Instances, func(inst history.Instance) bool {
+		isShared, _ := s.Facts.SharesDiskOf(inst.Server)
+		needsPeer := isShared && !s.AwaitsLooks && s.needsPeer(inst)
+		return !inst.InProgress && (len(s.Unhealthy) > 0 || inst.RebuildFailed()) || needsPeer
 	})
 }

@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -66,26 +64,13 @@ func TestNamedDestinationsFollowTheForecast(t *testing.T) {
 	}
 }
 
-func TestTheSchedulerChoosesIfAllHostsShareTheDisks(t *testing.T) {
-	for name, c := range map[string]struct {
-		peers []string
-		want  map[string]int
-	}{
-		"all do":                      {[]string{dead, "d1", "d2", "d3", "spare"}, map[string]int{"d3": 3}},
-		"a host that is off does not": {[]string{dead, "d1", "d2", "d3"}, map[string]int{"d1": 1, "d2": 1, "d3": 1}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			batches := []novasim.Batch{{Host: dead, Count: 3, Name: "disk", FromImage: true}, {Host: "spare"}}
-			simulateSharedDisks(t, batches, func(w *world) {
-				w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
-				w.changeHost("spare", novasim.HostChange{Power: "off"})
-				w.must(w.nova.ForceDown(w.Context(), w.service("spare"), "in repair"))
-				w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: c.peers, Metadata: map[string]string{rules.SharedDisks: "true"}})
-				w.run(nil)
-				if on := w.countByHost("disk"); !maps.Equal(on, c.want) {
-					w.Errorf("they are on %v, want %v", on, c.want)
-				}
-			})
-		})
-	}
+func TestAHostThatIsOffDoesNotKeepTheSchedulerFromChoosing(t *testing.T) {
+	batches := []novasim.Batch{{Host: dead, Count: 3, Name: "disk", FromImage: true}, {Host: "spare"}}
+	simulateSharedDisks(t, batches, func(w *world) {
+		w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
+		w.changeHost("spare", novasim.HostChange{Power: "off"})
+		w.must(w.nova.ForceDown(w.Context(), w.service("spare"), "in repair"))
+		w.run(nil)
+		w.expectDisksOn(map[string]int{"d3": 3})
+	})
 }

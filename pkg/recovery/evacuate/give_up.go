@@ -16,8 +16,6 @@ import (
 const (
 	// maxAttempts is the number of attempts that must have failed for a permanent cause. Their backoffs take 35 seconds.
 	maxAttempts = 4
-	// peerTimeout is how long an instance with a shared disk waits for a peer, such as a reserved host, to become usable.
-	peerTimeout = time.Minute
 	// giveUpAfter is how long any other failure must have lasted. Most outages of a service are over by then.
 	giveUpAfter = 10 * time.Minute
 	// alertAfter is how long an instance may be down after failures before an operator is asked to act.
@@ -27,9 +25,6 @@ const (
 // judgeAll returns the verdicts on all instances. Whether one should wait for its own host depends on the others.
 func judgeAll(s Situation, p settings.Policy) []Verdict {
 	all := make([]Verdict, 0, len(s.History.Instances))
-	if len(s.History.RefusingHosts()) > 0 {
-		s.afterRefusal = newRouter(Plan{}, s)
-	}
 	overdueAfter, staysOff := s.History.OverdueAfter(), false
 	for _, inst := range s.History.Instances {
 		i := judge(inst, s, p)
@@ -123,7 +118,8 @@ func permanentFailure(i Verdict, inst history.Instance, s Situation) Reason {
 	case s.Obstacles[i.ID].Status.InError():
 		return VolumeInError
 	case inst.NoValidHost() && inst.NoValidHostCount(scheduled) >= maxAttempts,
-		i.NeedsPeer && len(s.peers()) == 0 && s.Now.Sub(s.CapacitySince) >= peerTimeout,
+		i.NeedsPeer && s.boundHost(inst) == "" && len(s.peers(inst.Server)) == 0 &&
+			s.Now.Sub(s.CapacitySince) >= answerTimeout,
 		i.NeedsPeer && s.peersFull(inst, scheduled) >= maxAttempts:
 		return NoCapacity
 	case a.Declined && a.Failures-a.Excused >= maxAttempts:
@@ -147,7 +143,7 @@ func failsEverywhere(i Verdict, inst history.Instance, s Situation) bool {
 	if len(failed) < maxAttempts {
 		return false
 	}
-	hosts := s.peers()
+	hosts := s.peers(inst.Server)
 	if !i.NeedsPeer {
 		hosts = s.inZoneOf(inst.Last.Dest, s.History.Destinations())
 	}

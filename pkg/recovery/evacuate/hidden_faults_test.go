@@ -15,14 +15,17 @@ func TestDiskCheckReadsARefusalThatIsTranslatedOrHidden(t *testing.T) {
 		"both":       {Translates: new(true), CleanupFails: new(true)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			simulateMissingMount(t, disks(3), func(w *world) {
+			simulateSharedDisks(t, disks(3), func(w *world) {
+				w.declareAll("true")
+				change.Monitor = novasim.MonitorUnreachable
 				w.changeHost("d3", change)
 				w.run(func() {
-					time.Sleep(time.Minute)
-					w.changeHost("d3", novasim.HostChange{CleanupFails: new(false)})
+					time.Sleep(10 * time.Minute)
+					w.expectAlert("d3")
+					w.changeHost("d3", novasim.HostChange{Power: "off"})
+					w.must(w.nova.ForceDown(w.Context(), w.service("d3"), "fenced"))
 				})
 				w.expectDisksOnPeers(3)
-				w.expectAlert("missing on d3")
 			})
 		})
 	}

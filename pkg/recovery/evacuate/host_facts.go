@@ -67,11 +67,6 @@ func (e *Engine) fetchHostFacts(ctx context.Context, services []nova.Service, se
 // addHostFacts adds the facts about the host and its instances to the situation of a snapshot.
 func (e *Engine) addHostFacts(snapshot history.Snapshot, s *Situation) {
 	s.Facts, s.Unhealthy, s.Gap = e.cloud.Of(s.History.Service), e.unhealthy, snapshot.Gap
-	s.AllShareDisks = AllShareDisks(s.Facts, snapshot.Services)
-	s.Alike = map[string]bool{}
-	for _, host := range s.History.Destinations() {
-		s.Alike[host] = e.cloud.SameAggregates(e.Host, host, e.Policy.Reserve)
-	}
 	if !e.hypervisor.SupportsEvacuation() {
 		s.UnsupportedHypervisor = e.hypervisor.Type
 	}
@@ -129,7 +124,8 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 	var needed []nova.Server
 	for _, s := range servers {
 		_, ifChecked := facts.HasDiskOf(s)
-		isMissing := e.Policy.Rules.Missing(s, facts) == rules.RootDisk || e.hasRefusal && ifChecked == rules.RootDisk
+		mayKeepDisk := e.hasRefusal || e.looker != nil
+		isMissing := e.Policy.Rules.Missing(s, facts) == rules.RootDisk || mayKeepDisk && ifChecked == rules.RootDisk
 		if isMissing && e.due(query{rootDiskKey(s.ID), queryRootDisk}) {
 			needed = append(needed, s)
 		}

@@ -60,23 +60,26 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 	}
 	decision, guest := p.Rules.Of(inst.Server, s.Facts), s.guest(inst)
 	i.Decision.Rule, i.Decision.Stopped = decision.Rule, decision.Stopped
-	i.SharedDisk, _ = s.Facts.SharesDiskOf(inst.Server)
-	i.NeedsPeer = s.needsPeer(inst.Server)
 	var missing rules.Fact
-	i.DiskCheck, missing = s.diskCheck(inst)
+	i.SharedDisk, missing = s.keepsDisk(inst, p)
 	// The operator's rules never skip an instance if an evacuation has left its guest elsewhere, or if its disk is
 	// lost: it has nothing to wait for on its host.
 	if (guest.State == history.NoGuest || guest.LiveMigrating) && !inst.DiskLost() {
 		i.Decision = decision
+		isLocal := decision.Skip == rules.LocalDisk && !i.SharedDisk
+		// A rebuild on that host would make a blank disk, and one anywhere else a second guest.
+		isMigratedAway := i.SharedDisk && missing == rules.Nothing && guest.MayRun() && !s.AwaitsLooks &&
+			s.Facts.SightOf(i.ID, guest.Host) < rules.Declared
 		switch {
 		case decision.Missing != rules.Nothing:
 			return i.because(RuleInputMissing)
-		case decision.Skip == rules.LocalDisk:
+		case isLocal && s.awaitsYes(inst.Server):
+			return i.because(DiskInDoubt)
+		case isLocal:
 			return i.because(judgeKeptDisk(inst, s))
-		case decision.Skip != rules.NoSkip:
+		case decision.Skip != rules.NoSkip && decision.Skip != rules.LocalDisk:
 			return i.because(ruleSkipReasons[decision.Skip])
-		case i.SharedDisk && missing == rules.Nothing && guest.MayRun() && !s.Facts.Peers()[guest.Host]:
-			// A rebuild there would make a blank disk, and one anywhere else a second guest.
+		case isMigratedAway:
 			return i.because(LocalDisk)
 		}
 	}
@@ -84,16 +87,15 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 		i.Decision.Missing = missing
 		return i.because(RuleInputMissing)
 	}
-	if i.DiskCheck == AlwaysChecked && !guest.MayRun() {
-		var isFinal bool
-		if i, isFinal = judgeAfterRefusal(i, inst, s, p); isFinal {
-			return i
-		}
+	i, diskReason := judgeDisk(i, inst, s, p)
+	if diskReason != NoReason && diskReason != NoPeer {
+		return i.because(diskReason)
 	}
 	if reason := waitsForOwnHost(i, inst, s); reason != NoReason {
 		return i.because(reason)
 	}
-	if i.NeedsPeer && !guest.MayRun() && !s.Gap.IsOpen() && waitsForPeer(inst, s, p) {
+	isNamed := i.NeedsPeer && !guest.MayRun() && s.boundHost(inst) == ""
+	if diskReason == NoPeer || isNamed && !s.Gap.IsOpen() && waitsForPeer(inst, s, p) {
 		return i.because(NoPeer)
 	}
 	if inst.StaleRequestOn != "" {
@@ -154,12 +156,8 @@ func SkipReason(server nova.Server, facts rules.HostFacts, p settings.Policy) Re
 	return ruleSkipReasons[skip]
 }
 
-// waitsForPeer reports whether an instance with a shared disk cannot be submitted now: no peer is usable, or all have
-// rejected it and the backoff has not expired.
+// waitsForPeer reports whether all peers have rejected an instance with a shared disk, and the backoff has not expired.
 func waitsForPeer(inst history.Instance, s Situation, p settings.Policy) bool {
-	if len(s.peers()) == 0 {
-		return true
-	}
 	n := s.peersFull(inst, time.Time{})
 	return n > 0 && s.History.Age(inst.Last.Created) < p.Backoff(n)
 }

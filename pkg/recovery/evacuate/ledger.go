@@ -93,12 +93,10 @@ func (l *Ledger) observePlan(plan Plan, s Situation) {
 		switch {
 		case states[i.State].holdsSlot:
 			l.slots[i.ID] = before[i.ID]
-		case i.State != record.InstanceWaiting, taken, !plan.hasTurn(i), !plan.MaySend:
+		case !i.isReady(), taken, !plan.hasTurn(i), !plan.MaySend:
 		case l.firstAttempt(i) && !mayHaveBeenStopped(inst) &&
 			!inst.MayBeStoppedByCrash() && inst.Queries(history.Submit).IsZero():
-			if send, isRouted := router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, inst); isRouted {
-				l.queue = append(l.queue, send)
-			}
+			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, inst))
 		}
 	}
 	// Slot polls cannot time rebuilds that end together. Without a queue there are none, and the end is noticed late.

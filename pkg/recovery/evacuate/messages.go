@@ -40,8 +40,7 @@ func Messages(plan Plan, s Situation) []record.Message {
 	if leftovers.IsZero() { // otherwise it keeps the alert up during the retries
 		messages = append(messages, cmp.Or(guestRetryMessage(plan, s), stillDownMessage(plan, s)))
 	}
-	return append(messages, refusalMessage(plan, s),
-		progressMessage(plan), tierMessage(plan, s))
+	return append(messages, refusalMessage(plan, s), diskDoubtMessage(plan, s), progressMessage(plan), tierMessage(plan, s))
 }
 
 // forceDownMessage explains why the host is not forced down in Nova. It returns the zero Message if it is.
@@ -204,7 +203,8 @@ func progressMessage(plan Plan) record.Message {
 		}
 		parts = append(parts, text)
 	}
-	if n := plan.Count(record.InstanceWaiting) - plan.laterTierCount() - len(plan.Send); n > 0 && plan.Held == 0 {
+	ready := plan.Count(record.InstanceWaiting) - plan.countFor(DiskInDoubt)
+	if n := ready - plan.laterTierCount() - len(plan.Send); n > 0 && plan.Held == 0 {
 		why := fmt.Sprintf("%d at a time", plan.Slots)
 		switch plan.Pace {
 		case PacedByDestinations:
@@ -322,7 +322,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 			"An evacuation would restore it, so it stays.",
 		)
 	case LocalDisk:
-		return withWaysOut(skipped("%s stays, because an evacuation might lose its local disk.", name), host)
+		return localDiskMessage(i, inst, s, skipped(""))
 	case OffWithDisk:
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s was off when %s failed, and an evacuation might replace its local disk.", name, host),
@@ -330,14 +330,14 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case DiskUnseen, DiskAtRisk:
 		return unseenDiskMessage(i, inst, s)
 	case DiskInDoubt:
-		return record.NoActionNeeded(record.ReasonInstancesFailed,
-			fmt.Sprintf("%s needs a host that has its disk.", name), "nova-evac is finding out which hosts can take it.")
+		return record.NoActionNeeded(record.ReasonInProgress,
+			fmt.Sprintf("%s needs a host that has its disk.", name), "nova-evac is asking the hosts.")
 	case FailsEverywhere:
 		return failed("%s cannot be rebuilt on other hosts (%s).", name,
 			record.Foreign(cmp.Or(inst.Server.FaultCause(), inst.Last.Events.Failure, "Nova gives no reason")))
 	case NoCapacity:
 		if i.NeedsPeer {
-			return failed("%s", noPeer(name, s))
+			return failed("%s", noPeer(name, inst, s))
 		}
 		return failed("No other host accepts %s (%s).",
 			name, cmp.Or(record.Foreign(inst.Server.Fault), "No valid host was found"))
@@ -445,9 +445,9 @@ func failureMessage(i Verdict, inst history.Instance, s Situation) record.Messag
 	case RebuildFailed:
 		m = explainRebuildFailure(m, i, inst, s)
 	case NoPeer:
-		m.Problem = noPeer(name, s)
+		m.Problem = noPeer(name, inst, s)
 		if m.NeedsOperator() || !s.CanReturn || !intact(inst, s) {
-			m = m.Requiring(providePeer(s))
+			m = m.Requiring(providePeer(inst, s))
 		}
 	case QueryFailed:
 		return queryFailedMessage(fmt.Sprintf("Nova does not report the state of the evacuation of %s", name),
@@ -544,39 +544,6 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 		m = m.Requiring(removeLeftoverGuests(inst))
 	}
 	return m
-}
-
-// noPeer explains why an instance with a shared disk has no destination.
-func noPeer(name string, s Situation) string {
-	if peers := s.peers(); len(peers) > 0 {
-		return fmt.Sprintf("No host that shares the disk of %s accepts it (%s).", name, hostname.Few(peers))
-	}
-	return fmt.Sprintf("No host that shares the disk of %s is up and enabled.", name)
-}
-
-// providePeer returns the advice for an instance that has no peer and cannot run on its own host either. A fenced peer
-// may be kept off because of this very instance, if the request to rebuild it is in that peer's queue. It may also be
-// waiting for a peer itself, so the advice names several.
-func providePeer(s Situation) string {
-	var steps []string
-	for _, host := range slices.Sorted(maps.Keys(s.Facts.Peers())) {
-		service, _ := s.History.ServiceOf(host)
-		if command := returnCommand(service); command != "" && host != s.History.Host && len(s.peers()) == 0 {
-			purpose := "Return one of them to service"
-			if len(steps) > 0 {
-				purpose = "If that one cannot return"
-			}
-			steps = append(steps, purpose+": "+command)
-		}
-	}
-	if len(steps) == 0 {
-		return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
-	}
-	steps = steps[:min(len(steps), 3)]
-	if s.AdmitRequested { // perhaps for a peer's instance, and then each host waits for the other
-		steps = append(steps, "If none can return, mount the storage on another host and add that host to the aggregate.")
-	}
-	return record.Steps(steps...)
 }
 
 // returnCommand returns the command that returns a host to service, or "" if it is in service or no command would help.

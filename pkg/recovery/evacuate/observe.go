@@ -172,7 +172,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
-	e.Gap = o.Gap
+	e.Gap, e.Disks = o.Gap, Disks{Ask: o.Disks.Ask, LastMark: o.Disks.LastMark}
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)
@@ -206,7 +206,7 @@ func (o Observation) adjust(i *Verdict) {
 		i.State, i.Reason = record.InstanceSkipped, KeepsFailing
 	case !o.Record.Unfinished():
 		i.State, i.Reason = record.InstanceSkipped, HostAdmitted
-	case i.Reason != NoReason:
+	case i.Reason != NoReason && i.Reason != DiskInDoubt:
 		i.State = record.InstanceFailed
 	}
 }

@@ -24,11 +24,9 @@ type Verdict struct {
 	Dest string
 	// Reset is the vm_state to which the instance must be reset before its evacuation, or empty for no reset.
 	Reset string
-	// SharedDisk is true if the instance has a disk that the host is declared to share. NeedsPeer is true if Nova also
-	// has hosts that cannot access it, so that its request names a peer.
+	// SharedDisk is true if the instance has a disk that its requests must keep: one that is declared as shared, or that
+	// another host has found. NeedsPeer is true if the scheduler must not choose, so that a request names a host that has it.
 	SharedDisk, NeedsPeer bool
-	// DiskCheck is which of its requests have the destination look for its disk.
-	DiskCheck DiskCheck
 	// Decision is the result of the operator's rules for the instance.
 	Decision rules.Decision
 	// Began is when the current evacuation began, on Nova's clock, or zero if none is in progress.
@@ -37,6 +35,9 @@ type Verdict struct {
 	// begun it, and the limit is then history.MinOverdue.
 	Overdue, NotBegun bool
 }
+
+// isReady reports whether the instance lacks only a slot and its turn.
+func (i Verdict) isReady() bool { return i.State == record.InstanceWaiting && i.Reason != DiskInDoubt }
 
 // Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
 type Plan struct {
@@ -119,9 +120,15 @@ type Send struct {
 	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
 	// if nova-evac has to do that after the arrival, because Nova would start it.
 	Stopped, Stop bool
-	// WithDisk is true if a destination that does not see the disk is to refuse. Dest is then forced.
-	WithDisk bool
+	// KeepsDisk is true if the destination must have the instance's disk.
+	KeepsDisk bool
+	// IsBound is true if no host but Dest may get the request, because that one may have a guest or an earlier request.
+	IsBound bool
 }
+
+// HasDiskCheck reports whether a destination that does not see the disk is to refuse. Nova takes that flag only at a
+// microversion in which a named host is forced.
+func (s Send) HasDiskCheck() bool { return s.KeepsDisk && s.Dest == "" }
 
 // withPower resolves CheckStopped or CheckCrashStop, given the power state from the instance's actions.
 func (s Send) withPower(power history.Power) Send {
@@ -170,7 +177,7 @@ func (p Plan) count(match func(stateTraits) bool) int {
 func (p Plan) laterTierCount() int {
 	n := 0
 	for _, i := range p.Instances {
-		if i.State == record.InstanceWaiting && !p.hasTurn(i) {
+		if i.isReady() && !p.hasTurn(i) {
 			n++
 		}
 	}

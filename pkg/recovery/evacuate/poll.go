@@ -45,12 +45,14 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	if err := e.observeServices(ctx, &snapshot); err != nil {
 		return s, err
 	}
+	e.renewLooks(snapshot.Services, snapshot.Servers)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock() // the lists show nothing of the time that the details take
 	volumes, stop := e.prefetchVolumes(ctx, snapshot.Servers)
 	defer stop()
 	if err := e.fetchDetails(ctx, &snapshot); err != nil {
 		return s, err
 	}
+	e.awaitFirstLooks(ctx, snapshot.Servers)
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
 	snapshot.SeenPoweredOn = source != SourceOff
@@ -68,6 +70,7 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 	e.queryArrivals(ctx, s)
 	e.noteOrphans(s)
 	e.addHostFacts(snapshot, &s)
+	e.addLooks(ctx, &s)
 	s.Attempts = UpdateAttempts(s, e.Policy)
 	if e.capacityGrew {
 		e.capacityGrew, e.capacitySince = false, e.Now()

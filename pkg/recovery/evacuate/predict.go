@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -35,6 +36,8 @@ type Prediction struct {
 type Destinations struct {
 	Unhealthy []string
 	Forecast  Forecast
+	// Looks is what the monitors say about the host's disks.
+	Looks rules.Looks
 }
 
 // Predict returns what would be done with each instance of a host if the host died now. host is its name in Nova.
@@ -44,6 +47,7 @@ func Predict(
 ) ([]Prediction, error) {
 	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
 	e.unhealthy, e.forecast = others.Unhealthy, others.Forecast
+	e.cloud.Looks = map[string]rules.Looks{host: others.Looks}
 	snapshot, err := e.poll(ctx)
 	if err != nil {
 		return nil, err
@@ -81,12 +85,18 @@ func observer(n Nova, host string, fencing record.NovaMarker, p settings.Policy,
 // observed returns the situation for a snapshot, as seen by a process that has submitted nothing.
 func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
 	e.addClusterFacts(&snapshot)
+	defer e.beginLooks(ctx)()
+	e.renewLooks(snapshot.Services, snapshot.Servers)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
 	if err := e.fetchDetails(ctx, &snapshot); err != nil {
 		return Situation{}, err
 	}
 	s := Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot), Forecast: e.forecast}
 	e.addHostFacts(snapshot, &s)
+	if e.looker != nil {
+		e.looker.await(ctx)
+	}
+	e.addLooks(ctx, &s)
 	return e.runQueries(ctx, snapshot, s)
 }
 

@@ -33,7 +33,7 @@ func PendingQueries(s Situation, p settings.Policy) Queries {
 			intent = history.Submit // it may wait for its host, which is safe only if it has no guest elsewhere
 		case i.Reason == Collided:
 			intent = history.Submit
-		case i.State == record.InstanceWaiting:
+		case i.isReady():
 			waiting++
 			if waiting <= p.MaxInFlight || s.AdmitRequested {
 				intent = history.Submit
@@ -42,7 +42,7 @@ func PendingQueries(s Situation, p settings.Policy) Queries {
 			intent = history.Submit // it is submitted as soon as its guest's host is usable
 		case i.State == record.InstanceSkipped &&
 			(i.Decision.Skip != rules.NoSkip || i.Reason == LocalDisk || i.Reason == OffWithDisk),
-			i.Reason == DiskUnseen, i.Reason == DiskAtRisk, i.Reason == DiskInDoubt:
+			i.Reason == DiskUnseen, i.Reason == DiskAtRisk, i.Reason == DiskInDoubt && !s.AwaitsLooks:
 			intent = history.Submit // it is submitted after all if it has a guest elsewhere by now
 		case i.State == record.InstanceRebuilding:
 			intent = history.Follow

@@ -13,7 +13,8 @@ import (
 func afterRefusal(change func(*scene)) scene {
 	return newScene(func(s *scene) {
 		s.ForcedDownConfirmed, s.TakenOver, s.Facts = true, true, rules.HostFacts{HasAggregates: true}
-		s.Now, s.Alike = t0.Add(10*time.Minute), map[string]bool{"d1": true, "d2": true}
+		s.Now = t0.Add(10 * time.Minute)
+		s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src", "d1", "d2"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
 		s.Snapshot.Began, s.Snapshot.Servers = s.Now, []nova.Server{server("a")}
 		s.Snapshot.Servers[0].FromImage = true
 		s.Snapshot.Evacuations = []nova.Migration{
@@ -28,8 +29,8 @@ func TestRefusalKeepsTheFlagAfterAnOperatorsRetry(t *testing.T) {
 	plan := afterRefusal(func(s *scene) {
 		s.Snapshot.Servers[0].VMState, s.Snapshot.AbandonedUpTo = "error", 2
 	}).decide(policy)
-	if len(plan.Send) != 1 || !plan.Send[0].WithDisk || plan.Send[0].Dest != "d2" || len(plan.Send[0].PreviousHosts) > 0 {
-		t.Errorf("want a request with the flag to d2, which no allocation overrides; got %+v", plan)
+	if len(plan.Send) != 1 || !plan.Send[0].HasDiskCheck() || len(plan.Send[0].PreviousHosts) > 0 {
+		t.Errorf("want a request with the flag, which no allocation overrides; got %+v", plan)
 	}
 }
 
@@ -40,7 +41,7 @@ func TestRefusalLeavesALostRequestToAnOperator(t *testing.T) {
 	if _, boundTo := inst.LostRequest(); boundTo != "d1" {
 		t.Fatalf("the request is bound to %q, so this test shows nothing", boundTo)
 	}
-	if plan := Decide(s, policy); len(plan.Send) > 0 || !plan.Instances[0].Overdue {
-		t.Errorf("want an overdue instance and no request, got %+v", plan)
+	if plan := Decide(s, policy); len(plan.Send) > 0 || plan.Instances[0].Reason != DiskAtRisk {
+		t.Errorf("want an instance that waits, and no request, got %+v", plan)
 	}
 }

@@ -65,7 +65,7 @@ func (e *Engine) send(send Send) {
 		defer cancel()
 		if len(send.PreviousHosts) > 0 {
 			if previous := e.previousDestination(ctx, send); previous != "" {
-				send.Dest, send.WithDisk = previous, false // Nova forces no instance that has a second allocation
+				send.Dest, send.IsBound = previous, true
 			}
 		}
 		response := reply{id: send.ID, dest: send.Dest}
@@ -102,6 +102,9 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
+	if err := e.confirmDisk(ctx, send); err != nil {
+		return notSent(send.ID, err)
+	}
 	if send.Retry != nil {
 		if err := e.confirmLost(ctx, *send.Retry); err != nil {
 			return notSent(send.ID, err)
@@ -120,7 +123,7 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	}
 	ctx = nova.WithRequestID(ctx, request)
 	switch {
-	case send.WithDisk:
+	case send.HasDiskCheck():
 		return e.Nova.EvacuateWithDisk(ctx, send.ID, send.Dest)
 	case send.Stopped:
 		return e.Nova.EvacuateStopped(ctx, send.ID, send.Dest)

@@ -13,16 +13,21 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// simulateSharedDisks has the dead host share its disks with d1 and d2. The scheduler prefers d3, which is empty.
-func simulateSharedDisks(t *testing.T, batches []novasim.Batch, test func(w *world)) {
+// simulatePeers has the dead host share its disks with d1 and d2. The scheduler prefers d3, which is empty.
+func simulatePeers(t *testing.T, batches []novasim.Batch, test func(w *world)) {
 	t.Helper()
 	batches = append(batches, novasim.Batch{Host: "d1", Count: 20}, novasim.Batch{Host: "d2", Count: 20})
 	simulateCloud(t, novasim.Config{Instances: batches, MoveTime: time.Second, LandTime: time.Minute}, func(w *world) {
-		peers := []string{dead, "d1", "d2"}
-		for _, host := range peers {
-			w.changeHost(host, novasim.HostChange{Storage: "nfs"})
-		}
-		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: peers, Metadata: map[string]string{rules.SharedDisks: "true"}})
+		w.changeHosts(novasim.HostChange{Storage: "nfs"}, dead, "d1", "d2")
+		test(w)
+	})
+}
+
+// simulateSharedDisks is simulatePeers with monitors. It fails if a disk is lost.
+func simulateSharedDisks(t *testing.T, batches []novasim.Batch, test func(w *world)) {
+	t.Helper()
+	simulatePeers(t, batches, func(w *world) {
+		w.askMonitors()
 		test(w)
 		for _, i := range w.cloud.State().Instances {
 			if i.Blank {
@@ -124,6 +129,7 @@ func TestSharedDiskWithAGuestOutsideStays(t *testing.T) {
 func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 	simulateSharedDisks(t, []novasim.Batch{{Host: dead, Name: "disk", FromImage: true}}, func(w *world) {
 		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}})
+		w.changeHost("d2", novasim.HostChange{Mounted: new(false)})
 		w.engine.CanReturn = func() bool { return true }
 		w.run(func() {
 			time.Sleep(3 * time.Second)
@@ -133,7 +139,7 @@ func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 			if says := record.Join(w.latestReport().Messages...); says.Urgency != record.ActionRequired || !strings.Contains(says.String(), "nova-evac admit d1") {
 				w.Errorf("it says: %s", says)
 			}
-			w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d2"}, Metadata: map[string]string{rules.SharedDisks: "true"}})
+			w.changeHost("d2", novasim.HostChange{Mounted: new(true)})
 		})
 		if on := w.countByHost("disk"); on["d2"] != 1 {
 			w.Errorf("it is on %v", on)

@@ -69,20 +69,13 @@ type Situation struct {
 	UnsupportedHypervisor string
 	// Facts are the facts about the host that the rules need.
 	Facts rules.HostFacts
-	// AllShareDisks is true if every host that Nova knows is declared to share the host's disks.
-	AllShareDisks bool
+	// AwaitsLooks is true until each host that is up has been asked once for the disks. Facts has the answers so far.
+	AwaitsLooks bool
 	// Forecast orders the destinations that requests name. It may be nil.
 	Forecast Forecast
-	// AwaitsForecast is true until the first query of the forecast has ended, if there is one.
-	AwaitsForecast bool
-	// Alike holds the hosts that are in the same aggregates as this one, that of the reserved hosts aside.
-	Alike map[string]bool
 	// Powers holds the power states by their actions of the instances for which judgeKeptDisk needs that.
 	Powers map[string]history.Power
 	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt
-
-	// afterRefusal is nil unless a host has refused a disk. judgeAll sets it.
-	afterRefusal *router
 }

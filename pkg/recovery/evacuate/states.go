@@ -50,9 +50,10 @@ const (
 	// NoPeer: its disk is shared, and no host that shares it is usable or accepts the instance.
 	NoPeer Reason = "no peer"
 
-	// DiskInDoubt: a host has refused an instance for lack of its disk, and it is not known yet which hosts may be named.
+	// DiskInDoubt: a host may yet say that it has its disk.
 	DiskInDoubt Reason = "disk in doubt"
-	// DiskAtRisk is like DiskUnseen, but its own host would delete that disk when it returns.
+	// DiskAtRisk is like DiskUnseen, but its own host would delete that disk when it returns. Or it is bound to a host
+	// that may lack the disk.
 	DiskAtRisk Reason = "disk at risk"
 
 	// QueryFailed: a query about it to Nova or placement has not succeeded yet.
@@ -84,7 +85,7 @@ const (
 	LocalDisk Reason = "local disk"
 	// OffWithDisk: the same may be true of it, and its guest was off before the host failed.
 	OffWithDisk Reason = "off with a local disk"
-	// DiskUnseen: its disk is declared as shared, but the hosts that may be named do not see it.
+	// DiskUnseen: its disk may be shared, but no host says yes, and the scheduler must not choose.
 	DiskUnseen Reason = "disk unseen"
 	// NoCapacity: repeated attempts have found no host that accepts it.
 	NoCapacity Reason = "no room"
@@ -123,11 +124,12 @@ var reasons = map[Reason]record.InstanceState{
 	NotListed:          record.InstanceFailed,
 	RuleInputMissing:   record.InstanceFailed,
 	DiedWithController: record.InstanceFailed,
-	DiskInDoubt:        record.InstanceFailed,
 	DiskAtRisk:         record.InstanceFailed,
 	SecondGuest:        record.InstanceFailed,
 	// This one is not.
 	Collided: record.InstanceFailed,
+	// Nothing has failed for this one.
+	DiskInDoubt: record.InstanceWaiting,
 
 	AnswerLost:            record.InstanceUnconfirmed,
 	MayBeInFlight:         record.InstanceUnconfirmed,

@@ -70,7 +70,7 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		s.Snapshot.Events = map[int]nova.RebuildEvents{2: {Rebuilds: 1, Host: "d1", Failed: true, Exception: nova.Exception{Kind: nova.DiskMissing}}}
 	}
 	waits := map[Reason]show{
-		DiskInDoubt: func(s *scene, p *settings.Policy) { refused(s, p); s.AwaitsForecast = true },
+		DiskInDoubt: func(s *scene, _ *settings.Policy) { s.Snapshot.Servers[0].FromImage, s.AwaitsLooks = true, true },
 		DiskAtRisk: func(s *scene, p *settings.Policy) {
 			refused(s, p)
 			s.Snapshot.Services = append(s.Snapshot.Services, nova.Service{Host: "gone", ForcedDown: true})
@@ -83,7 +83,8 @@ func TestAnInstanceStaysOrWaitsForEachReason(t *testing.T) {
 		NotListed: func(s *scene, _ *settings.Policy) { s.Snapshot.Servers[0] = nova.Server{ID: "a", Partial: true} },
 		NoPeer: func(s *scene, _ *settings.Policy) {
 			s.Snapshot.Servers[0].FromImage = true
-			s.Facts.Aggregates = []nova.Aggregate{{Hosts: []string{"src"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
+			s.Snapshot.Services = append(s.Snapshot.Services, nova.Service{Host: "disabled"})
+			s.Facts.Looks = rules.Looks{LastMark: t0, By: map[string]rules.Look{"disabled": {Mark: t0, Found: map[string]bool{"a": true}}}}
 		},
 		Obstructed: func(s *scene, _ *settings.Policy) {
 			s.Obstacles = map[string]Obstacle{"a": {Volume: "v", Status: "backing-up", Since: s.Now}}

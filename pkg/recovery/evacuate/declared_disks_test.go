@@ -15,10 +15,12 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// simulateMissingMount declares that all hosts share their disks. d3, which the scheduler prefers, does not.
+// simulateMissingMount declares that all hosts share their disks. d3, which the scheduler prefers, does not. No
+// monitor is asked.
 func simulateMissingMount(t *testing.T, batches []novasim.Batch, test func(w *world)) {
 	t.Helper()
 	simulateSharedDisks(t, batches, func(w *world) {
+		w.engine.Disks = evacuate.Disks{}
 		w.declareAll("true")
 		test(w)
 	})
@@ -63,8 +65,8 @@ func TestDiskCheckFindsAMissingMount(t *testing.T) {
 	volumes := []novasim.Batch{{Host: dead, Name: "volume"}, {Host: dead, Name: "volume", BootVolume: true}}
 	simulateMissingMount(t, append(disks(8), volumes...), func(w *world) {
 		w.run(nil)
-		w.expectDisksOnPeers(8)
-		w.expectAlert("missing on d3")
+		w.expectDisksOn(map[string]int{dead: 8})
+		w.expectAlert("d3: Nova has not found it")
 		if on := w.countByHost("volume"); on["d3"] != 2 {
 			w.Errorf("the instances with only volumes: got %v, want both on d3", on)
 		}
@@ -83,35 +85,37 @@ func TestDiskCheckCostsNothingOnSoundStorage(t *testing.T) {
 	})
 }
 
-// The refused instance has moved by then. Each other one fails once, after which its request would name a host.
 func TestDiskCheckOutlastsTheOwnerAndTheDeclaration(t *testing.T) {
-	for _, declaration := range []string{"true", "false"} {
-		simulateMissingMount(t, disks(3), func(w *world) {
-			ctx, stop := context.WithCancel(w.Context())
-			report := w.engine.OnProgress
-			w.engine.Policy.MaxInFlight, w.engine.Policy.Rules.LocalDisks = 1, rules.Evacuate
-			w.engine.Policy.RetryMin = time.Nanosecond
-			w.engine.OnProgress = func(p evacuate.Progress) {
-				if report(p); p.Done == 1 {
-					stop()
-				}
-			}
-			_ = w.engine.Run(ctx)
-			w.engine.OnProgress = report
-			w.engine = w.nextOwner()
-			if declaration == "false" { // and the host is fenced again
-				time.Sleep(time.Minute)
-				w.engine.Marker.Gen, w.engine.Marker.Since = 2, time.Now()
-			}
-			w.declareAll(declaration)
-			w.changeHost("d1", novasim.HostChange{Fail: new("libvirtError")})
-			w.run(nil)
-			w.expectDisksOnPeers(3)
-			if toD3 := len(w.cloud.Migrations("d3")); toD3 > 2 {
-				w.Errorf("shared_disks=%s: d3 has had %d requests", declaration, toD3)
-			}
+	simulateMissingMount(t, disks(3), func(w *world) {
+		ctx, stop := context.WithTimeout(w.Context(), 10*time.Second)
+		defer stop()
+		w.engine.Policy.MaxInFlight, w.engine.Policy.Rules.LocalDisks = 1, rules.Evacuate
+		_ = w.engine.Run(ctx)
+		w.engine = w.nextOwner()
+		w.declareAll("false")
+		w.run(nil)
+		w.expectDisksOn(map[string]int{dead: 3})
+	})
+}
+
+func TestDiskCheckLetsTheSchedulerTryARepairedMount(t *testing.T) {
+	simulateMissingMount(t, disks(3), func(w *world) {
+		w.run(func() {
+			time.Sleep(8 * time.Second)
+			w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
 		})
-	}
+		w.expectDisksOn(map[string]int{"d3": 3})
+	})
+}
+
+func TestADeclarationAloneNamesNoHost(t *testing.T) {
+	simulateMissingMount(t, disks(3), func(w *world) {
+		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1", "d2"},
+			Metadata: map[string]string{rules.SharedDisks: "true"}})
+		w.run(nil)
+		w.expectDisksOn(map[string]int{dead: 3})
+		w.expectAlert("d3: not declared", "install the instance monitors")
+	})
 }
 
 func TestDiskCheckSurvivesALockError(t *testing.T) {
@@ -136,7 +140,7 @@ func TestDiskCheckKeepsFalselyDeclaredDisksUntilTheyAreGivenUp(t *testing.T) {
 		w.declareAll("true")
 		w.run(nil)
 		w.expectDisksOn(map[string]int{dead: 3})
-		w.expectAlert("missing on d", "resume --give-up-disks "+dead)
+		w.expectAlert("Nova has not found it", "resume --give-up-disks "+dead)
 		if got := len(w.cloud.Migrations(dead)); got != 3*4 {
 			w.Errorf("requests: got %d, want four for each", got)
 		}
@@ -150,69 +154,10 @@ func TestDiskCheckKeepsFalselyDeclaredDisksUntilTheyAreGivenUp(t *testing.T) {
 	})
 }
 
-// A lost request has left an open record, and an allocation. Nova then forces no host, and records cross.
-func TestDiskCheckEndsIfNovaForcesNoHost(t *testing.T) {
-	simulateMissingMount(t, disks(1), func(w *world) {
-		w.changeHost("d3", novasim.HostChange{Compute: "kill"})
-		w.changeHost("d1", novasim.HostChange{Storage: "its own"})
-		ctx, cancel := context.WithTimeout(w.Context(), time.Hour)
-		defer cancel()
-		time.AfterFunc(10*time.Second, func() {
-			w.changeHost("d3", novasim.HostChange{Power: "off"})
-			w.must(w.nova.ForceDown(ctx, w.service("d3"), "broken"))
-		})
-		_ = w.engine.Run(ctx)
-		w.expectAlert("missing on d1", dead+" stays off", "resume --give-up-disks")
-		if got := len(w.cloud.Migrations(dead)); got > 5 {
-			w.Errorf("requests: got %d, want at most 5", got)
-		}
-	})
-}
-
-// ruleOut is an outlook in which the scheduler would refuse one host.
-type ruleOut string
-
-func (ruleOut) Add(_, _ string)                   {}
-func (o ruleOut) Fit(_, host string) evacuate.Fit { return evacuate.Fit{Refused: host == string(o)} }
-
-func TestDiskCheckForcesOnlyAHostThatTheSchedulerWouldAccept(t *testing.T) {
-	group := func(name string, hosts ...string) func(*world) {
-		return func(w *world) { w.cloud.SetAggregate(nova.Aggregate{Name: name, Hosts: hosts}) }
-	}
-	for name, c := range map[string]struct {
-		prepare func(*world)
-		want    string
-	}{
-		"d1 is in another aggregate": {group("gpu", "d1"), "d2"},
-		"d2 lacks the host's":        {group("fast", dead, "d1", "d3"), "d1"},
-		"both do":                    {group("fast", dead, "d3"), dead},
-		"d2 is a reserved host in use": {func(w *world) {
-			w.engine.Policy.Reserve = "spare"
-			group("gpu", "d1")(w)
-			group("spare", "d2")(w)
-		}, "d2"},
-		"a slow forecast rules d1 out": {func(w *world) {
-			w.engine.Forecast = func(context.Context, string) (evacuate.Forecast, error) {
-				time.Sleep(time.Minute)
-				return func() evacuate.Outlook { return ruleOut("d1") }, nil
-			}
-		}, "d2"},
-		"d1 is full": {func(w *world) { w.changeHost("d1", novasim.HostChange{Capacity: new(20)}) }, "d2"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			simulateMissingMount(t, disks(4), func(w *world) {
-				c.prepare(w)
-				w.run(nil)
-				w.expectDisksOn(map[string]int{c.want: 4})
-			})
-		})
-	}
-}
-
 func TestDiskCheckLeavesStoppedInstancesStopped(t *testing.T) {
 	batches := append(disks(1), novasim.Batch{Host: dead, Name: "disk", FromImage: true, VMState: "stopped"})
 	for _, storage := range []string{"nfs", "its own"} {
-		simulateMissingMount(t, batches, func(w *world) {
+		simulateSharedDisks(t, batches, func(w *world) {
 			w.changeHost("d3", novasim.HostChange{Storage: storage})
 			w.engine.Nova = novasim.Direct{Cloud: w.cloud} // it has microversion 2.95
 			w.engine.Policy.Rules.Instances = rules.List{{Action: rules.Stopped, What: rules.All}}

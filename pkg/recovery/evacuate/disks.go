@@ -1,0 +1,163 @@
+package evacuate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+)
+
+// This file decides whether an instance with a disk that is not a volume can move. A destination that lacks the disk
+// builds a blank one, so the hosts are asked, and rules.Reach has what they say. The first rule that applies wins:
+//
+//  1. A retry is bound to a host that may have its guest or a lost request. It waits if that host says no.
+//  2. If every usable host says yes or is declared, the scheduler chooses, and Nova checks the disk.
+//  3. Otherwise the request names a host that says yes. Nova cannot check the disk then.
+//  4. With no such host, the instance waits for its own.
+
+const (
+	// maxRefusals is how often Nova may refuse an instance for lack of its disk before no declaration counts for it.
+	maxRefusals = 4
+	// answerTimeout is how long an instance waits for a host that may yet say yes, such as a reserved one.
+	answerTimeout = time.Minute
+)
+
+// keepsDisk reports whether an instance has a disk that another host may have, and that its requests must not replace.
+// That holds whatever local_disks says. If a fact is missing, the answer is provisional.
+func (s Situation) keepsDisk(inst history.Instance, p settings.Policy) (keeps bool, missing rules.Fact) {
+	if keeps, missing = s.Facts.SharesDiskOf(inst.Server); keeps || missing != rules.Nothing {
+		return keeps, missing
+	}
+	hasDisk, missing := s.Facts.HasDiskOf(inst.Server)
+	if !hasDisk {
+		return false, rules.Nothing
+	}
+	// An earlier owner had a yes from a host that has died since. Or an operator has withdrawn a false declaration.
+	wasSentOnYes := s.Facts.Looks.HasMarked && !p.Rules.GivesUpDiskOf(inst.Server) && !intact(inst, s)
+	if wasSentOnYes || s.hasRefusal() {
+		return true, missing
+	}
+	return false, rules.Nothing
+}
+
+func (s Situation) hasRefusal() bool { return len(s.History.RefusingHosts()) > 0 }
+
+// asksMonitors reports whether the hosts are asked for disks at all.
+func (s Situation) asksMonitors() bool { return s.Facts.Looks.By != nil }
+
+func (s Situation) reach(server nova.Server) rules.Reach {
+	return s.Facts.ReachOf(server.ID, s.History.Destinations())
+}
+
+// peers returns the usable hosts that a request may name if it has to keep the disk. A host for which Nova has
+// contradicted its monitor is none.
+func (s Situation) peers(server nova.Server) []string {
+	refusing := s.History.RefusingHosts()
+	return slices.DeleteFunc(s.reach(server).Hosts[rules.Yes], func(host string) bool {
+		return slices.Contains(refusing, host)
+	})
+}
+
+// needsPeer reports whether the scheduler must not choose for an instance whose requests keep its disk.
+func (s Situation) needsPeer(inst history.Instance) bool {
+	reach := s.reach(inst.Server)
+	isDisproved := len(inst.DiskRefusals()) >= maxRefusals && len(reach.Hosts[rules.Declared]) > 0
+	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || isDisproved || s.hasOtherPool(inst.Server)
+}
+
+// hasOtherPool reports whether a host on Ceph says no. Nova's check passes on every such host, so it counts even while it
+// is disabled: a reserved one may be enabled before the scheduler chooses.
+func (s Situation) hasOtherPool(server nova.Server) bool {
+	for _, look := range s.Facts.Looks.By {
+		if isFound, hasAnswered := look.Found[server.ID]; hasAnswered && !isFound && look.Kind == instancemonitor.Ceph {
+			return true
+		}
+	}
+	return false
+}
+
+// boundHost returns the usable host that may have a guest of the instance or a lost request for it, or "". Any other
+// destination could cause split brain.
+func (s Situation) boundHost(inst history.Instance) string {
+	if guest := s.guest(inst); guest.State == history.GuestHostUsable {
+		return guest.Host
+	}
+	if _, host := inst.LostRequest(); host != "" && slices.Contains(s.History.Destinations(), host) {
+		return host
+	}
+	return ""
+}
+
+// awaitsYes reports whether a host may yet say that it has an instance's disk, and the instance has to wait for that.
+// The time counts only while Nova hears all hosts, because those that have the disk may merely seem to be down.
+func (s Situation) awaitsYes(server nova.Server) bool {
+	reach := s.reach(server)
+	haveAllSaidNo := len(reach.Hosts[rules.No]) == len(s.History.Destinations()) && len(reach.Hosts[rules.No]) > 0
+	mayComeLater := s.asksMonitors() && (!haveAllSaidNo || s.Gap.IsOpen())
+	// A host that is on again would be fenced for the sake of an instance that most likely cannot move.
+	hasTime := s.Now.Sub(s.CapacitySince) < answerTimeout && !s.Source.On()
+	return s.AwaitsLooks || mayComeLater && hasTime
+}
+
+// judgeDisk completes the verdict of an instance that the operator's rules evacuate. It returns the reason for which the
+// disk keeps it from moving now, or NoReason.
+func judgeDisk(i Verdict, inst history.Instance, s Situation, p settings.Policy) (Verdict, Reason) {
+	hasDisk, _ := s.Facts.HasDiskOf(inst.Server)
+	bound, isWaived := s.boundHost(inst), p.Rules.GivesUpDisks
+	switch {
+	case !hasDisk:
+		return i, NoReason
+	case s.AwaitsLooks:
+		return i, DiskInDoubt
+	case !i.SharedDisk && !isWaived && bound == "" && s.Facts.Looks.HasMarked && s.awaitsYes(inst.Server):
+		return i, DiskInDoubt // local_disks=evacuate gives up no disk that a silent host would find
+	case !i.SharedDisk:
+		return i, NoReason
+	}
+	i.NeedsPeer = s.needsPeer(inst)
+	reason := NoReason
+	switch {
+	case bound != "" && s.lacksDisk(bound, inst):
+		reason = DiskAtRisk
+	case bound != "", s.guest(inst).MayRun(), !i.NeedsPeer:
+	case len(s.peers(inst.Server)) == 0:
+		reason = judgeWithoutPeer(inst, s)
+	}
+	if reason != NoReason && isWaived {
+		i.SharedDisk, i.NeedsPeer, reason = false, false, NoReason
+	}
+	return i, reason
+}
+
+// lacksDisk reports whether a retry on the host to which it is bound might get a blank disk.
+func (s Situation) lacksDisk(bound string, inst history.Instance) bool {
+	sight := s.Facts.SightOf(inst.Server.ID, bound)
+	// A rebuild that may have started a guest has passed Nova's check, unless its fault hides a refusal.
+	isUnchecked := inst.HasHiddenRefusal(bound) || !s.guest(inst).MayRun() && s.hasRefusal()
+	return sight == rules.No || sight != rules.Yes && isUnchecked
+}
+
+// judgeWithoutPeer returns the reason of an instance for which no host can be named, and the scheduler must not choose.
+func judgeWithoutPeer(inst history.Instance, s Situation) Reason {
+	switch {
+	case s.Gap.IsOpen(): // the hosts that have the disk may only seem to be down
+		return DiskInDoubt
+	case len(s.History.Destinations()) == 0, s.asksMonitors() && len(s.absentPeers(inst.Server)) > 0:
+		return NoPeer
+	case s.awaitsYes(inst.Server):
+		return DiskInDoubt
+	case !intact(inst, s):
+		return DiskAtRisk
+	}
+	return DiskUnseen
+}
+
+// absentPeers returns the other hosts that say yes or are declared, and are not usable.
+func (s Situation) absentPeers(server nova.Server) []string {
+	reach := s.Facts.ReachOf(server.ID, s.History.UnusableHosts())
+	return slices.Sorted(slices.Values(slices.Concat(reach.Hosts[rules.Yes], reach.Hosts[rules.Declared])))
+}

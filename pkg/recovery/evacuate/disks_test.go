@@ -1,0 +1,306 @@
+package evacuate_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// askMonitors connects the engine to the hosts' monitors. One that does not answer takes two seconds.
+func (w *world) askMonitors() {
+	died := time.Now()
+	w.engine.Disks = evacuate.Disks{
+		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+			answer, err := w.cloud.AskDisks(host, q)
+			took := 300 * time.Millisecond
+			if err != nil {
+				took = 2 * time.Second
+			}
+			select {
+			case <-time.After(took):
+				return answer, err
+			case <-ctx.Done():
+				return instancemonitor.DiskAnswer{}, ctx.Err()
+			}
+		},
+		LastMark: func() (time.Time, bool) { return died, true },
+	}
+}
+
+func (w *world) changeHosts(change novasim.HostChange, hosts ...string) {
+	w.Helper()
+	for _, host := range hosts {
+		w.changeHost(host, change)
+	}
+}
+
+// watchedNova notes the requests to evacuate, as "checked", "scheduled" or the name of the host.
+type watchedNova struct {
+	evacuate.Nova
+	requests chan string
+}
+
+func (n watchedNova) Evacuate(ctx context.Context, id, dest string) error {
+	n.requests <- cmp.Or(dest, "scheduled")
+	return n.Nova.Evacuate(ctx, id, dest)
+}
+
+func (n watchedNova) EvacuateWithDisk(ctx context.Context, id, dest string) error {
+	n.requests <- "checked" + dest
+	return n.Nova.EvacuateWithDisk(ctx, id, dest)
+}
+
+// watchRequests returns a function that lists the kinds of requests so far.
+func (w *world) watchRequests() func() string {
+	n := watchedNova{w.engine.Nova, make(chan string, 1000)}
+	w.engine.Nova = n
+	return func() string {
+		var kinds []string
+		for len(n.requests) > 0 {
+			kinds = append(kinds, <-n.requests)
+		}
+		slices.Sort(kinds)
+		return strings.Join(slices.Compact(kinds), " ")
+	}
+}
+
+func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
+	type step = func(*world)
+	change := func(c novasim.HostChange, hosts ...string) step { return func(w *world) { w.changeHosts(c, hosts...) } }
+	var (
+		pool       = novasim.HostChange{Storage: "vms", StorageKind: instancemonitor.Ceph}
+		otherPool  = novasim.HostChange{Storage: "other", StorageKind: instancemonitor.Ceph}
+		silent     = novasim.HostChange{Monitor: novasim.MonitorUnreachable}
+		allMounted = change(novasim.HostChange{Storage: "nfs"}, "d3")
+		local      = change(novasim.HostChange{Storage: "its own"}, dead)
+		allSilent  = change(silent, "d1", "d2", "d3")
+		declared   = func(w *world) { w.declareAll("true") }
+		evacuates  = func(w *world) { w.engine.Policy.Rules.LocalDisks = rules.Evacuate }
+		waived     = func(w *world) { w.engine.Policy.Rules.GivesUpDisks = true }
+		staleCopy  = func(w *world) { w.must(w.cloud.LeaveStaleCopy(dead, "d3", 2*time.Hour)) }
+		disable    = func(host string) step {
+			return func(w *world) { w.must(w.nova.Disable(w.Context(), w.service(host), "retired")) }
+		}
+		unmarked = func(w *world) {
+			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
+			w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false }
+		}
+	)
+	// Unless a row changes that, d1 and d2 share the host's directory, and nothing is declared.
+	for name, c := range map[string]struct {
+		steps    []step
+		requests string
+		// waits is true if the engine waits a minute for an answer. says is part of its last report.
+		waits, isBlank bool
+		says           string
+	}{
+		"all say yes":                     {steps: []step{allMounted}, requests: "checked"},
+		"all say yes on Ceph":             {steps: []step{change(pool, dead, "d1", "d2", "d3")}, requests: "checked"},
+		"one says no":                     {requests: "d1 d2"},
+		"one says no, and is declared":    {steps: []step{declared}, requests: "d1 d2"},
+		"one says no, and is disabled":    {steps: []step{disable("d3")}, requests: "checked"},
+		"one has another pool":            {steps: []step{change(pool, dead, "d1", "d2"), change(otherPool, "d3")}, requests: "d1 d2"},
+		"a disabled one has another pool": {steps: []step{change(otherPool, "d3"), disable("d3")}, requests: "d1 d2"},
+		"one has a stale copy":            {steps: []step{staleCopy}, requests: "d1 d2"},
+		"one is silent":                   {steps: []step{allMounted, change(silent, "d3")}, requests: "d1 d2"},
+		"one is silent, and declared":     {steps: []step{allMounted, change(silent, "d3"), declared}, requests: "checked"},
+		"all are silent, and declared":    {steps: []step{allMounted, allSilent, declared}, requests: "checked"},
+		"one says no, the rest is declared": {steps: []step{change(silent, "d1", "d2"), declared}, waits: true,
+			says: "d3: does not find it; d1, d2: there is no response"},
+		"all are silent": {steps: []step{allMounted, allSilent}, waits: true, says: "there is no response"},
+		"all say no":     {steps: []step{local}, says: "d1, d2, d3: does not find it"},
+		"the host had no monitor": {steps: []step{allMounted, unmarked}, waits: true,
+			says: "no fresh mark of src"},
+		"the host had no monitor, and is declared": {steps: []step{allMounted, unmarked, declared}, requests: "checked"},
+
+		"evacuate: one says no":              {steps: []step{evacuates}, requests: "d1 d2"},
+		"evacuate: all say no":               {steps: []step{evacuates, local}, requests: "scheduled", isBlank: true},
+		"evacuate: all say no, and declared": {steps: []step{evacuates, local, declared}, says: "does not find it"},
+		"evacuate: one may have it": {steps: []step{evacuates, local, change(silent, "d1")}, requests: "scheduled",
+			waits: true, isBlank: true},
+		"evacuate: a site without monitors": {steps: []step{evacuates, local, unmarked, allSilent}, requests: "scheduled",
+			isBlank: true},
+		"evacuate: a host finds it without a mark": {steps: []step{evacuates, unmarked}, waits: true,
+			says: "no fresh mark of src"},
+		"given up: one says no": {steps: []step{waived}, requests: "d1 d2"},
+		"given up: all say no":  {steps: []step{waived, local, declared}, requests: "scheduled", isBlank: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulatePeers(t, disks(4), func(w *world) {
+				w.askMonitors()
+				for _, step := range c.steps {
+					step(w)
+				}
+				requests := w.watchRequests()
+				took := w.run(nil)
+				if got := requests(); got != c.requests {
+					t.Errorf("requests: got %q, want %q", got, c.requests)
+				}
+				if took >= time.Minute != c.waits || took > 80*time.Second {
+					t.Errorf("the evacuation took %v; waits for an answer: want %v", took, c.waits)
+				}
+				if says := statusText(w.lastReport); !strings.Contains(says, c.says) {
+					t.Errorf("want %q in: %s", c.says, says)
+				}
+				for _, i := range w.cloud.State().Instances[:4] {
+					if i.Blank != c.isBlank || (i.Host == dead) != (c.requests == "") {
+						t.Errorf("%s is on %s; its disk is blank: %v", i.Name, i.Host, i.Blank)
+					}
+				}
+			})
+		})
+	}
+}
+
+func TestInstancesOnVolumesWaitForNoAnswer(t *testing.T) {
+	simulateSharedDisks(t, append(disks(1), novasim.Batch{Host: dead, Name: "volume"}), func(w *world) {
+		w.changeHosts(novasim.HostChange{Monitor: novasim.MonitorUnreachable}, "d1", "d2", "d3")
+		w.run(func() {
+			time.Sleep(time.Second)
+			if n := len(w.cloud.Migrations(dead)); n != 1 {
+				w.Errorf("requests after a second: got %d, want 1", n)
+			}
+			time.Sleep(30 * time.Second)
+			if p := w.latestReport(); p.Failed > 0 || !strings.Contains(statusText(p), "keeps asking") {
+				w.Errorf("while it waits, %d have failed, and it says: %s", p.Failed, statusText(p))
+			}
+			w.changeHost("d2", novasim.HostChange{Monitor: novasim.MonitorRuns})
+		})
+		w.expectDisksOn(map[string]int{"d2": 1})
+	})
+}
+
+func TestAskingDelaysTheFirstRequestOnlyByTheAnswer(t *testing.T) {
+	for _, batches := range [][]novasim.Batch{disks(2), append(disks(2), novasim.Batch{Host: dead, Name: "volume"})} {
+		simulateSharedDisks(t, batches, func(w *world) {
+			w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
+			want := len(w.cloud.Servers(dead))
+			w.run(func() {
+				time.Sleep(1400 * time.Millisecond)
+				if n := len(w.cloud.Migrations(dead)); n != want {
+					w.Errorf("requests after 1.4 s: got %d, want %d", n, want)
+				}
+			})
+		})
+	}
+}
+
+// The mount vanishes while the request waits for a login.
+func TestNoRequestNamesAHostOnAnOldAnswer(t *testing.T) {
+	simulateSharedDisks(t, disks(1), func(w *world) {
+		w.changeHost("d2", novasim.HostChange{Storage: "its own"})
+		var isSlow atomic.Bool
+		w.engine.Nova = slowLogin{w.engine.Nova, func() {
+			if !isSlow.Swap(true) {
+				w.changeHost("d1", novasim.HostChange{Mounted: new(false)})
+				time.Sleep(20 * time.Second)
+			}
+		}}
+		w.run(nil)
+		w.expectDisksOn(map[string]int{dead: 1})
+	})
+}
+
+// slowLogin calls before at each login for a request.
+type slowLogin struct {
+	evacuate.Nova
+	before func()
+}
+
+func (n slowLogin) Ready(ctx context.Context) error {
+	n.before()
+	return n.Nova.Ready(ctx)
+}
+
+func TestNoDiskMovesOnAMarkThatTheRecordLacks(t *testing.T) {
+	simulateSharedDisks(t, disks(2), func(w *world) {
+		var isNoted atomic.Bool
+		began := time.Now()
+		w.engine.Disks.LastMark = func() (time.Time, bool) { return began, isNoted.Load() }
+		w.engine.Disks.Note = func(_ context.Context, kind instancemonitor.StorageKind) error {
+			if n := len(w.cloud.Migrations(dead)); n > 0 || kind != instancemonitor.Files {
+				w.Errorf("the mark in %s is noted after %d requests", kind, n)
+			}
+			if time.Since(began) < 2*time.Minute {
+				return errors.New("the CIB takes no write")
+			}
+			isNoted.Store(true)
+			return nil
+		}
+		w.run(nil)
+		w.expectDisksOnPeers(2)
+	})
+}
+
+func TestARetryThatIsBoundToAHostWaitsWhileThatSaysNo(t *testing.T) {
+	simulateSharedDisks(t, disks(1), func(w *world) {
+		instance := func() novasim.InstanceState { return w.cloud.State().Instances[0] }
+		w.changeHost("d2", novasim.HostChange{Monitor: novasim.MonitorUnreachable})
+		w.changeHost("d1", novasim.HostChange{CutOff: new(true)})
+		w.run(func() {
+			for instance().VMState != "error" {
+				time.Sleep(100 * time.Millisecond)
+			}
+			w.changeHost("d2", novasim.HostChange{Monitor: novasim.MonitorRuns})
+			w.changeHost("d1", novasim.HostChange{CutOff: new(false), Mounted: new(false)})
+			time.Sleep(time.Minute)
+			w.cloud.Undefine(instance().ID, "d1")
+			time.Sleep(time.Hour)
+			w.expectAlert("only be retried on d1", "does not find it")
+			w.changeHost("d1", novasim.HostChange{Mounted: new(true)})
+		})
+		w.expectDisksOn(map[string]int{"d1": 1})
+	})
+}
+
+// The only host that had the disk dies during the rebuild, and so does the owner. The open evacuation would make the
+// instance's own host delete the disk.
+func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
+	for _, after := range []time.Duration{1500 * time.Millisecond, 4 * time.Second} {
+		t.Run(fmt.Sprint(after), func(t *testing.T) {
+			simulateSharedDisks(t, disks(1), func(w *world) {
+				w.changeHost("d2", novasim.HostChange{Mounted: new(false)})
+				ctx, stop := context.WithTimeout(w.Context(), after)
+				defer stop()
+				_ = w.engine.Run(ctx)
+				w.changeHost("d1", novasim.HostChange{Power: "off"})
+				w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
+				disks := w.engine.Disks
+				w.engine = w.nextOwner()
+				w.engine.Disks, w.engine.CanReturn = disks, func() bool { return true }
+				w.run(func() {
+					time.Sleep(time.Hour)
+					w.expectAlert(dead + " stays off")
+					w.changeHost("d2", novasim.HostChange{Mounted: new(true)})
+				})
+				w.expectDisksOn(map[string]int{"d2": 1})
+			})
+		})
+	}
+}
+
+func TestAfterARefusalAHostThatSaysYesIsNamed(t *testing.T) {
+	simulateSharedDisks(t, disks(8), func(w *world) {
+		w.declareAll("true")
+		w.changeHost("d3", novasim.HostChange{Monitor: novasim.MonitorUnreachable})
+		requests := w.watchRequests()
+		w.run(nil)
+		w.expectDisksOnPeers(8)
+		w.expectAlert("missing on d3")
+		if got := requests(); got != "checked d1 d2" {
+			w.Errorf("requests: got %q, want none that is forced or names d3", got)
+		}
+	})
+}
