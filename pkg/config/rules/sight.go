@@ -20,7 +20,7 @@ type Look struct {
 	Kind instancemonitor.StorageKind
 	// Mark is as in instancemonitor.DiskAnswer.
 	Mark time.Time
-	// Found has an entry for each instance that it was asked about.
+	// Found has an entry for each instance about whose disk it is sure.
 	Found map[string]bool
 }
 
@@ -35,6 +35,9 @@ func LookOf(q instancemonitor.DiskQuestion, answer instancemonitor.DiskAnswer, e
 	}
 	for _, id := range answer.Found {
 		look.Found[id] = true
+	}
+	for _, id := range answer.Unknown {
+		delete(look.Found, id)
 	}
 	return look
 }

@@ -32,6 +32,8 @@ func (s Situation) whoSaidWhat(server nova.Server, hosts []string) string {
 			answer = "finds a disk, but no fresh mark of " + s.History.Host
 		case look.Err != nil:
 			answer = record.Foreign(look.Err.Error())
+		case look.Kind != "":
+			answer = "cannot read or write its directory"
 		case sight == rules.Declared:
 			answer = "only declared"
 		case s.asksMonitors():

@@ -93,6 +93,14 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 		disable    = func(host string) step {
 			return func(w *world) { w.must(w.nova.Disable(w.Context(), w.service(host), "retired")) }
 		}
+		unreadable = func(w *world) {
+			ask := w.engine.Disks.Ask
+			w.engine.Disks.Ask = func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+				answer, err := ask(ctx, host, q)
+				answer.Found, answer.Unknown = nil, answer.Found
+				return answer, err
+			}
+		}
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
 			w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false }
@@ -119,8 +127,9 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 		"all are silent, and declared":    {steps: []step{allMounted, allSilent, declared}, requests: "checked"},
 		"one says no, the rest is declared": {steps: []step{change(silent, "d1", "d2"), declared}, waits: true,
 			says: "d3: does not find it; d1, d2: there is no response"},
-		"all are silent": {steps: []step{allMounted, allSilent}, waits: true, says: "there is no response"},
-		"all say no":     {steps: []step{local}, says: "d1, d2, d3: does not find it"},
+		"all are silent":   {steps: []step{allMounted, allSilent}, waits: true, says: "there is no response"},
+		"none can read it": {steps: []step{unreadable}, waits: true, says: "d1, d2: cannot read"},
+		"all say no":       {steps: []step{local}, says: "d1, d2, d3: does not find it"},
 		"the host had no monitor": {steps: []step{allMounted, unmarked}, waits: true,
 			says: "no fresh mark of src"},
 		"the host had no monitor, and is declared": {steps: []step{allMounted, unmarked, declared}, requests: "checked"},

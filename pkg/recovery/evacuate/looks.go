@@ -55,7 +55,9 @@ type looker struct {
 
 type datedLook struct {
 	rules.Look
+	// asked is when the question was put, and about has its instances.
 	asked time.Time
+	about map[string]bool
 }
 
 func newLooker(source string, ask instancemonitor.AskDisks, now func() time.Time) *looker {
@@ -84,8 +86,7 @@ func (l *looker) isFresh(host string) bool { return l.now().Sub(l.answers[host].
 // hasAnswered reports whether a question about all the instances has ended, if only with an error.
 func (l *looker) hasAnswered(host string) bool {
 	look, hasEnded := l.answers[host]
-	isOmitted := func(id string) bool { _, wasAsked := look.Found[id]; return !wasAsked }
-	return hasEnded && (look.Err != nil || !slices.ContainsFunc(l.question.Instances, isOmitted))
+	return hasEnded && !slices.ContainsFunc(l.question.Instances, func(id string) bool { return !look.about[id] })
 }
 
 func (l *looker) haveAllAnswered() bool {
@@ -102,7 +103,11 @@ func (l *looker) begin(ctx context.Context, host string) <-chan struct{} {
 	go func() {
 		defer close(done)
 		answer, err := l.ask(ctx, host, question)
-		l.store(host, datedLook{rules.LookOf(question, answer, err), asked})
+		look := datedLook{Look: rules.LookOf(question, answer, err), asked: asked, about: map[string]bool{}}
+		for _, id := range question.Instances {
+			look.about[id] = true
+		}
+		l.store(host, look)
 	}()
 	return done
 }
