@@ -266,7 +266,7 @@ func TestARetryThatIsBoundToAHostWaitsWhileThatSaysNo(t *testing.T) {
 			w.changeHost("d1", novasim.HostChange{CutOff: new(false), Mounted: new(false)})
 			time.Sleep(time.Minute)
 			w.cloud.Undefine(instance().ID, "d1")
-			time.Sleep(time.Hour)
+			time.Sleep(12 * time.Minute)
 			w.expectAlert("only be retried on d1", "does not find it")
 			w.changeHost("d1", novasim.HostChange{Mounted: new(true)})
 		})
@@ -290,7 +290,7 @@ func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 				w.engine = w.nextOwner()
 				w.engine.Disks, w.engine.CanReturn = disks, func() bool { return true }
 				w.run(func() {
-					time.Sleep(time.Hour)
+					time.Sleep(12 * time.Minute)
 					w.expectAlert(dead + " stays off")
 					w.changeHost("d2", novasim.HostChange{Mounted: new(true)})
 				})
@@ -311,5 +311,31 @@ func TestAfterARefusalAHostThatSaysYesIsNamed(t *testing.T) {
 		if got := requests(); got != "checked d1 d2" {
 			w.Errorf("requests: got %q, want none that is forced or names d3", got)
 		}
+	})
+}
+
+func TestAHostThatNovaHasRefusedIsNotNamed(t *testing.T) {
+	simulateSharedDisks(t, disks(2), func(w *world) {
+		ask := w.engine.Disks.Ask
+		w.engine.Disks.Ask = func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+			return ask(ctx, strings.Replace(host, "d3", "d1", 1), q) // its monitor is wrong
+		}
+		full := 20
+		w.changeHosts(novasim.HostChange{Capacity: &full}, "d1", "d2")
+		w.engine.CanReturn = func() bool { return true }
+		w.run(nil)
+		w.expectDisksOn(map[string]int{dead: 2})
+	})
+}
+
+func TestADiskThatAHostHasFoundIsNotGivenUpWhenThatFallsSilent(t *testing.T) {
+	simulateSharedDisks(t, disks(1), func(w *world) {
+		w.engine.Policy.Rules.LocalDisks = rules.Evacuate
+		w.changeHosts(novasim.HostChange{Capacity: new(20)}, "d1", "d2")
+		w.run(func() {
+			time.Sleep(5 * time.Second)
+			w.changeHosts(novasim.HostChange{Monitor: novasim.MonitorUnreachable}, "d1", "d2")
+		})
+		w.expectDisksOn(map[string]int{dead: 1})
 	})
 }
