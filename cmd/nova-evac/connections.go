@@ -75,7 +75,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	options := supervisor.Options{
 		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Probe: cluster.Probe, AskMonitor: monitors.askReport,
-		Forecast: forecaster.Of, WhyNotMovable: forecaster.WhyNotMovable,
+		Forecast: forecaster.Of, WhyNotMovable: conn.whyNotMovable(forecaster),
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),

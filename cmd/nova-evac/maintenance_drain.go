@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,9 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/command/drain"
 	"github.com/nova-evac/nova-evac/pkg/command/maintenance"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 // This file is 'nova-evac maintenance --migrate'.
@@ -163,28 +159,6 @@ func (conn connections) drainOptions(
 	slices.Sort(o.Hosts)
 	o.Hosts = slices.Compact(o.Hosts)
 	o.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))
-	if conn.cfg.Supervisor.InstanceMonitor {
-		o.Monitors, err = conn.monitors(c.Context, m)
-	}
+	o.Monitors, err = conn.monitors(c.Context)
 	return o, err
-}
-
-// monitors returns the instance monitors of the cluster's compute hosts, except those that are down.
-func (conn connections) monitors(ctx context.Context, m maintenance.Command) (map[string]drain.Monitor, error) {
-	coverage, coverageErr := m.Coverage(ctx)
-	view, viewErr := conn.members.View(ctx)
-	services, servicesErr := conn.nova.Services(ctx)
-	if err := errors.Join(coverageErr, viewErr, servicesErr); err != nil {
-		return nil, err
-	}
-	monitors, ask, directory := map[string]drain.Monitor{}, conn.monitorAsker().askReport, m.Directory(services)
-	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
-		for node, cover := range covers {
-			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: directory.Named(cover.Plug).Service}
-			if h.Service.Host != "" && (h.Service.Up || view.Nodes[node].Live()) {
-				monitors[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) { return ask(ctx, h) }
-			}
-		}
-	}
-	return monitors, nil
 }

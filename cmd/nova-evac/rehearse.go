@@ -130,7 +130,7 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 	if f.OwnerDies && len(f.Controllers) < 2 {
 		return f, notes, refused("rehearse: --owner-dies: there is no other controller that could take over")
 	}
-	if notes.caveats, err = cloudFacts(c.Context, conn.nova, configured, &f); err != nil {
+	if notes.caveats, err = conn.cloudFacts(c.Context, &f); err != nil {
 		return f, notes, err
 	}
 	notes.caveats = append(trialNotes(conn.cfg), notes.caveats...)
@@ -140,9 +140,12 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 }
 
 // cloudFacts copies the cloud into f, and returns the caveats about the failing hosts.
-func cloudFacts(
-	ctx context.Context, client *nova.Client, configured settings.Settings, f *rehearsal.Facts,
-) (caveats []string, err error) {
+func (conn connections) cloudFacts(ctx context.Context, f *rehearsal.Facts) (caveats []string, err error) {
+	client, configured := conn.nova, conn.cfg.Supervisor
+	monitors, err := conn.monitors(ctx)
+	if err != nil {
+		return nil, err
+	}
 	start := time.Now()
 	var cloud forecast.Cloud
 	if cloud.Services.Value, err = client.Services(ctx); err != nil {
@@ -150,6 +153,8 @@ func cloudFacts(
 	}
 	f.Latency = time.Since(start)
 	cloud.QueryInventory(ctx, client, configured.Policy.Rules)
+	cloud.QueryDisks(ctx, client, configured.Policy.Rules, monitors.AskDisks, monitors.Reports(ctx), f.FailingHosts...)
+	f.Looks = cloud.Disks.Looks
 	f.Services, f.Aggregates, f.Images = cloud.Services.Value, cloud.Aggregates.Value, cloud.Images.Value
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Value
 	f.Instances = map[string][]nova.Server{}

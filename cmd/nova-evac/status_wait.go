@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
@@ -46,8 +47,8 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 		p, err := r.requireProtection(ctx, c.Args().Slice(), c.StringSlice(allowFlag))
 		if err == nil {
 			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(p.Protected, hostname.MaxNamed))
-			if len(p.WithLocalDisks) > 0 {
-				fmt.Fprintln(c.App.Writer, "WARNING: "+localDisksWarning(p.WithLocalDisks))
+			for _, warning := range p.DiskWarnings {
+				fmt.Fprintln(c.App.Writer, "WARNING: "+strings.Join(record.Lines(warning), "\n  "))
 			}
 			return nil
 		}

@@ -34,11 +34,11 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.windows,        // marks a listed host as in maintenance
 	Sources.waiting,        // adds to a window's entry
 	Sources.guests,         // puts its text and urgency before those of a listed host
-	Sources.unprotected,    // replaces the cause LocalDisksNotChosen
+	Sources.unprotected,    // replaces a cause in the setting of disks
 	Sources.drains,         // replaces nothing
 	Sources.verifications,  // adds the arrivals to a listed host
 	Sources.unstable,       // adds its warning to a listed host
-	Sources.stoppedMembers, // replaces the cause LocalDisksNotChosen
+	Sources.stoppedMembers, // replaces a cause in the setting of disks
 	Sources.noSupervisor,   // is listed first
 	Sources.membership,     // only corrects the power of a listed member
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Census accounts for the compute hosts of the cluster that have no entry of their own.
@@ -19,6 +20,10 @@ type Census struct {
 	Draining []string `json:"draining,omitempty"`
 	// LocalDisks are the hosts with the cause LocalDisksNotChosen. Any other entry of such a host replaces that one.
 	LocalDisks []string `json:"local_disks_not_chosen,omitempty"`
+	// DiskWarnings are the other hosts that are protected but for their disks.
+	DiskWarnings []string `json:"disk_warnings,omitempty"`
+	// Storages are the groups of hosts that share their disks, as the instance monitors find them now.
+	Storages []shareddisks.Group `json:"storages,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
 	// after it has announced a reboot.
 	Pending []string `json:"pending,omitempty"`

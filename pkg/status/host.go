@@ -42,6 +42,8 @@ type Host struct {
 	Guests []Guest `json:"guests,omitempty"`
 	// Unstable is the warning that the host keeps failing, if it is listed for another cause.
 	Unstable string `json:"unstable,omitempty"`
+	// SharesDisksWith are the other hosts that use its storage now. Only the command fills it in.
+	SharesDisksWith []string `json:"shares_disks_with,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.
 	Instances []Instance `json:"instances,omitempty"`
 	// InstancesError is why they could not be listed.
@@ -115,7 +117,7 @@ const (
 	// NoLibvirt: the host's nova-compute has lost libvirt and has disabled its service, or libvirt does not answer its
 	// instance monitor.
 	NoLibvirt Cause = "no_libvirt"
-	// NoMonitor: the host's instance monitor does not answer.
+	// NoMonitor: the host's instance monitor does not answer, or cannot look for disks.
 	NoMonitor Cause = "no_monitor"
 	// Unstable: the host was evacuated three times or more within flapping_time.
 	Unstable Cause = "unstable"

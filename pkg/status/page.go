@@ -82,6 +82,8 @@ type pageData struct {
 	HasCensus        bool
 	Protected, Total int
 	Groups           []hostGroup
+	// Storages say which hosts share their disks.
+	Storages []string
 }
 
 // banner is a text whose first sentence is a heading.
@@ -140,7 +142,7 @@ func (p Page) data() pageData {
 		d.Cards = append(d.Cards, h.card(p.Now))
 	}
 	if p.Census != nil {
-		d.Groups = p.hostGroups()
+		d.Groups, d.Storages = p.hostGroups(), p.Census.storageLines(p.Census.Hosts)
 	}
 	for _, g := range d.Groups {
 		d.Total += len(g.Hosts)

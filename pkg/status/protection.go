@@ -11,8 +11,9 @@ import (
 type Protection struct {
 	// Protected and Unprotected have Nova's names. Unknown are the operator's names that match no compute host.
 	Protected, Unprotected, Unknown []string
-	// WithLocalDisks are those of Protected that have the cause LocalDisksNotChosen. No wait would end that.
-	WithLocalDisks []string
+	// DiskWarnings are the distinct texts about those of Protected whose instances could have to wait for their disks.
+	// No wait would end that.
+	DiskWarnings []string
 }
 
 // IsComplete reports whether there are hosts, and all of them are protected.
@@ -47,8 +48,13 @@ func (s Snapshot) Protection(names ...string) (p Protection) {
 		case !wanted[host]:
 		case s.NoQuorum, s.contradictsProtection(host):
 			p.Unprotected = append(p.Unprotected, host)
-		case slices.Contains(census.LocalDisks, host):
-			p.Protected, p.WithLocalDisks = append(p.Protected, host), append(p.WithLocalDisks, host)
+		case slices.Contains(census.LocalDisks, host), slices.Contains(census.DiskWarnings, host):
+			p.Protected = append(p.Protected, host)
+			for _, entry := range Named(s.Hosts, host) {
+				if entry.Phase == Unprotected && !slices.Contains(p.DiskWarnings, entry.WaitingFor) {
+					p.DiskWarnings = append(p.DiskWarnings, entry.WaitingFor)
+				}
+			}
 		case slices.Contains(census.ProtectedNames, host):
 			p.Protected = append(p.Protected, host)
 		default:
@@ -86,7 +92,8 @@ func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
 func (s Snapshot) contradictsProtection(host string) bool {
 	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining ||
-			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork || h.Cause == LocalDisksNotChosen
+			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork || h.Cause == StorageLost ||
+			h.Cause.isDiskSetting()
 		return !wouldBeEvacuated && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
 	})
 }

@@ -31,8 +31,12 @@ func TestProtection(t *testing.T) {
 		{"an unknown name", Snapshot{Census: fine}, []string{"a", "c"}, Protection{Protected: onlyA, Unknown: []string{"c"}}, false},
 		{"nobody has chosen for the local disks of one", Snapshot{
 			Census: &Census{Names: both, ProtectedNames: onlyA, LocalDisks: onlyB},
-			Hosts:  []Host{{Host: "b", Phase: Unprotected, Cause: LocalDisksNotChosen}},
-		}, nil, Protection{Protected: both, WithLocalDisks: onlyB}, true},
+			Hosts:  []Host{{Host: "b", Phase: Unprotected, Cause: LocalDisksNotChosen, WaitingFor: "Choose."}},
+		}, nil, Protection{Protected: both, DiskWarnings: []string{"Choose."}}, true},
+		{"one has lost its storage", Snapshot{
+			Census: &Census{Names: both, ProtectedNames: onlyA, DiskWarnings: onlyB},
+			Hosts:  []Host{{Host: "b", Phase: Unprotected, Cause: StorageLost, WaitingFor: "Mount it."}},
+		}, nil, Protection{Protected: both, DiskWarnings: []string{"Mount it."}}, true},
 		{"that one has failed since", Snapshot{
 			Census: &Census{Names: both, ProtectedNames: onlyA, LocalDisks: onlyB},
 			Hosts:  []Host{{Host: "b", Phase: record.Fenced}},

@@ -15,11 +15,13 @@ import (
 
 // This file connects a supervisor to the guests.Watcher, which asks the hosts' instance monitors.
 
+// newGuestWatcher also connects the host monitor to the watcher's marks.
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
+	s.monitor.Marks = s.reportedMarks
 	return guests.New(guests.Options{
 		State: guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
-		Ask:   s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts,
-		OnStart: s.verifyStart, Observer: s.Observer, Now: s.Now, Log: s.Log,
+		Ask:   s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts, MayLackMonitors: !s.ExpectsMonitors(),
+		OnStart: s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }
 

@@ -17,8 +17,11 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
@@ -37,7 +40,7 @@ func watchGuests(ctx context.Context) error {
 	if err := os.WriteFile(key, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
 		return err
 	}
-	return errors.Join(watchHosts(ctx, key, 100), watchHosts(ctx, key, 1000))
+	return errors.Join(watchHosts(ctx, key, 100, true), watchHosts(ctx, key, 1000, false))
 }
 
 // monitoredCloud has the instances that its monitors report. Any request but the list of a host's instances panics.
@@ -47,6 +50,9 @@ type monitoredCloud struct {
 	hosts    []hostmonitor.HostState
 	ids      map[string][]string
 	requests atomic.Int64
+	// seen has the marks in the pool that all hosts share, each from markedAt. It is nil if no host has a mark.
+	seen     map[string]time.Time
+	markedAt time.Time
 }
 
 func (c *monitoredCloud) Hosts() []hostmonitor.HostState { return c.hosts }
@@ -75,16 +81,26 @@ func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Ser
 		hostmonitor.HostState{Node: name, Address: listener.Addr().String(), Service: nova.Service{Host: name},
 			Connected: true})
 	server.Domains = func(context.Context) ([]instancemonitor.Domain, error) { return domains, nil }
+	if c.seen != nil {
+		c.seen[name] = c.markedAt
+		server.Marks = func() instancemonitor.Marks {
+			storage := instancemonitor.Storage{Host: name, Kind: instancemonitor.Ceph, Name: "vms"}
+			return instancemonitor.Marks{Storage: storage, Written: c.markedAt, Seen: c.seen}
+		}
+	}
 	running.Go(func() { _ = server.Serve(ctx, listener) }) // a monitor that fails shows as a failed request
 	return nil
 }
 
-func watchHosts(ctx context.Context, key string, hosts int) error {
+func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	log, cloud := logrus.NewEntry(logrus.New()), &monitoredCloud{ids: map[string][]string{}}
+	if share {
+		cloud.seen, cloud.markedAt = map[string]time.Time{}, time.Now().Truncate(time.Second)
+	}
 	for range hosts {
 		if err := cloud.addHost(ctx, instancemonitor.Server{KeyFile: key, Log: log}, &running); err != nil {
 			return err
@@ -120,6 +136,45 @@ func watchHosts(ctx context.Context, key string, hosts int) error {
 	tell("guests", fmt.Sprintf("a round without news, %d hosts with %d guests each", hosts, guestsPerHost),
 		fmt.Sprintf("%.0f ms of CPU at both ends (fetching alone: %.0f ms), %.1f MB; %d requests to Nova (first round: %d)",
 			ms(round), ms(baseline), memory/(1<<20), cloud.requests.Load(), first), "no request")
+	if share {
+		return judgeMarks(ctx, cloud.hosts, watcher.Findings().Marks, round)
+	}
+	return nil
+}
+
+// declaredPool is a Nova in which one aggregate declares all hosts. Any request about an instance panics.
+type declaredPool struct {
+	localdisks.Nova
+	hosts []string
+}
+
+func (declaredPool) Skew() nova.Skew                                  { return nova.Skew{} }
+func (declaredPool) CanEvacuateStopped(context.Context) (bool, error) { return true, nil }
+
+func (p declaredPool) Aggregates(context.Context) ([]nova.Aggregate, error) {
+	return []nova.Aggregate{{Hosts: p.hosts, Metadata: map[string]string{rules.SharedDisks: "true"}}}, nil
+}
+
+// judgeMarks adds what a supervisor makes of the marks to the cost of a round. It counts one judgement for each round.
+func judgeMarks(ctx context.Context, hosts []hostmonitor.HostState, marks shareddisks.Reports, round time.Duration) error {
+	var pool declaredPool
+	request := localdisks.Request{Site: localdisks.Site{Reports: marks}, IsFinal: true}
+	for _, h := range hosts {
+		pool.hosts = append(pool.hosts, h.Node)
+		request.Services = append(request.Services, nova.Service{Host: h.Node, Up: true, Enabled: true})
+	}
+	request.Hosts = request.Services
+	finder := localdisks.Finder{Nova: pool, Now: time.Now}
+	var found localdisks.Findings
+	var err error
+	judgement := cpuPerCall(func() { found, err = finder.Find(ctx, request) })
+	if err != nil || len(found.Groups) != 1 || len(found.Troubles) > 0 {
+		return fmt.Errorf("the marks of one pool show %+v, with the error %v", found, err)
+	}
+	const roundInterval = 10 * time.Second
+	tell("guests", fmt.Sprintf("%d monitors with %[1]d marks each", len(hosts)),
+		fmt.Sprintf("%.1f%% of a CPU at both ends; judging the marks takes %.0f ms",
+			100*float64(round+judgement)/float64(roundInterval), ms(judgement)), "under 5% for the supervisor")
 	return nil
 }
 

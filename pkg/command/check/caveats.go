@@ -2,6 +2,7 @@ package check
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
@@ -13,7 +14,7 @@ func Caveats(f forecast.Facts, hosts ...string) (caveats []string) {
 	c := f.Cloud
 	factsOf, demandOf, local := c.HostFacts(), c.Demands(), c.Placement.Value.LocalDisks()
 	uncertain := byObstacle{}
-	var undeclared []string
+	var endangered []string
 	for _, host := range hosts {
 		on := factsOf(host)
 		for _, i := range c.Instances[host].Value {
@@ -25,14 +26,19 @@ func Caveats(f forecast.Facts, hosts ...string) (caveats []string) {
 			if o != nil {
 				uncertain.add(o, name)
 			}
-			if hasUndeclaredDisk(i, on, local) {
-				undeclared = append(undeclared, name)
+			if mayLoseDisk(i, on, local) {
+				endangered = append(endangered, name)
 			}
 		}
 	}
 	uncertain.each(func(_ *obstacleGroup, sentence string) { caveats = append(caveats, sentence+".") })
-	if len(undeclared) > 0 {
-		caveats = append(caveats, undeclaredDisks(undeclared, hosts)+". 'nova-evac check' shows how to declare them.")
+	if len(endangered) > 0 {
+		caveats = append(caveats, endangeredDisks(endangered, hosts)+". 'nova-evac check' shows how to keep them.")
+	}
+	hasDisks := slices.ContainsFunc(hosts, func(host string) bool { return len(c.Disks.Looks[host].By) > 0 })
+	if silent, err := c.Marks.Silent(); hasDisks && err != nil {
+		caveats = append(caveats, "No instance monitor has looked for disks on "+abridged(silent)+". The error of "+
+			silent[0]+": "+oneLine(err))
 	}
 	switch {
 	case c.NoPlacement:

@@ -151,9 +151,9 @@ const (
 	// zone that does not exist; instances whose guest a live migration may have left on another host, or that have no
 	// allocation in placement.
 	Instances Topic = "instances"
-	// Disks: instances with a root or ephemeral disk that is not a volume, on hosts that no aggregate declares to share
-	// their disks; and whether Nova would verify a declaration. Running ones are a warning until somebody has chosen
-	// local_disks, and broken if no instance at all would be evacuated.
+	// Disks: which hosts share their disks; a host that has lost its storage, or whose monitor cannot look; a declaration
+	// that the monitors contradict, or that none confirms; instances that would wait for a disk, or lose it. Running ones
+	// are a warning unless somebody has chosen that, and broken if no instance at all would be evacuated.
 	Disks Topic = "disks"
 	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
 	// groups and aggregates; what is missing; a fit that needs overcommitted memory, or more than 50 instances on a host;
@@ -189,6 +189,8 @@ type Finding struct {
 	Remedy string `json:"do,omitempty"`
 	// Instances has all names of the instances that Found counts.
 	Instances []string `json:"instances,omitempty"`
+	// Hosts has all hosts of a finding about who shares a storage.
+	Hosts []string `json:"hosts,omitempty"`
 	// Cause is set for a finding that a script may have to tell from the others of its topic.
 	Cause status.Cause `json:"cause,omitempty"`
 }

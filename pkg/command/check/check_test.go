@@ -80,7 +80,8 @@ func sound(t *testing.T, change edits) Facts {
 	return Facts{Now: noon, Cluster: &Cluster{Config: configuration, View: view, Resources: resources,
 		GateVersions: map[string]string{"compute-1": "1.0", "compute-2": "1.0", "compute-3": "1.0"},
 		Versions:     versions, Results: map[string]map[string]cluster.Result{"ctl1": {}, "ctl2": {}}},
-		Cloud: c, Supervisor: settings.Settings{Refence: true, InstanceMonitor: true}, Version: "1.0"}
+		Cloud: c, Supervisor: settings.Settings{Refence: true, InstanceMonitor: true,
+			InstanceMonitorIsSet: true}, Version: "1.0"}
 }
 
 // powerDevice is a fence device with the settings that setup gives it.
@@ -860,13 +861,13 @@ func TestFindings(t *testing.T) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Supervisor.Policy.Rules.LocalDisks = rules.Leave
 		}, []string{"hint disks left"}},
-		{"an aggregate says that hosts share their disks", nil, func(f *Facts) {
+		{"without monitors, only some hosts are declared", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Placement.Value.Usage["pcompute-1"].Allocations["i"]["DISK_GB"] = 10
 			f.Supervisor.Policy.Rules.LocalDisks = rules.Leave
 			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"},
 				Metadata: map[string]string{rules.SharedDisks: "true"}}}
-		}, []string{"warning disks unverified"}},
+		}, []string{"warning n+1 compute-1", "warning disks unreachable", "hint n+1 "}},
 		{"all hosts are declared to share their disks", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2", "compute-3"},
@@ -877,12 +878,12 @@ func TestFindings(t *testing.T) {
 			shared := map[string]string{rules.SharedDisks: "true"}
 			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2"}, Metadata: shared},
 				{Hosts: []string{"compute-3"}, Metadata: shared}}
-		}, []string{"hint disks unverified"}},
+		}, []string{"warning n+1 compute-1", "warning disks unreachable", "hint n+1 "}},
 		{"only a host that does not share its disk has room for an instance", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1"},
 				Metadata: map[string]string{rules.SharedDisks: "true"}}}
-		}, []string{"warning n+1 compute-1", "warning disks unverified", "hint n+1 "}},
+		}, []string{"warning n+1 compute-1", "warning disks unreachable", "hint n+1 "}},
 		{"an ephemeral disk beside a volume is at risk", nil, func(f *Facts) {
 			f.Supervisor.Policy.Rules.LocalDisks = rules.Evacuate
 			f.Cloud.boot("compute-1", "i", 1, 1).Ephemeral = true

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -87,7 +86,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	hypervisors := nova.WithoutIronic(cloud.Services.Value, cloud.Placement.Value.Hypervisors)
 	facts.Queues = new(InspectQueues(ctx, c.Config.TransportURLFiles, hypervisors))
 	if facts.Supervisor.InstanceMonitor && facts.Cluster != nil {
-		facts.Monitors = new(askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(facts)))
+		facts.queryMonitors(ctx, clients[0])
 	}
 	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)

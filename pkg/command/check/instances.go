@@ -10,10 +10,11 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // checkRules reports the rules that probably do not match what their author means.
@@ -44,17 +45,22 @@ func (ck *checker) checkInstances(f Facts) {
 		return
 	}
 	ck.checkUnlistedHosts(c)
-	ck.checkDeclarations(c)
+	ck.checkStorages(f)
 	ck.checkMigratedGuests(c, f.Now)
 	ck.checkFailedQueries(c, f.Supervisor.Policy.Rules)
 	inState := map[string][]string{}          // skipped because of their state
 	skipped := map[evacuate.Reason][]string{} // skipped for another reason
 	var hidden, amphorae []string             // without details in Nova; Octavia's
 	var atRisk, atRiskHosts []string          // might lose the data on their disks; their hosts
-	var notChosen []string                    // would wait for their disks by default
+	var waitingHosts []string                 // have the instances in waiting
+	anySharedMoves := false                   // an instance would be evacuated with a shared disk
 	anyMoves := false                         // an instance would be evacuated
 	undecided := false                        // an instance's destination depends on aggregates that could not be read
 	obstructed, demandOf := byObstacle{}, c.Demands()
+	waiting, diskHostsOf := waitingDisks{}, f.ForForecast().DiskHostsOf()
+	wait := func(kind localdisks.Kind, host, name string) {
+		waiting[kind], waitingHosts = append(waiting[kind], name), append(waitingHosts, host)
+	}
 	factsOf, localDisks := c.HostFacts(), c.Placement.Value.LocalDisks()
 	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
 		facts := factsOf(host)
@@ -68,9 +74,11 @@ func (ck *checker) checkInstances(f Facts) {
 			case reason == evacuate.NotEvacuable, reason == evacuate.NeverRan && i.VMState == "building":
 				inState[i.VMState] = append(inState[i.VMState], name)
 			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy):
-				notChosen = append(notChosen, name)
+				wait(localdisks.NotChosen, host, name)
 			case reason != evacuate.NoReason:
 				skipped[reason] = append(skipped[reason], name)
+			case i.Running() && diskHostsOf(host, i).IsEmpty:
+				wait(localdisks.Unreachable, host, name)
 			default:
 				o := demandOf(host, i).Obstacle()
 				if o != nil {
@@ -79,13 +87,14 @@ func (ck *checker) checkInstances(f Facts) {
 				if o.Prevents() {
 					continue
 				}
-				anyMoves = true
+				isShared, _ := facts.SharesDiskOf(i)
+				anyMoves, anySharedMoves = true, anySharedMoves || isShared
 				if rules.IsAmphora(i) {
 					amphorae = append(amphorae, name)
 				}
 				if f.Supervisor.Policy.Rules.Missing(i, facts) == rules.Aggregates {
 					undecided = true
-				} else if hasUndeclaredDisk(i, facts, localDisks) {
+				} else if mayLoseDisk(i, facts, localDisks) {
 					atRisk = append(atRisk, name)
 					atRiskHosts = append(atRiskHosts, host)
 				}
@@ -123,56 +132,46 @@ func (ck *checker) checkInstances(f Facts) {
 		"would remain on their hosts: instance_rules wants them stopped after the evacuation, "+
 			"but this Nova starts them",
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
-	ck.addNotChosen(notChosen, anyMoves)
+	ck.addWaitingDisks(f, waiting, waitingHosts, anyMoves)
+	if anySharedMoves {
+		ck.checkUnconfirmed(c)
+	}
+	ifShared := "if the hosts share their disks, " + shareddisks.InstallMonitors
+	if f.Monitors != nil && f.Monitors.Marks.AreCurrent() {
+		ifShared = ""
+	}
 	ck.addForInstances(Hint, Disks, "left", skipped[evacuate.LocalDisk],
-		"would remain on their hosts to keep their disks (local_disks)",
-		"if the hosts share their disks: "+rules.DeclareShared)
+		"would remain on their hosts to keep their disks (local_disks)", ifShared)
 	ck.addForInstances(Hint, Disks, "off", skipped[evacuate.OffWithDisk],
-		"would remain on their hosts to keep their disks, because their guests are off",
-		"if the hosts share their disks: "+rules.DeclareShared)
+		"would remain on their hosts to keep their disks, because their guests are off", ifShared)
 	if undecided {
 		ck.addQueryError(c.Aggregates.Err, Broken,
 			"Instances with a local disk or a rule about aggregates would wait until the aggregates can be read",
 			"os_compute_api:os-aggregates:index")
 	}
 	if len(atRisk) > 0 {
-		ck.addListing(Hint, Disks, "", atRisk, undeclaredDisks(atRisk, slices.Compact(atRiskHosts)), undeclaredDisksRemedy)
+		remedy := "local_disks=leave keeps the data"
+		if ifShared != "" {
+			remedy = record.Steps(ifShared, "If they are local, "+remedy)
+		}
+		ck.addListing(Hint, Disks, "", atRisk, endangeredDisks(atRisk, slices.Compact(atRiskHosts)), remedy)
 	}
 }
 
-// addNotChosen reports the running instances that would wait for their disks, only because nobody has chosen.
-func (ck *checker) addNotChosen(names []string, anyMoves bool) {
-	if len(names) == 0 {
-		return
-	}
-	f := Finding{Severity: Warning, Topic: Disks, About: "not-chosen", Cause: status.LocalDisksNotChosen,
-		Instances: names, Remedy: localdisks.Choices,
-		Found: describeInstances(names) + " would not be evacuated: their disks may be local, and local_disks is not set"}
-	if !anyMoves {
-		f.Severity, f.Found = Broken, f.Found+". No instance at all would be evacuated"
-	}
-	ck.findings = append(ck.findings, f)
-}
-
-// undeclaredDisks describes instances whose disks may or may not be shared. No API shows a host's images_type or what
-// is mounted at its instances_path: with Ceph, too, each host reports the pool to placement as its own DISK_GB
-// (nova/virt/libvirt/driver.py, _get_local_gb_info).
-func undeclaredDisks(names, hosts []string) string {
-	return fmt.Sprintf("It is unknown whether the root or ephemeral disks of %s on %s are shared: "+
-		"no API tells Ceph or NFS "+
-		"from local disks. If they are local, an evacuation creates blank disks, and the old host deletes the data",
+// endangeredDisks describes instances that would be evacuated although no other host is known to have their disks.
+func endangeredDisks(names, hosts []string) string {
+	return fmt.Sprintf("No other host is known to have the root or ephemeral disks of %s on %s. "+
+		"If they are local, an evacuation creates blank disks, and the old host deletes the data",
 		describeInstances(names), abridged(hosts))
 }
 
-const undeclaredDisksRemedy = "if they are shared, " +
-	"put the hosts of each Ceph pool or NFS export into an aggregate, then: " +
-	rules.DeclareShared + ". If they are local, local_disks=leave keeps the data"
-
-// hasUndeclaredDisk reports whether an instance has a disk in its host's instance storage, and nothing shows that other
-// hosts can reach it. local is the result of Placement.LocalDisks.
-func hasUndeclaredDisk(i nova.Server, facts rules.HostFacts, local map[string]bool) bool {
+// mayLoseDisk reports whether an instance has a disk in its host's instance storage, and nothing shows that other hosts
+// can reach it. local is the result of Placement.LocalDisks. With Ceph, too, each host reports the pool to placement as
+// its own DISK_GB (nova/virt/libvirt/driver.py, _get_local_gb_info).
+func mayLoseDisk(i nova.Server, facts rules.HostFacts, local map[string]bool) bool {
 	has, _ := facts.HasDiskOf(i)
-	return has && !facts.SharesDisks() && local[i.ID]
+	isShared, _ := facts.SharesDiskOf(i)
+	return has && !isShared && local[i.ID]
 }
 
 // addForInstances adds a finding about the named instances, if there are any.

@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 const monitorUnit = "nova-evac-instance-monitor.service"
@@ -23,6 +24,8 @@ type InstanceMonitors struct {
 	KeyErr error
 	// Errs has an entry for each node. It is nil if the node's monitor has listed the domains.
 	Errs map[string]error
+	// Marks are by Nova's name of the host.
+	Marks shareddisks.Reports
 }
 
 // libvirtError is the answer of a monitor that libvirt does not answer.
@@ -47,33 +50,50 @@ func monitorAddresses(f Facts) map[string]string {
 	return addresses
 }
 
-// askMonitors asks all monitors at once, so that many silent hosts take no longer than one.
-func askMonitors(ctx context.Context, keyFile string, addresses map[string]string) InstanceMonitors {
+// askMonitors asks all monitors at once, so that many silent hosts take no longer than one. It also returns the means to
+// ask them for disks. hosts has Nova's name of each node that has one.
+func askMonitors(
+	ctx context.Context, keyFile string, addresses, hosts map[string]string,
+) (InstanceMonitors, instancemonitor.AskDisks) {
 	if _, err := instancemonitor.LoadKey(keyFile); err != nil {
-		return InstanceMonitors{KeyErr: err}
+		return InstanceMonitors{KeyErr: err}, nil
 	}
 	client := &instancemonitor.Client{KeyFile: keyFile}
-	errs := map[string]error{}
+	all, addressOf := InstanceMonitors{Errs: map[string]error{}, Marks: shareddisks.Reports{}}, map[string]string{}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for node, address := range addresses {
+		addressOf[hosts[node]] = address
 		requests.Go(func() {
-			err := askMonitor(ctx, client, address)
+			report, err := client.Ask(ctx, address)
 			mu.Lock()
 			defer mu.Unlock()
-			errs[node] = err
+			all.Errs[node] = err
+			if err == nil && report.LibvirtError != "" {
+				all.Errs[node] = libvirtError(report.LibvirtError)
+			}
+			if host := hosts[node]; host != "" {
+				all.Marks[host] = shareddisks.ReportOf(host, report, err)
+			}
 		})
 	}
 	requests.Wait()
-	return InstanceMonitors{Errs: errs}
+	return all, func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+		return client.AskDisks(ctx, addressOf[host], q)
+	}
 }
 
-func askMonitor(ctx context.Context, client *instancemonitor.Client, address string) error {
-	report, err := client.Ask(ctx, address)
-	if err == nil && report.LibvirtError != "" {
-		return libvirtError(report.LibvirtError)
+// queryMonitors fills in f.Monitors, and what the monitors say about the disks in f.Cloud.
+func (f *Facts) queryMonitors(ctx context.Context, client *nova.Client) {
+	hosts := map[string]string{}
+	for _, n := range computeNodes(*f).nodes {
+		hosts[n.name] = n.match.Service.Host
 	}
-	return err
+	monitors, ask := askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(*f), hosts)
+	f.Monitors = &monitors
+	if f.Cloud.Reached {
+		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, ask, monitors.Marks)
+	}
 }
 
 // monitorFault is a cause for which hosts report no domains.
@@ -122,6 +142,19 @@ var monitorFaults = []monitorFault{
 	},
 }
 
+const withoutMonitors = "Without instance monitors, nobody confirms that hosts share their disks, " +
+	"and an instance that runs on two hosts (split brain) can go unnoticed"
+
+// anyRuns reports whether any host has shown that it has a monitor.
+func (m InstanceMonitors) anyRuns() bool {
+	for _, err := range m.Errs {
+		if err == nil || errors.Is(err, instancemonitor.ErrOtherKey) || errors.As(err, new(libvirtError)) {
+			return true
+		}
+	}
+	return false
+}
+
 // checkMonitors adds one finding for each cause, however many hosts have it.
 func (ck *checker) checkMonitors(f Facts) {
 	const enable = "enable " + monitorUnit + " on the compute hosts, " +
@@ -133,14 +166,24 @@ func (ck *checker) checkMonitors(f Facts) {
 		ck.add(Warning, Monitors, "restart_rules",
 			"It has no effect without instance_monitor: no crashed guest is restarted", enable)
 	case hasSupervisors:
-		ck.add(Hint, Monitors, "",
-			"Without instance monitors, an instance that runs on two hosts (split brain) can go unnoticed", enable)
+		ck.add(Hint, Monitors, "", withoutMonitors, enable)
 	}
 	ck.countRestartable(f)
+	if f.Monitors == nil {
+		return
+	}
+	// A site that has only the default may do without them. The topic Disks has a warning if its disks need them.
+	isOptional := !f.Supervisor.ExpectsMonitors() && !f.Monitors.anyRuns()
 	switch {
-	case f.Monitors == nil:
+	case isOptional && f.Monitors.KeyErr == nil && len(f.Monitors.Errs) > 0:
+		ck.add(Hint, Monitors, "", "No instance monitor answers. "+withoutMonitors,
+			"open TCP port "+instancemonitor.Port+" to the controllers, and "+shareddisks.InstallMonitors)
 	case f.Monitors.KeyErr != nil:
-		ck.add(Warning, Monitors, "", "No instance monitor can be asked from this machine: "+oneLine(f.Monitors.KeyErr),
+		severity := Warning
+		if isOptional {
+			severity = Hint
+		}
+		ck.add(severity, Monitors, "", "No instance monitor can be asked from this machine: "+oneLine(f.Monitors.KeyErr),
 			"run the check as root, and with Pacemaker's "+instancemonitor.KeyFileVariable+" if that is set. "+
 				"Every controller and compute host needs the same key, also without remote nodes")
 	default:
@@ -197,6 +240,9 @@ func (ck *checker) checkMonitorAnswers(errs map[string]error) {
 		}
 		fault := monitorFaults[at]
 		found := fault.found + abridged(nodes) + ". A crashed guest or a second guest is not seen there"
+		if !errors.As(errs[nodes[0]], new(libvirtError)) {
+			found += ". Instances with shared disks may not be evacuated from or to such a host"
+		}
 		if fault.quotesError {
 			found += ". The error of " + nodes[0] + ": " + oneLine(errs[nodes[0]])
 		}

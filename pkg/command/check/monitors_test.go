@@ -48,11 +48,15 @@ func TestMonitors(t *testing.T) {
 		{"another program has the port", answers(errors.New("not TLS"), nil, nil), nil,
 			[]string{warning + "compute-1", fine}, "not TLS -> check the host's address"},
 		{"two causes", answers(silent, refused, silent), nil, []string{warning + "compute-2", warning}, "does not run"},
+		{"by default, none runs", answers(refused, refused, silent), nil, []string{"hint instance-monitor "}, "enable --now"},
+		{"by default, one runs", answers(refused, refused, nil), nil, []string{warning, fine}, "does not run"},
+		{"by default, no key", &InstanceMonitors{KeyErr: os.ErrNotExist}, nil, []string{"hint instance-monitor "}, "key"},
 		{"no key here", &InstanceMonitors{KeyErr: os.ErrPermission}, nil, []string{warning}, "permission denied -> run"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := sound(t, nil)
 			f.Monitors, f.Supervisor.InstanceMonitor, f.Supervisor.Policy.Rules.Restarts = c.monitors, c.monitors != nil, c.restarts
+			f.Supervisor.InstanceMonitorIsSet = !strings.HasPrefix(c.name, "by default")
 			var got []string
 			for _, finding := range Findings(f) {
 				if finding.Topic != Monitors {
@@ -140,7 +144,7 @@ func TestMonitorsAreAskedAtOnce(t *testing.T) {
 		"no libvirt":  serveMonitor(t, key, func(context.Context) error { return errors.New("no socket") }),
 		"another key": serveMonitor(t, writeKey(t, "b"), meet),
 	}
-	got := askMonitors(t.Context(), key, addresses)
+	got, _ := askMonitors(t.Context(), key, addresses, nil)
 	for node, want := range map[string]error{"first": nil, "second": nil, "no libvirt": libvirtError("no socket"),
 		"another key": instancemonitor.ErrOtherKey} {
 		if err, asked := got.Errs[node]; !asked || !errors.Is(err, want) {
@@ -148,7 +152,7 @@ func TestMonitorsAreAskedAtOnce(t *testing.T) {
 		}
 	}
 
-	got = askMonitors(t.Context(), key+".missing", addresses)
+	got, _ = askMonitors(t.Context(), key+".missing", addresses, nil)
 	if !errors.Is(got.KeyErr, os.ErrNotExist) || len(got.Errs) > 0 {
 		t.Errorf("without a key: %+v", got)
 	}

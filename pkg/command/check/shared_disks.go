@@ -1,57 +1,104 @@
 package check
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
-// checkDeclarations reports how far Nova would verify the declarations of shared disks on which instances depend.
-func (ck *checker) checkDeclarations(c *Cloud) {
-	if c.Services.Err != nil {
-		return
+// This file reports which hosts share their disks, and the instances that would wait for theirs.
+
+// diskSubjects has the subject and the cause of the finding for each kind of trouble.
+var diskSubjects = map[localdisks.Kind]struct {
+	about string
+	cause status.Cause
+}{
+	localdisks.Departed:     {"storage-lost", status.StorageLost},
+	localdisks.Blinded:      {"cannot-look", status.NoMonitor},
+	localdisks.Contradicted: {"not-shared", status.DisksNotShared},
+	localdisks.Unreachable:  {"unreachable", status.DisksUnreachable},
+	localdisks.NotChosen:    {"not-chosen", status.LocalDisksNotChosen},
+	localdisks.Blind:        {"cannot-look", status.NoMonitor},
+}
+
+// diskSite returns the input of package localdisks. f.Cloud must not be nil.
+func diskSite(f Facts) localdisks.Site {
+	site := localdisks.Site{Services: f.Cloud.Services.Value}
+	if f.Supervisor.InstanceMonitor {
+		site.Reports = shareddisks.Reports{}
 	}
+	if f.Monitors != nil && f.Monitors.Marks != nil {
+		site.Reports = f.Monitors.Marks
+	}
+	return site
+}
+
+func (ck *checker) addDiskTrouble(s Severity, t localdisks.Trouble, found string, instances []string) {
+	subject := diskSubjects[t.Kind]
+	ck.findings = append(ck.findings, Finding{Severity: s, Topic: Disks, About: subject.about, Cause: subject.cause,
+		Found: found, Remedy: t.Remedy(), Instances: instances})
+}
+
+// checkStorages reports the groups of hosts that the marks show, and the faults in them.
+func (ck *checker) checkStorages(f Facts) {
+	var alone []string
+	for _, g := range f.Cloud.Marks.Groups {
+		if len(g.Hosts) == 1 {
+			alone = append(alone, g.Hosts[0])
+			continue
+		}
+		ck.findings = append(ck.findings, Finding{Severity: Fine, Topic: Disks, About: "shared", Hosts: g.Hosts,
+			Found: "Disks in " + g.Storage() + " are shared by " + abridged(g.Hosts)})
+	}
+	if len(alone) > 0 {
+		ck.findings = append(ck.findings, Finding{Severity: Fine, Topic: Disks, About: "local", Hosts: alone,
+			Found: "No other host finds the disks of " + abridged(alone)})
+	}
+	for _, g := range localdisks.Grouped(localdisks.Faults(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy)) {
+		ck.addDiskTrouble(Warning, g.Trouble, g.Warning().Description(), nil)
+	}
+}
+
+// checkUnconfirmed reports the hosts that would get a shared disk on their declaration alone.
+func (ck *checker) checkUnconfirmed(c *Cloud) {
+	var hosts []string
 	factsOf := c.HostFacts()
-	var verified, unverified []string // hosts whose instances have declared disks
-	for _, host := range slices.Sorted(maps.Keys(c.Instances)) {
-		facts := factsOf(host)
-		hasSharedDisk := func(s nova.Server) bool {
-			shares, _ := facts.SharesDiskOf(s)
-			return shares
-		}
-		switch {
-		case !slices.ContainsFunc(c.Instances[host].Value, hasSharedDisk):
-		case evacuate.AllShareDisks(facts, c.Services.Value):
-			verified = append(verified, host)
-		default:
-			unverified = append(unverified, host)
-		}
-	}
-	var undeclared []string
 	for _, s := range c.Services.Value {
-		if !factsOf(s.Host).SharesDisks() {
-			undeclared = append(undeclared, s.Host)
+		if history.Usable(s) && factsOf(s.Host).SharesDisks() && !c.Marks.IsCurrent(s.Host) {
+			hosts = append(hosts, s.Host)
 		}
 	}
-	const unrefused = "Nova would not refuse a destination that lacks a shared disk of %s, " +
-		"and would build a blank one: %s"
-	switch {
-	case len(unverified) > 0 && len(undeclared) > 0:
-		why := "no aggregate declares the disks of " + abridged(undeclared) + ". Disabled and reserved hosts count too"
-		ck.add(Warning, Disks, "unverified", fmt.Sprintf(unrefused, abridged(unverified), why),
-			"add each host that shares those disks to the aggregate, and delete the services of hosts that are gone. "+
-				"Otherwise make sure that no nova-compute starts without its storage")
-	case len(unverified) > 0: // as intended, with several storage systems
-		why := "no single aggregate has all hosts"
-		ck.add(Hint, Disks, "unverified", fmt.Sprintf(unrefused, abridged(unverified), why),
-			"make sure that no nova-compute starts without its storage")
+	if len(hosts) > 0 {
+		ck.add(Hint, Disks, "ceph", "No monitor confirms the declared disks of "+abridged(hosts)+
+			". Nova would refuse a destination that lacks their directory. That proves nothing on Ceph: "+
+			"a host with another pool or cluster accepts, and builds a blank disk", shareddisks.InstallMonitors)
 	}
-	if len(verified) > 0 {
-		ck.add(Hint, Disks, "ceph", "Nova would refuse a destination that lacks the directory of a shared disk. "+
-			"That proves nothing on Ceph: a host with another pool or cluster accepts, and builds a blank disk",
-			"with Ceph, compare the fsid and images_rbd_pool of "+abridged(verified))
+}
+
+// waitingDisks has the names of the running instances that would wait for their disks although nobody has chosen that.
+type waitingDisks map[localdisks.Kind][]string
+
+// addWaitingDisks reports them. hosts are theirs, and anyMoves is true if any instance would be evacuated.
+func (ck *checker) addWaitingDisks(f Facts, waiting waitingDisks, hosts []string, anyMoves bool) {
+	lack := localdisks.LackOf(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy, hosts)
+	for _, kind := range slices.Sorted(maps.Keys(waiting)) {
+		why := "their disks may be local, and local_disks is not set"
+		switch {
+		case kind == localdisks.NotChosen && lack == localdisks.Nothing:
+			why = "no other host finds their disks, and local_disks is not set"
+		case kind == localdisks.Unreachable && lack == localdisks.Nothing:
+			why = "no usable host shares their disks"
+		case kind == localdisks.Unreachable:
+			why = "no monitor confirms who shares their disks, and a declaration suffices only if it has all hosts"
+		}
+		severity, found := Warning, describeInstances(waiting[kind])+" would not be evacuated: "+why
+		if !anyMoves {
+			severity, found = Broken, found+". No instance at all would be evacuated"
+		}
+		ck.addDiskTrouble(severity, localdisks.Trouble{Kind: kind, Lack: lack}, found, waiting[kind])
 	}
 }

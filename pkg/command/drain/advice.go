@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // This file words the cause of each instance, and what an operator can do.
@@ -74,11 +75,12 @@ func (v verdict) explain() (why, choices string) {
 	case Failed:
 		return v.explainFailure(byState)
 	case NoSharedHost:
-		return "its disk is declared as shared, and no usable host shares it", "Enable another host of its aggregate."
+		return "its disk is shared or declared to be, and the monitor of no usable host finds it",
+			"Enable a host with the same storage. If there is one, " + shareddisks.InstallMonitors
 	case LocalDisk:
-		return "Nova has found no host that can take it without a copy of its disk",
+		return "no host can take it without a copy of its disk",
 			"To copy the disk, back it up and add --copy-local-disks: " + copyHazard + ". If other hosts share the " +
-				"disk, check their mounts, and declare them: see 'Local disks' in the manual."
+				"disk, check their mounts and their monitors: see 'Local disks' in the manual."
 	case Aborted:
 		if v.aborts == 0 {
 			return "Nova or an operator has aborted its migration", "Check Nova's live_migration_completion_timeout."
@@ -240,13 +242,13 @@ func keepsAllGuests(source string, verdicts []verdict) bool {
 	return failed > 1
 }
 
-// mountWarnings names the hosts that are declared to share the instance's disk, and have failed the source's test of
+// mountWarnings names the hosts that seem to share the instance's disk, and have failed the source's test of
 // that. An evacuation has no such test.
 func (v verdict) mountWarnings() (warnings []string) {
-	isDeclared := v.choice.keepsDisks && !v.hasLocalDisk
+	isShared := v.choice.keepsDisks && !v.hasLocalDisk
 	for _, s := range v.setbacks {
-		if isDeclared && s.IsInSourceCheck && !v.wasPutInError {
-			warnings = append(warnings, fmt.Sprintf("%s is declared to share the disks of %s, and Nova has refused it (%s). "+
+		if isShared && s.IsInSourceCheck && !v.wasPutInError {
+			warnings = append(warnings, fmt.Sprintf("%s should share the disks of %s, and Nova has refused it (%s). "+
 				"Check the mounts of both: an evacuation between them could lose disks",
 				s.Host, v.source, record.Foreign(s.Reason)))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -95,9 +96,14 @@ func (s *site) allowDown(selectors string) {
 }
 
 func (s *site) withMonitors() {
-	s.options.Monitors = map[string]Monitor{}
+	s.options.Monitors.ByHost = map[string]shareddisks.Monitor{}
+	s.options.Monitors.AskDisks = func(
+		_ context.Context, host string, q instancemonitor.DiskQuestion,
+	) (instancemonitor.DiskAnswer, error) {
+		return s.AskDisks(host, q)
+	}
 	for _, host := range []string{"a", "b", "c"} {
-		s.options.Monitors[host] = func(context.Context) (instancemonitor.Report, error) { return s.Monitor(host) }
+		s.options.Monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) { return s.Monitor(host) }
 	}
 }
 

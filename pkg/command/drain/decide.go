@@ -90,7 +90,7 @@ type instance struct {
 	group     string             // its server group
 	obstacle  *forecast.Obstacle // from the forecast
 	size      float64            // from the forecast
-	// hasLocalDisk is true if it has a disk on its host that is not declared as shared.
+	// hasLocalDisk is true if it has a disk on its host that is not known to be shared.
 	hasLocalDisk bool
 	choice       choice
 	watch

@@ -99,14 +99,13 @@ type choice struct {
 	hosts    []string
 	// keepsDisks is as in nova.Route. A declaration may be wrong, as when a host has booted without its mount.
 	keepsDisks bool
-	// seemsLocal is true if Nova has found a host to lack its undeclared disk, and no usable host to share it.
+	// seemsLocal is true if Nova or a monitor has found a host to lack its disk, and no usable host to share it.
 	seemsLocal bool
 }
 
 // destinations is what a drain knows of the other hosts.
 type destinations struct {
-	services []nova.Service
-	usable   []string
+	usable []string
 	// avoided get an instance only if no other host takes it: they are unhealthy, or a migration has failed there.
 	avoided []string
 	// copiesLocalDisks is as in Options.
@@ -116,7 +115,7 @@ type destinations struct {
 }
 
 func (d *Drain) destinations() destinations {
-	all := destinations{services: d.services, usable: without(history.Destinations(d.services, ""), d.Hosts),
+	all := destinations{usable: without(history.Destinations(d.services, ""), d.Hosts),
 		avoided: slices.Clone(d.Unhealthy), copiesLocalDisks: d.CopiesLocalDisks, sharing: map[string]sharing{}}
 	for _, i := range d.known {
 		all.sharing[i.source] = all.sharing[i.source].with(*i)
@@ -145,15 +144,17 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 	}
 	hosts := without(all.usable, refusers)
 	isShared, _ := facts.SharesDiskOf(i.Server)
-	if isShared {
-		peers := facts.Peers()
-		hosts = slices.DeleteFunc(hosts, func(host string) bool { return !peers[host] })
+	reach, possible := facts.ReachOf(i.ID, all.usable), len(hosts)
+	if isShared { // no request names a host on its declaration alone
+		hosts = without(reach.Hosts[rules.Yes], refusers)
 	}
 	keepsLocalDisk := i.hasLocalDisk && !all.copiesLocalDisks
 	var found sharing
 	if keepsLocalDisk {
 		found = all.sharing[i.source]
+		found.lacking = slices.Concat(found.lacking, reach.Hosts[rules.No])
 		hosts = found.candidatesFor(i, hosts)
+		possible = len(hosts)
 	}
 	preferred := without(hosts, all.avoided)
 	if len(preferred) == 0 {
@@ -162,9 +163,9 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 	mayAskMore := len(refusers) < evacuate.MaxRejections
 	c := choice{mustName: true, keepsDisks: isShared || keepsLocalDisk, seemsLocal: found.seemsLocal(all.usable)}
 	switch {
-	case mayAskMore && len(preferred) > 0 && len(preferred) < len(hosts): // the host that fails stays the emptiest
+	case mayAskMore && len(preferred) > 0 && len(preferred) < possible: // the host that fails stays the emptiest
 		c.hosts = preferred
-	case isShared && !evacuate.AllShareDisks(facts, all.services): // the scheduler does not know who has the disk
+	case isShared && !reach.IsEverywhere(): // the scheduler does not know who has the disk
 		c.hosts = hosts
 	case mayAskMore && len(found.lacking) > 0: // the scheduler would choose such a host again
 		c.hosts = hosts

@@ -11,19 +11,23 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 )
 
-// The scheduler and the forecast both prefer b, which lacks the storage.
+// The scheduler and the forecast both prefer b, which lacks the storage. With monitors, no request goes there.
 func TestASharedDiskIsNeverCopied(t *testing.T) {
 	for name, c := range map[string]struct {
 		declared, mounted string
 		err               error
 		want, routes      string
+		hasMonitors       bool
 	}{
-		"b is not declared":       {"a c", "a c", nil, "moved", "[c:completed]"},
-		"b is named, and refuses": {"a b c", "a c", nil, "moved", "[:error c:completed]"},
-		"the scheduler chooses b": {"a b c d", "a c", nil, "moved", "[:error c:completed]"},
-		"all refuse":              {"a b c", "a", ErrNotEmpty, "blocks:failed", "[:error :error]"},
-		"its peer is disabled":    {"a d", "a d", ErrNotEmpty, "blocks:no_shared_host", "[]"},
-		"nothing is declared":     {"", "a c", nil, "moved", "[:error c:completed]"},
+		"b is not declared":               {"a c", "a c", ErrNotEmpty, "blocks:no_shared_host", "[]", false},
+		"the scheduler chooses b":         {"a b c", "a c", ErrNotEmpty, "blocks:failed", "[:error]", false},
+		"all share, as declared":          {"a b c", "a b c", nil, "moved", "[b:completed]", false},
+		"nothing is declared":             {"", "a c", nil, "moved", "[:error c:completed]", false},
+		"the monitors find c":             {"", "a c", nil, "moved", "[c:completed]", true},
+		"they contradict b's declaration": {"a b c", "a c", nil, "moved", "[c:completed]", true},
+		"they contradict all":             {"a b c", "a", ErrNotEmpty, "blocks:no_shared_host", "[]", true},
+		"they find a local disk":          {"", "a", ErrNotEmpty, "blocks:local_disk", "[]", true},
+		"its peer is disabled":            {"a d", "a d", ErrNotEmpty, "blocks:no_shared_host", "[]", true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(s *site) {
@@ -32,6 +36,9 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 				s.must(s.ChangeHost("c", novasim.HostChange{Capacity: new(4)}))
 				s.share(strings.Fields(c.mounted)...)
 				s.declare(strings.Fields(c.declared)...)
+				if c.hasMonitors {
+					s.withMonitors()
+				}
 				s.add(batch{FromImage: true})
 				s.add(batch{Host: "c", Count: 2})
 				s.drain(c.err, c.want)
@@ -44,6 +51,18 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestADiskThatOnlyADrainedHostSharesMayBeCopied(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.share("a", "b")
+		s.withMonitors()
+		s.add(batch{FromImage: true})
+		s.options.Hosts = []string{"a", "b"}
+		s.drain(ErrNotEmpty, "blocks:no_shared_host")
+		s.options.CopiesLocalDisks = true
+		s.drain(nil, "moved")
+	})
 }
 
 func TestNoMigrationBeginsWithoutTheDeclarations(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -49,11 +49,11 @@ type Options struct {
 	Hosts []string
 	// MayGoDown selects the instances that may go down with their host. They migrate last, if they can.
 	MayGoDown rules.Selectors
-	// CopiesLocalDisks lets Nova copy the disks that are not declared as shared. Otherwise such an instance moves only
+	// CopiesLocalDisks lets Nova copy the disks that are not known to be shared. Otherwise such an instance moves only
 	// to a host that turns out to share its disk.
 	CopiesLocalDisks bool
-	// Monitors has, by Nova's name, the means to ask each host that has an instance monitor.
-	Monitors map[string]Monitor
+	// Monitors are those of the hosts that have one.
+	Monitors shareddisks.Monitors
 	// Records reads the records of the fenced hosts, and the maintenance windows.
 	Records func(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
 	// Settings are the supervisors', and Unhealthy are the hosts that their evacuations avoid.
@@ -61,9 +61,6 @@ type Options struct {
 	Unhealthy []string
 	Now       func() time.Time
 }
-
-// Monitor asks the instance monitor of one host.
-type Monitor func(ctx context.Context) (instancemonitor.Report, error)
 
 // Drain is one run of the command.
 type Drain struct {
@@ -78,7 +75,10 @@ type Drain struct {
 	cloud    forecast.Cloud
 	known    map[string]*instance
 	// monitorErrs has the hosts whose monitors have not listed the domains in the last poll.
-	monitorErrs        map[string]error
+	monitorErrs map[string]error
+	// marks are from the last poll. disksAskedAt is when the monitors were last asked about the sources' disks.
+	marks              shareddisks.Reports
+	disksAskedAt       time.Time
 	wereEnabled, notes []string // as in Report
 
 	forecast forecast.Drained

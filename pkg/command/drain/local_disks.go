@@ -8,14 +8,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// This file handles the disks that are not declared as shared. If a guest powers off while Nova copies such a disk, Nova
-// can delete the only whole one, so a copy needs Options.CopiesLocalDisks. No API shows whether the disk is really
-// local. The request therefore forbids the copy, and Nova's check of each destination tells.
+// This file handles the disks that no monitor has found elsewhere, and that are not declared as shared. If a guest powers
+// off while Nova copies such a disk, Nova can delete the only whole one, so a copy needs Options.CopiesLocalDisks. A host
+// without a monitor may still share the disk. The request therefore forbids the copy, and Nova's check of that host tells.
 
-// hasUndeclaredDisk reports whether an instance has a root or ephemeral disk on a host that is not declared to share it.
-// facts are those of that host. A swap disk or a config drive beside a boot volume does not count, and may be copied:
+// hasUnsharedDisk reports whether an instance has a root or ephemeral disk that is not known to be shared. facts are
+// those of its host. A swap disk or a config drive beside a boot volume does not count, and may be copied:
 // neither has data that outlasts a guest's shutdown or that Nova cannot create again.
-func hasUndeclaredDisk(s nova.Server, facts rules.HostFacts) bool {
+func hasUnsharedDisk(s nova.Server, facts rules.HostFacts) bool {
 	hasDisk, _ := facts.HasDiskOf(s)
 	isShared, _ := facts.SharesDiskOf(s)
 	return hasDisk && !isShared
@@ -24,7 +24,7 @@ func hasUndeclaredDisk(s nova.Server, facts rules.HostFacts) bool {
 // sharing is what this run has learnt of the hosts that see the disks of one source. All disks of a host are in one
 // backend, so one answer serves all its instances.
 type sharing struct {
-	// having have taken an instance without a copy. Nova has refused the hosts in lacking.
+	// having have taken an instance without a copy. Nova or their monitors have ruled out the hosts in lacking.
 	having, lacking []string
 }
 
@@ -68,7 +68,7 @@ func (i instance) hostsWithoutDisk() (hosts []string) {
 
 func (i instance) needsCopy() bool { return i.choice.seemsLocal }
 
-// outlookOfDisk says what a migration will do with the instance's undeclared disk.
+// outlookOfDisk says what a migration will do with the instance's unshared disk.
 func (i instance) outlookOfDisk() string {
 	if i.choice.keepsDisks {
 		return "moves only if another host shares its disk"
@@ -78,9 +78,9 @@ func (i instance) outlookOfDisk() string {
 
 const copyHazard = "if a guest powers off during the copy, Nova can delete the only whole disk"
 
-// localDisksWarning is for a number of waiting instances with undeclared disks.
+// localDisksWarning is for a number of waiting instances with unshared disks.
 func localDisksWarning(instances int, areCopied bool) string {
-	text := fmt.Sprintf("instances whose disk is not declared as shared: %d. ", instances)
+	text := fmt.Sprintf("instances whose disk is not known to be shared: %d. ", instances)
 	if areCopied {
 		return text + "Back their disks up first: " + copyHazard
 	}

@@ -6,17 +6,21 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // observeDomains notes where each instance has a guest, and adds the guests that only libvirt has on a source.
 func (d *Drain) observeDomains(ctx context.Context) error {
-	domains, errs := d.askMonitors(ctx)
+	domains, marks, errs := d.askMonitors(ctx)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	d.monitorErrs = errs
+	d.marks, d.monitorErrs = marks, errs
 	for _, host := range d.Hosts {
 		unlisted := slices.DeleteFunc(slices.Collect(maps.Keys(domains[host])), func(id string) bool {
 			return d.known[id] != nil || !domains[host].isActive(id)
@@ -40,19 +44,21 @@ type domainsByID map[string]*instancemonitor.Domain
 
 func (d domainsByID) isActive(id string) bool { return d[id] != nil && d[id].IsActive() }
 
-// askMonitors returns the domains of each host whose monitor has listed them, and the other hosts' errors.
-func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, map[string]error) {
-	domains, errs := map[string]domainsByID{}, map[string]error{}
+// askMonitors returns the domains of each host whose monitor has listed them, the marks of all, and the other hosts'
+// errors.
+func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, shareddisks.Reports, map[string]error) {
+	domains, marks, errs := map[string]domainsByID{}, shareddisks.Reports{}, map[string]error{}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
-	for host, ask := range d.Monitors {
+	for host, ask := range d.Monitors.ByHost {
 		requests.Go(func() {
 			report, err := ask(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			marks[host] = shareddisks.ReportOf(host, report, err)
 			if err == nil && report.LibvirtError != "" {
 				err = fmt.Errorf("libvirt: %s", report.LibvirtError)
 			}
-			mu.Lock()
-			defer mu.Unlock()
 			if err != nil {
 				errs[host] = err
 				return
@@ -64,5 +70,46 @@ func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, map[st
 		})
 	}
 	requests.Wait()
-	return domains, errs
+	return domains, marks, errs
+}
+
+// maxAnswerAge is how long the monitors' answers about disks serve.
+const maxAnswerAge = 10 * time.Second
+
+// observeDisks asks the monitors about the sources' disks, if the answers are old, lack an instance, or end the drain.
+func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
+	factsOf, servers := d.cloud.HostFacts(), map[string][]nova.Server{}
+	for _, i := range d.known {
+		servers[i.source] = append(servers[i.source], i.Server)
+	}
+	var sources []shareddisks.Source
+	isDue := isThorough || d.Now().Sub(d.disksAskedAt) >= maxAnswerAge
+	for _, host := range d.Hosts {
+		if source := shareddisks.SourceOf(d.before[host], factsOf(host), servers[host]); len(source.Instances) > 0 {
+			sources = append(sources, source)
+			isDue = isDue || slices.ContainsFunc(source.Instances, func(id string) bool { return !d.cloud.Disks.Covers(id) })
+		}
+	}
+	if isDue {
+		d.disksAskedAt = d.Now()
+		d.cloud.Disks = d.cloud.Disks.With(shareddisks.NewView(d.marks).Ask(ctx, d.Monitors.AskDisks, sources))
+		d.allowCopies()
+	}
+}
+
+// allowCopies forgets who else finds the disks of a source, if they may be copied and no destination says yes. They are
+// then as good as local.
+func (d *Drain) allowCopies() {
+	if !d.CopiesLocalDisks {
+		return
+	}
+	factsOf, usable, isShared := d.cloud.HostFacts(), d.destinations().usable, map[string]bool{}
+	for id, i := range d.known {
+		isShared[i.source] = isShared[i.source] || len(factsOf(i.source).ReachOf(id, usable).Hosts[rules.Yes]) > 0
+	}
+	for _, host := range d.Hosts {
+		if !isShared[host] && !factsOf(host).SharesDisks() {
+			delete(d.cloud.Disks.Looks, host)
+		}
+	}
 }

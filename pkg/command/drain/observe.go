@@ -31,7 +31,7 @@ func (d *Drain) instances() []instance {
 		i.mayGoDown, i.group = d.MayGoDown.Select(i.Server, factsOf(i.source)), groups[i.ID]
 		i.unchanged, i.limits = d.Now().Sub(i.changedAt), d.Limits
 		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
-		i.hasLocalDisk = hasUndeclaredDisk(i.Server, factsOf(i.source))
+		i.hasLocalDisk = hasUnsharedDisk(i.Server, factsOf(i.source))
 		i.choice = hosts.choiceFor(i, factsOf(i.source))
 		all = append(all, i)
 	}
@@ -77,6 +77,7 @@ func (d *Drain) observe(ctx context.Context, isThorough bool) error {
 		return fmt.Errorf("it is unknown which hosts share their disks: %w", err)
 	}
 	d.cloud.Aggregates.Value, d.observedAt = aggregates, began
+	d.observeDisks(ctx, isThorough)
 	if isThorough {
 		return d.observeVolumeUsers(ctx)
 	}

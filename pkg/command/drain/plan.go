@@ -53,6 +53,10 @@ func (d *Drain) queryCloud(ctx context.Context) {
 	d.cloud.Services.Value = d.services
 	d.cloud.QueryInventory(ctx, d.Nova, d.Settings.Policy.Rules)
 	d.cloud.Aggregates = declarations // those of the last poll, which never has an error
+	ofSources := d.cloud.Disks
+	d.cloud.QueryDisks(ctx, d.Nova, d.Settings.Policy.Rules, d.Monitors.AskDisks, d.marks)
+	d.cloud.Disks = d.cloud.Disks.With(ofSources) // those also cover the instances that have left
+	d.allowCopies()
 	factsOf, unknown := d.cloud.HostFacts(), map[string]nova.Server{}
 	for id, i := range d.known {
 		if _, missing := factsOf(i.source).HasDiskOf(i.Server); missing == rules.RootDisk {

@@ -65,7 +65,7 @@ type Entry struct {
 	Host      string `json:"host"`
 	State     State  `json:"state"`
 	MayGoDown bool   `json:"may_go_down"`
-	// HasLocalDisk is true if it has a disk on the host that is not declared as shared.
+	// HasLocalDisk is true if it has a disk on the host that is not known to be shared.
 	HasLocalDisk bool `json:"local_disk"`
 	// To is its destination, once Nova has one.
 	To    string `json:"to,omitempty"`

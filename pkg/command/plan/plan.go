@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Plan is what would happen to the instances of a host if it failed now.
@@ -34,6 +35,8 @@ type Plan struct {
 	Capacity *forecast.Loss `json:"room"`
 	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
 	Time *Estimate `json:"time"`
+	// Storage is the host's storage, with all hosts that use it. It is zero unless the host's monitor has looked.
+	Storage shareddisks.Group `json:"storage,omitzero"`
 	// Notes describe anything unusual about the host's current state, and any facts that are missing.
 	Notes []string `json:"notes"`
 }
@@ -54,7 +57,7 @@ type Instance struct {
 	Hosts []string `json:"hosts"`
 	// Rule describes why it is evacuated, or why not.
 	Rule string `json:"rule"`
-	// DiskMayBeReplaced is true if it is evacuated with a local disk that is not declared as shared, or was given up.
+	// DiskMayBeReplaced is true if it is evacuated with a disk that no other host is known to have, or was given up.
 	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
 	// Outcome and Obstacle are as in forecast.Prospect.
 	Outcome  forecast.Outcome   `json:"outcome"`
@@ -75,7 +78,7 @@ type Estimate struct {
 func newPlan(f forecast.Facts, host string, predictions []evacuate.Prediction, durations []time.Duration) Plan {
 	policy := f.Supervisor.Policy
 	c := Plan{Host: host, Concurrency: policy.MaxInFlight, Instances: []Instance{},
-		Notes: []string{}}
+		Storage: f.Cloud.Marks.GroupOf(host), Notes: []string{}}
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}
@@ -135,11 +138,12 @@ func hostsWithoutNetwork(cloud *forecast.Cloud, except string) (hosts []string) 
 // diskRisk returns a function that reports whether an instance's evacuation from a host may replace its disk.
 func diskRisk(f forecast.Facts, host string) func(nova.Server) bool {
 	facts, local := f.Cloud.HostFacts()(host), f.Cloud.Placement.Value.LocalDisks()
-	isProtected := facts.SharesDisks() && !f.Supervisor.Policy.Rules.GivesUpDisks
 	hasPlacement := f.Cloud.Placement.Err == nil && !f.Cloud.NoPlacement
 	return func(s nova.Server) bool {
 		hasDisk, missing := facts.HasDiskOf(s)
 		isOnVolume := missing == rules.RootDisk && hasPlacement && !local[s.ID]
+		isShared, _ := facts.SharesDiskOf(s)
+		isProtected := isShared && !f.Supervisor.Policy.Rules.GivesUpDisks
 		return hasDisk && !isOnVolume && !isProtected
 	}
 }

@@ -8,12 +8,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
-// Query asks Nova and placement, and returns the plan for a host that Nova knows. It changes nothing. It fills in
+// Query asks Nova, placement and the monitors, and returns the plan for a host that Nova knows. It changes nothing. It fills in
 // f.Cloud itself, and adds settingsNotes to the plan's notes.
 func Query(
-	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, settingsNotes []string,
+	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, monitors shareddisks.Monitors,
+	settingsNotes []string,
 ) (Plan, error) {
 	host, began := h.Service.Host, time.Now().UTC()
 	if h.Recorded && h.Record.Err == nil && h.Record.HoldsGate() { // the record of a host that is back decides nothing
@@ -24,8 +26,10 @@ func Query(
 		return Plan{}, err
 	}
 	f.Cloud.QueryInventory(ctx, client, f.Supervisor.Policy.Rules)
+	f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, monitors.AskDisks, monitors.Reports(ctx), host)
 	predictions, err := evacuate.Predict(ctx, client, host, f.Supervisor.Policy, time.Now,
-		evacuate.Destinations{Unhealthy: f.Unhealthy, Forecast: forecast.NewScheduler(f).Forecast()})
+		evacuate.Destinations{Unhealthy: f.Unhealthy, Forecast: forecast.NewScheduler(f).Forecast(),
+			Looks: f.Cloud.Disks.Looks[host]})
 	if err != nil {
 		return Plan{}, err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -18,6 +19,9 @@ func (c Plan) Text(terminal screen.Terminal) string {
 	if c.Evacuated > 0 {
 		b.WriteString(screen.Note(c.capacityNote(), terminal))
 		b.WriteString(screen.Note(c.timeNote(), terminal))
+	}
+	if len(c.Storage.Hosts) > 0 {
+		b.WriteString(screen.Note(c.storageNote(), terminal))
 	}
 	for _, note := range c.Notes {
 		b.WriteString(screen.Note(note, terminal))
@@ -83,6 +87,15 @@ func (c Plan) capacityNote() string {
 			c.Capacity.Uncertain)
 	}
 	return "Capacity: all of them currently fit on other hosts."
+}
+
+// storageNote says who shares the host's disks.
+func (c Plan) storageNote() string {
+	others := slices.DeleteFunc(slices.Clone(c.Storage.Hosts), func(host string) bool { return host == c.Host })
+	if len(others) == 0 {
+		return "Disks: in " + c.Storage.Storage() + ", where no other host finds them."
+	}
+	return "Disks: in " + c.Storage.Storage() + ", shared with " + hostname.Abridged(others, maxNamed) + "."
 }
 
 // timeNote describes how long the evacuation would take, and the basis of that estimate.

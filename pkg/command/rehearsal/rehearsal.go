@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/command/report"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -44,6 +45,8 @@ type Facts struct {
 	Images map[string]nova.Image
 	// RootOnVolume is as in rules.HostFacts.
 	RootOnVolume map[string]bool
+	// Looks is what the real monitors have said about the disks of the failing hosts.
+	Looks map[string]rules.Looks
 	// StopsEvacuated is true if Nova can stop an instance that it evacuates.
 	StopsEvacuated bool
 	// Fits reports whether a host has capacity for an instance in addition to others. If it is nil, every host has.
@@ -103,6 +106,7 @@ func (s *simulation) now() time.Time { return s.Now.Add(time.Since(s.began) - wa
 // newSimulation builds the cloud and the cluster from the facts, and starts the supervisors.
 func newSimulation(f Facts) (*simulation, error) {
 	f.Now = f.Now.Round(0).UTC() // without the monotonic reading, which is of another clock
+	f.InstanceMonitor = len(f.Looks) > 0
 	s := &simulation{Facts: f, began: time.Now(), processes: map[string]*process{}}
 	s.cloud = newCloud(&s.Facts, s.now)
 	for _, r := range f.Records {
@@ -136,7 +140,7 @@ func (s *simulation) process(node string) *process {
 	p := &process{}
 	p.Supervisor = supervisor.New(supervisor.Options{
 		Settings: s.Settings, Owner: node, Machine: node,
-		Records: processStore{&s.records, p}, Members: s,
+		Records: processStore{&s.records, p}, Members: s, AskDisks: s.askDisks,
 		Nova:     client{cloud: s.cloud, from: p, latency: s.Latency},
 		Without:  supervisor.Verifying | supervisor.Forecasting | supervisor.ProbingAddresses,
 		Observer: s.observer, Now: s.now, Log: logrus.NewEntry(silent),

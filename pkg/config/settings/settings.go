@@ -31,6 +31,8 @@ type Settings struct {
 	Health        Health
 	// InstanceMonitor has the supervisors ask the hosts' instance monitors.
 	InstanceMonitor bool
+	// InstanceMonitorIsSet is true if an operator has given that parameter, so that it is no mere default.
+	InstanceMonitorIsSet bool
 	// Domain is the DNS domain of the compute hosts' names in Nova, if the cluster uses short ones.
 	Domain string
 }
@@ -63,4 +65,9 @@ type Health struct {
 	Attributes []string
 	// FenceAfter is how long one of them must be bad until its host is fenced. Zero disables that.
 	FenceAfter time.Duration
+}
+
+// ExpectsMonitors reports whether an operator relies on the instance monitors, so that a site without any is a fault.
+func (s Settings) ExpectsMonitors() bool {
+	return s.InstanceMonitor && (s.InstanceMonitorIsSet || len(s.Policy.Rules.Restarts) > 0)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
@@ -16,8 +17,8 @@ import (
 // This file tells a forecast which hosts have an instance's disk.
 
 // QueryDisks asks the monitors about the disks of the named hosts, or of all. It follows QueryInventory, and without it
-// only declarations count. reports are the result of monitors.Reports.
-func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.Set, monitors shareddisks.Monitors,
+// only declarations count.
+func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.Set, ask instancemonitor.AskDisks,
 	reports shareddisks.Reports, hosts ...string) {
 	var sources []shareddisks.Source
 	factsOf := c.HostFacts()
@@ -28,7 +29,7 @@ func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.S
 		}
 	}
 	c.Marks = shareddisks.NewView(reports)
-	c.Disks = c.Marks.Ask(ctx, monitors.AskDisks, sources)
+	c.Disks = c.Marks.Ask(ctx, ask, sources)
 	if c.RootOnVolume.Err != nil {
 		return
 	}

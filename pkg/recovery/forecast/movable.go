@@ -10,20 +10,27 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // WhyNotMovable returns what would go wrong if a running host were fenced now, as a clause that can follow "because".
 // It returns "" only if every running instance would be recovered on a host that is not among unhealthy, and no instance
 // would lose a disk. It changes nothing, and shares no query with other calls.
-func (f *Forecaster) WhyNotMovable(ctx context.Context, host string, unhealthy []string) (string, error) {
+func (f *Forecaster) WhyNotMovable(
+	ctx context.Context, monitors shareddisks.Monitors, host string, unhealthy []string,
+) (string, error) {
 	client, policy := f.client, f.settings.Policy
+	cloud := &Cloud{Services: ResultOf(client.Services(ctx))}
+	if err := cloud.Services.Err; err != nil {
+		return "", err
+	}
+	cloud.QueryInventory(ctx, client, policy.Rules)
+	cloud.QueryDisks(ctx, client, policy.Rules, monitors.AskDisks, monitors.Reports(ctx), host)
 	predictions, err := evacuate.Predict(ctx, client, host, policy, time.Now,
-		evacuate.Destinations{Unhealthy: unhealthy})
+		evacuate.Destinations{Unhealthy: unhealthy, Looks: cloud.Disks.Looks[host]})
 	if err != nil {
 		return "", err
 	}
-	cloud := &Cloud{Services: ResultOf(client.Services(ctx))}
-	cloud.QueryInventory(ctx, client, policy.Rules)
 	mayBeOnVolume := map[string]nova.Server{}
 	for _, i := range predictions {
 		if i.Server.FromImage && len(i.Server.Volumes) > 0 {
@@ -31,8 +38,8 @@ func (f *Forecaster) WhyNotMovable(ctx context.Context, host string, unhealthy [
 		}
 	}
 	roots := QueryInstances(ctx, mayBeOnVolume, client.RootOnVolume)
-	err = cmp.Or(cloud.Services.Err, cloud.Instances[host].Err, cloud.Placement.Err, cloud.Aggregates.Err,
-		cloud.Groups.Err, roots.Err, ctx.Err())
+	err = cmp.Or(cloud.Instances[host].Err, cloud.Placement.Err, cloud.Aggregates.Err, cloud.Groups.Err,
+		roots.Err, ctx.Err())
 	if err != nil {
 		return "", err
 	}

@@ -1,11 +1,13 @@
-// Package localdisks finds the hosts whose running instances would not be evacuated, only because nobody has chosen what
-// happens to their local disks. The default keeps those disks, and that must not surprise an operator at night.
+// Package localdisks finds the hosts whose disks would keep instances from being evacuated: they are local, and nobody
+// has chosen what happens to them, or the marks show that they are not shared as they were or are declared to be. Such
+// instances wait for their host, and that must not surprise an operator at night.
 package localdisks
 
 import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -33,17 +36,30 @@ type Nova interface {
 	Skew() nova.Skew
 }
 
-// Finder finds such hosts. It lists each host's instances once. After that, it follows one waiting instance of a host
-// that has any, and Nova's changes for all others. It is not safe for concurrent use.
+// Finder finds such hosts. It lists a host's instances only if they would have no destination, and only once. After
+// that, it follows one waiting instance of a host that has any, and Nova's changes for all others. It is not safe for
+// concurrent use.
 type Finder struct {
 	Nova   Nova
 	Policy settings.Policy
 	Now    func() time.Time
 
-	known map[string]finding // by host
+	// cloud and aggregates are from the last query that has succeeded. hasFailed is true if the latest one has not.
+	cloud      rules.CloudFacts
+	aggregates []nova.Aggregate
+	hasFailed  bool
+	// since has the time from which each trouble has lasted, or zero once it is reported.
+	since map[suspect]time.Time
+	known map[suspect]finding
 }
 
-// finding is what was found on a host whose disks are not declared as shared. The zero value says nothing.
+// suspect is a host with a kind of trouble.
+type suspect struct {
+	host string
+	kind Kind
+}
+
+// finding is what was found on a host whose disks have no destination. The zero value says nothing.
 type finding struct {
 	// witness is the ID of one instance that would wait, or empty.
 	witness string
@@ -53,21 +69,82 @@ type finding struct {
 
 func (f finding) isClear() bool { return f.witness == "" && !f.at.IsZero() }
 
-// Find returns the names of those among the hosts. A host whose query fails keeps its last result, so the names are valid
-// with an error too. Nova is not asked if the site has chosen.
-func (f *Finder) Find(ctx context.Context, hosts []nova.Service) (names []string, err error) {
-	if f.Policy.Rules.LocalDisks == "" && len(hosts) > 0 {
-		err = f.renew(ctx, hosts)
-	}
-	for _, h := range hosts {
-		if f.known[h.Host].witness != "" {
-			names = append(names, h.Host)
-		}
-	}
-	return names, err
+// Request is the input of Find.
+type Request struct {
+	Site
+	// Hosts are those to judge. Unsettled names those of them that are down or just back: their monitors cannot look.
+	Hosts     []nova.Service
+	Unsettled map[string]bool
+	// IsFinal is true if no later request follows, so that each trouble counts at once.
+	IsFinal bool
+	// OnlyMarks is true if what Nova said for an earlier request still serves. It is then asked only about a new suspect.
+	OnlyMarks bool
 }
 
-func (f *Finder) renew(ctx context.Context, hosts []nova.Service) error {
+// Findings is the result of Find.
+type Findings struct {
+	// Troubles are by Nova's name of the host.
+	Troubles map[string]Trouble
+	Groups   []shareddisks.Group
+}
+
+// Find returns the troubles that have lasted. A host whose query fails keeps its last result, so the findings are valid
+// with an error too.
+func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
+	var err error
+	if !r.OnlyMarks && len(r.Hosts) > 0 {
+		err = f.renewCloud(ctx)
+		f.hasFailed = err != nil
+	}
+	a := assess(r.Site, f.aggregates, f.cloud, f.Policy)
+	lasting := f.lasting(a, r)
+	facts := map[suspect]rules.HostFacts{} // of those that need an instance
+	hasNewSuspect := false
+	for _, h := range r.Hosts {
+		for _, t := range lasting[h.Host] {
+			if s := (suspect{h.Host, t.Kind}); t.Kind.needsInstance() {
+				facts[s], hasNewSuspect = f.cloud.Of(h), hasNewSuspect || f.known[s] == finding{}
+			}
+		}
+	}
+	if !f.hasFailed && (!r.OnlyMarks || hasNewSuspect) {
+		err = f.renewWitnesses(ctx, facts)
+		f.hasFailed = err != nil
+	}
+	found := Findings{Troubles: map[string]Trouble{}, Groups: a.view.Groups}
+	for host, troubles := range lasting {
+		counts := func(t Trouble) bool { return !t.Kind.needsInstance() || f.known[suspect{host, t.Kind}].witness != "" }
+		if n := slices.IndexFunc(troubles, counts); n >= 0 {
+			found.Troubles[host] = troubles[n]
+		}
+	}
+	return found, err
+}
+
+// lasting returns, by host, the troubles that have outlasted their patience, and notes since when the others last.
+func (f *Finder) lasting(a assessment, r Request) map[string][]Trouble {
+	now, before, lasting := f.Now(), f.since, map[string][]Trouble{}
+	f.since = map[suspect]time.Time{}
+	for _, h := range r.Hosts {
+		for _, t := range a.troublesOf(h) {
+			s, patience := suspect{h.Host, t.Kind}, a.patienceFor(h.Host, t)
+			if r.Unsettled[h.Host] && patience > 0 {
+				continue
+			}
+			since, isKnown := before[s]
+			if !isKnown {
+				since = now
+			}
+			if r.IsFinal || since.IsZero() || now.Sub(since) >= patience {
+				since, lasting[h.Host] = time.Time{}, append(lasting[h.Host], t)
+			}
+			f.since[s] = since
+		}
+	}
+	return lasting
+}
+
+func (f *Finder) renewCloud(ctx context.Context) error {
 	aggregates, err := f.Nova.Aggregates(ctx)
 	if err != nil {
 		return err
@@ -76,39 +153,45 @@ func (f *Finder) renew(ctx context.Context, hosts []nova.Service) error {
 	if cloud.CanEvacuateStopped, err = f.Nova.CanEvacuateStopped(ctx); err != nil {
 		return err
 	}
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(h nova.Service) bool { return cloud.Of(h).SharesDisks() })
+	f.cloud, f.aggregates = cloud, aggregates
+	return nil
+}
+
+// renewWitnesses looks for an instance that would wait on the host of each suspect.
+func (f *Finder) renewWitnesses(ctx context.Context, facts map[suspect]rules.HostFacts) error {
+	suspects := slices.SortedFunc(maps.Keys(facts), func(a, b suspect) int { return cmp.Compare(a.host, b.host) })
 	// A change is stamped before Nova's database shows it, and by the clock of another machine.
 	began := f.Now().Add(f.Nova.Skew().Min - timing.ServiceDownTime)
-	changed, err := f.changes(ctx, hosts)
+	changed, err := f.changes(ctx, suspects)
 	if err != nil {
 		return err
 	}
-	found, errs := make([]finding, len(hosts)), make([]error, len(hosts))
+	found, errs := make([]finding, len(suspects)), make([]error, len(suspects))
 	var group errgroup.Group
 	group.SetLimit(concurrency)
-	for n, h := range hosts {
+	for n, s := range suspects {
 		group.Go(func() error {
 			found[n].at = began
-			found[n].witness, errs[n] = f.examine(ctx, h.Host, cloud.Of(h), changed[h.Host])
+			found[n].witness, errs[n] = f.examine(ctx, s, facts[s], changed[s.host])
 			if errs[n] != nil {
-				found[n] = f.known[h.Host]
+				found[n] = f.known[s]
 			}
 			return nil
 		})
 	}
 	_ = group.Wait() // errs has the errors
-	f.known = map[string]finding{}
-	for n, h := range hosts {
-		f.known[h.Host] = found[n]
+	f.known = map[suspect]finding{}
+	for n, s := range suspects {
+		f.known[s] = found[n]
 	}
 	return cmp.Or(errs...) // the others mostly say the same
 }
 
 // changes returns, by host, the instances that have changed since the hosts without a witness were judged.
-func (f *Finder) changes(ctx context.Context, hosts []nova.Service) (map[string][]nova.Server, error) {
+func (f *Finder) changes(ctx context.Context, suspects []suspect) (map[string][]nova.Server, error) {
 	var judgedAt []time.Time
-	for _, h := range hosts {
-		if last := f.known[h.Host]; last.isClear() {
+	for _, s := range suspects {
+		if last := f.known[s]; last.isClear() {
 			judgedAt = append(judgedAt, last.at)
 		}
 	}
@@ -124,55 +207,64 @@ func (f *Finder) changes(ctx context.Context, hosts []nova.Service) (map[string]
 }
 
 // examine returns a host's witness, or "". changed are its instances among the result of changes.
-func (f *Finder) examine(ctx context.Context, host string, facts rules.HostFacts, changed []nova.Server) (string, error) {
+func (f *Finder) examine(ctx context.Context, of suspect, facts rules.HostFacts, changed []nova.Server) (string, error) {
 	facts.Images, facts.RootOnVolume = map[string]nova.Image{}, map[string]bool{}
-	last := f.known[host]
+	last := f.known[of]
 	if last.isClear() {
-		return f.firstToWait(ctx, changed, facts)
+		return f.firstToWait(ctx, of.kind, changed, facts)
 	}
 	if last.witness != "" {
 		s, err := f.Nova.Server(ctx, last.witness)
 		if err != nil && !errors.Is(err, nova.ErrNotFound) {
 			return "", err
 		}
-		if s.Host == host {
-			if witness, err := f.firstToWait(ctx, []nova.Server{s}, facts); witness != "" || err != nil {
+		if s.Host == of.host {
+			if witness, err := f.firstToWait(ctx, of.kind, []nova.Server{s}, facts); witness != "" || err != nil {
 				return witness, err
 			}
 		}
 	}
-	all, err := f.Nova.Servers(ctx, host)
+	all, err := f.Nova.Servers(ctx, of.host)
 	if err != nil {
 		return "", err
 	}
-	return f.firstToWait(ctx, all, facts)
+	return f.firstToWait(ctx, of.kind, all, facts)
 }
 
 // firstToWait returns the ID of the first instance that would wait, or "". It adds to facts what the rules need.
-func (f *Finder) firstToWait(ctx context.Context, servers []nova.Server, facts rules.HostFacts) (string, error) {
+func (f *Finder) firstToWait(ctx context.Context, k Kind, servers []nova.Server, facts rules.HostFacts) (string, error) {
 	for _, s := range servers {
+		if k == Unreachable { // the disk is shared, so that no choice about local disks applies to it
+			facts.Looks = rules.Looks{By: map[string]rules.Look{"": {Found: map[string]bool{s.ID: true}}}}
+		}
 		err := f.complete(ctx, s, facts)
 		switch {
 		case errors.Is(err, nova.ErrNotFound): // it was deleted meanwhile
 		case err != nil:
 			return "", err
-		case evacuate.WaitsUnchosen(s, facts, f.Policy):
+		case k == Unreachable && NeedsPeer(s, facts, f.Policy), k == NotChosen && evacuate.WaitsUnchosen(s, facts, f.Policy):
 			return s.ID, nil
 		}
 	}
 	return "", nil
 }
 
+// NeedsPeer reports whether a running instance would be evacuated, but only to a host that has its disk.
+func NeedsPeer(s nova.Server, facts rules.HostFacts, p settings.Policy) bool {
+	isShared, _ := facts.SharesDiskOf(s)
+	return s.Running() && isShared && evacuate.SkipReason(s, facts, p) == evacuate.NoReason
+}
+
 // complete adds the facts that the rules need about an instance.
 func (f *Finder) complete(ctx context.Context, s nova.Server, facts rules.HostFacts) error {
-	if f.Policy.Rules.Of(s, facts).Missing == rules.Image {
+	if f.Policy.Rules.Missing(s, facts) == rules.Image {
 		image, err := f.Nova.Image(ctx, s.Image)
 		if err != nil {
 			return err
 		}
 		facts.Images[s.Image] = image
 	}
-	if f.Policy.Rules.Of(s, facts).Missing == rules.RootDisk {
+	if f.Policy.Rules.Missing(s, facts) == rules.RootDisk {
 		isOnVolume, err := f.Nova.RootOnVolume(ctx, s)
 		if err != nil {
 			return err

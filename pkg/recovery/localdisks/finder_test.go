@@ -3,6 +3,7 @@ package localdisks
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -35,9 +36,15 @@ func newFinder(batches ...novasim.Batch) (*Finder, *cloud) {
 	return &Finder{Nova: c, Now: time.Now}, c
 }
 
+// find returns the hosts with a trouble.
+func find(t *testing.T, f *Finder) ([]string, error) {
+	found, err := f.Find(t.Context(), Request{Site: Site{Services: hosts}, Hosts: hosts})
+	return slices.Sorted(maps.Keys(found.Troubles)), err
+}
+
 func expect(t *testing.T, f *Finder, want ...string) {
 	t.Helper()
-	if got, err := f.Find(t.Context(), hosts); err != nil || !slices.Equal(got, want) {
+	if got, err := find(t, f); err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v and the error %v, want %v", got, err, want)
 	}
 }
@@ -100,11 +107,11 @@ func TestFinderListsEachHostOnce(t *testing.T) {
 func TestFinderKeepsItsResultWhileNovaFails(t *testing.T) {
 	f, c := newFinder(novasim.Batch{Host: "b", Count: 2, FromImage: true})
 	expect(t, f, "b")
-	if err := c.Cloud.Delete(f.known["b"].witness); err != nil {
+	if err := c.Cloud.Delete(f.known[suspect{"b", NotChosen}].witness); err != nil {
 		t.Fatal(err)
 	}
 	c.err = errors.New("no answer")
-	if got, err := f.Find(t.Context(), hosts); !errors.Is(err, c.err) || !slices.Equal(got, []string{"b"}) {
+	if got, err := find(t, f); !errors.Is(err, c.err) || !slices.Equal(got, []string{"b"}) {
 		t.Errorf("got %v and the error %v, want b and Nova's error", got, err)
 	}
 	c.err = nil

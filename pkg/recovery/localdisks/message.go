@@ -1,22 +1,111 @@
 package localdisks
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
-// Choices are the steps of which each ends the warning, the harmless ones first.
-var Choices = record.Steps(
-	"If the disks are on Ceph or NFS, declare that: "+rules.DeclareShared,
-	"If they are local, confirm the wait, or accept BLANK disks with "+rules.Evacuate+": "+
-		"nova-evac setup --apply --set local_disks="+rules.Leave)
+const (
+	chooseLocal = "confirm the wait, or accept BLANK disks with " + rules.Evacuate + ": " +
+		"nova-evac setup --apply --set local_disks=" + rules.Leave
+	monitorLog = "On the host, check the storage, and the log: journalctl -u nova-evac-instance-monitor"
+)
 
-// Warning returns the message about the result of Finder.Find. hosts names them in a sentence.
-func Warning(hosts string) record.Message {
-	return record.Message{
-		Reason:  record.ReasonUnprotected,
-		Problem: "Running instances of " + hosts + " would not be evacuated.",
-		Next:    "Their disks may be local, so they would wait for their host.",
-		Action:  Choices,
+// Message returns the warning about the trouble. hosts names those that have it in a sentence.
+func (t Trouble) Message(hosts string) record.Message {
+	m := record.Message{Reason: record.ReasonUnprotected, Action: t.Remedy()}
+	switch t.Kind {
+	case Departed:
+		m.Problem = fmt.Sprintf("The storage %s of %s is no longer used by %s.", record.Foreign(t.Storage), t.Peer, hosts)
+		m.Next = "New disks there are not shared, and the old ones may not be evacuated."
+	case Blinded:
+		m.Problem = fmt.Sprintf("The instance monitor can no longer look for disks on %s (%s).", hosts,
+			record.Foreign(t.Error))
+		m.Next = "The storage may be lost there, and instances with such disks may not be evacuated."
+	case Contradicted:
+		m.Problem = "The monitors contradict the declaration of shared disks for " + hosts + "."
+		m.Next = "Other hosts of the aggregate use another storage. While a monitor is silent, that can cost disks."
+	case Unreachable:
+		m.Problem = "Running instances of " + hosts + " would not be evacuated."
+		m.Next = "No usable host shares their disks, so they would wait for their host."
+		if t.Lack != Nothing {
+			m.Next = "No monitor confirms who shares their disks. A declaration suffices only if it has all hosts."
+		}
+	case NotChosen:
+		m.Problem = "Running instances of " + hosts + " would not be evacuated."
+		m.Next = "Their disks may be local, so they would wait for their host."
+		if t.Lack == Nothing {
+			m.Next = "No other host finds their disks, so they would wait for their host."
+		}
+	case Blind:
+		m.Problem = fmt.Sprintf("The instance monitor cannot look for disks on %s (%s).", hosts, record.Foreign(t.Error))
+		m.Next = "No instance with a shared disk is evacuated to such a host, and nova-evac has to choose among the others."
 	}
+	if t.Kind.needsInstance() && t.Error != "" {
+		m.Next += " The monitor there cannot look (" + record.Foreign(t.Error) + ")."
+	}
+	return m
 }
+
+// Remedy returns the steps of which each ends the trouble, the harmless ones first.
+func (t Trouble) Remedy() string {
+	install := shareddisks.InstallMonitors
+	if t.Lack == Parameter {
+		install = record.Steps(install, "Then have them asked: nova-evac setup --apply --set instance_monitor=yes")
+	}
+	switch {
+	case t.Kind == Departed:
+		return record.Steps("Check the mount of Nova's instances, and images_rbd_pool.",
+			"If the change is intended, delete the old mark on "+cmp.Or(t.Peer, "another host")+": "+t.deleteMark())
+	case t.Kind == Contradicted:
+		return "Check the mount of Nova's instances, and images_rbd_pool. If they are right, take the declaration back: " +
+			"openstack aggregate unset --property " + rules.SharedDisks + " AGGREGATE"
+	case t.Kind == Unreachable && t.Lack == Nothing:
+		return "Enable or add a host with the same storage. To see who has it: nova-evac check"
+	case t.Kind == Unreachable && t.Error == "":
+		return "Install nova-evac-compute, and " + install
+	case t.Kind == NotChosen && t.Lack == Nothing:
+		return record.Steps("If the disks should be on Ceph or NFS, check the host's mount, and images_rbd_pool.",
+			"If they are local, "+chooseLocal)
+	case t.Kind == NotChosen && t.Error == "":
+		return record.Steps("If the disks are on Ceph or NFS, "+install, "If they are local, "+chooseLocal)
+	case t.Kind == NotChosen:
+		return record.Steps(monitorLog, "If the disks are local, "+chooseLocal)
+	}
+	return monitorLog
+}
+
+func (t Trouble) deleteMark() string {
+	if t.IsCeph {
+		return "rados -p POOL rmomapkey nova-evac.marks HOST"
+	}
+	return "rm INSTANCES_PATH/.nova-evac-marks/HOST@*"
+}
+
+// Group is the hosts that have one trouble, in the order of their names.
+type Group struct {
+	Trouble
+	Hosts []string
+}
+
+// Grouped returns each distinct trouble with its hosts. troubles are by host.
+func Grouped(troubles map[string]Trouble) (groups []Group) {
+	for _, host := range slices.Sorted(maps.Keys(troubles)) {
+		n := slices.IndexFunc(groups, func(g Group) bool { return g.Trouble == troubles[host] })
+		if n < 0 {
+			n, groups = len(groups), append(groups, Group{Trouble: troubles[host]})
+		}
+		groups[n].Hosts = append(groups[n].Hosts, host)
+	}
+	return groups
+}
+
+// Warning returns the message about the group.
+func (g Group) Warning() record.Message { return g.Message(hostname.Few(g.Hosts)) }

@@ -79,6 +79,22 @@ type Answers struct {
 // PlaceOf returns a key that is equal for the instances of one source whose disks the same hosts have.
 func (a Answers) PlaceOf(id string) string { return a.finders[id] }
 
+// Covers reports whether the monitors were asked about an instance.
+func (a Answers) Covers(id string) bool {
+	_, wasAsked := a.finders[id]
+	return wasAsked
+}
+
+// With returns the answers with newer ones in the place of those about the same sources.
+func (a Answers) With(newer Answers) Answers {
+	all := Answers{Looks: map[string]rules.Looks{}, finders: map[string]string{}}
+	for _, some := range []Answers{a, newer} {
+		maps.Copy(all.Looks, some.Looks)
+		maps.Copy(all.finders, some.finders)
+	}
+	return all
+}
+
 // Ask asks about the disks of the sources. One host answers for its group, and only the groups that may have a source's
 // disks are asked. So a source usually costs one question, and each host gets one.
 func (v View) Ask(ctx context.Context, ask instancemonitor.AskDisks, sources []Source) Answers {
@@ -91,6 +107,9 @@ func (v View) Ask(ctx context.Context, ask instancemonitor.AskDisks, sources []S
 		in := inquiry{View: v, ask: ask, turn: n, looks: v.unanswered(source.Service),
 			question: instancemonitor.DiskQuestion{Source: source.Service.Host, Instances: source.Instances},
 			declared: source.facts.Peers(), finders: map[string]string{}}
+		for _, id := range source.Instances {
+			in.finders[id] = ""
+		}
 		in.none = rules.LookOf(in.question, instancemonitor.DiskAnswer{}, nil).Found
 		for _, group := range v.Groups {
 			in.askGroup(ctx, group)
@@ -132,7 +151,7 @@ func (in *inquiry) askGroup(ctx context.Context, group Group) {
 		case host == source:
 		case hasNoMarks && len(group.Hosts) == 1 && !in.declared[host]:
 			in.looks.By[host] = rules.Look{Err: errNotAsked}
-		case hasNoMarks, !in.markAt(host, source).IsZero():
+		case hasNoMarks, !in.markFor(host, source).IsZero():
 			candidates = append(candidates, host)
 		default:
 			in.looks.By[host] = in.lookBy(host, source, in.none)

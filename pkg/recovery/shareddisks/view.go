@@ -70,6 +70,16 @@ func (all Reports) ShowMonitors() bool {
 	return false
 }
 
+// AreCurrent reports whether there are reports, and each monitor has succeeded in its last look.
+func (all Reports) AreCurrent() bool {
+	for _, r := range all {
+		if r.Err != nil {
+			return false
+		}
+	}
+	return len(all) > 0
+}
+
 // Group is the hosts that use one storage now. Its JSON is part of the output of commands.
 type Group struct {
 	// Hosts are sorted. If there is only one, no other monitor finds its disks.
@@ -149,6 +159,15 @@ func (v View) IsCurrent(host string) bool {
 	return wasAsked && r.Err == nil
 }
 
+// Silent returns the hosts that were asked, and whose marks are not current, in order. err is the reason of the first.
+func (v View) Silent() (hosts []string, err error) {
+	hosts = slices.DeleteFunc(slices.Sorted(maps.Keys(v.reports)), v.IsCurrent)
+	if len(hosts) == 0 {
+		return nil, nil
+	}
+	return hosts, v.reports[hosts[0]].Err
+}
+
 // HasMarked reports whether a host's monitor is known to have written a mark.
 func (v View) HasMarked(host string) bool {
 	return !v.reports[host].Marks.Written.IsZero() || v.isSeen[host]
@@ -168,6 +187,15 @@ func (v View) areTogether(a, b string) bool {
 
 // markAt returns the time in the mark of writer that reader has found, or zero.
 func (v View) markAt(reader, writer string) time.Time { return v.reports[reader].Marks.Seen[writer] }
+
+// markFor returns the mark of a source that a host would find now, or zero. If the source has found the host's latest
+// mark, the host has merely looked first, as after the start of their monitors.
+func (v View) markFor(host, source string) time.Time {
+	if v.areTogether(host, source) && v.markAt(source, host).Equal(v.reports[host].Marks.Written) {
+		return v.reports[source].Marks.Written
+	}
+	return v.markAt(host, source)
+}
 
 // HasShared reports whether a host shares its storage with one of the listed hosts, or once did.
 func (v View) HasShared(host string, listed []nova.Service) bool {
@@ -234,7 +262,7 @@ func (v View) unanswered(source nova.Service) rules.Looks {
 
 // lookBy returns the look of a host that finds these disks of a source.
 func (v View) lookBy(host, source string, found map[string]bool) rules.Look {
-	return rules.Look{Kind: v.reports[host].Marks.Kind, Mark: v.markAt(host, source), Found: found}
+	return rules.Look{Kind: v.reports[host].Marks.Kind, Mark: v.markFor(host, source), Found: found}
 }
 
 // Expect returns what the monitors would say about the disk of an instance that is in a source's storage. It asks

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -30,6 +31,8 @@ type Findings struct {
 	// LastMarks has, by Nova's name of the host, the last reported Marks with a written mark. An entry stays while its
 	// host is silent, and after its monitor has restarted.
 	LastMarks map[string]instancemonitor.Marks
+	// Marks has a report for each host that Nova has listed.
+	Marks shareddisks.Reports
 }
 
 // Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
@@ -64,7 +67,8 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{GuestReports: m.guestReports(), LastMarks: m.lastMarks()}
+	f := &Findings{GuestReports: m.guestReports()}
+	m.addMarks(f)
 	pages := m.secondGuestPages()
 	paused := m.hostsWithIOErrors()
 	f.Avoided = displayNames(paused)
@@ -163,7 +167,11 @@ func (h *host) entry(phase record.Phase, cause status.Cause, since time.Time) st
 }
 
 // addWarnings names the hosts whose monitor or libvirt does not answer. Those with the same error share a message.
+// A site without any monitor is warned by package localdisks, if its disks need them.
 func (m *memory) addWarnings(f *Findings) {
+	if !m.hasMonitors {
+		return
+	}
 	named := m.hostsWhere(func(h *host) bool { return h.trouble.text != "" && m.now.Sub(h.troubleSince) >= grace })
 	sharing := map[trouble][]string{}
 	for _, h := range named {

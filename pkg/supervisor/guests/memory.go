@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -42,6 +43,8 @@ type memory struct {
 	suspects map[string]*suspect
 	// secondGuestAt is when each instance last had a second guest, within limitWindow.
 	secondGuestAt map[string]time.Time
+	// hasMonitors is true once any host is known to have an instance monitor, or to be meant to.
+	hasMonitors bool
 }
 
 // unknownToNova stands for the host of a domain that is no instance. No host can have this name.
@@ -63,8 +66,9 @@ type host struct {
 	answeredAt time.Time
 	// heardAt is the last round in which the machine responded in any way.
 	heardAt time.Time
-	// lastMarks are the last reported ones with a written mark, or zero.
-	lastMarks instancemonitor.Marks
+	// marks is what its monitor has said about its storage, and marksAt the last round with a report.
+	marks   shareddisks.Report
+	marksAt time.Time
 	// trouble is why a connected host has given no complete report since troubleSince.
 	trouble      trouble
 	troubleSince time.Time
@@ -150,7 +154,7 @@ func (m *memory) observe(h *host, a answer) {
 		h.troubleSince = m.now
 	}
 	h.trouble = trouble
-	h.noteMarks(a)
+	m.noteMarks(h, a)
 	m.noteCrashes(h, isFirst)
 	h.notePauses()
 	h.ioErrorSince = cmp.Or(h.ioErrorSince, m.now)

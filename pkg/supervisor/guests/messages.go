@@ -88,7 +88,8 @@ func monitorMessage(hosts []string, err string) record.Message {
 	return record.Message{
 		Reason:  record.ReasonUnprotected,
 		Problem: fmt.Sprintf("The instance monitor does not answer on %s (%s).", some(hosts), record.Foreign(err)),
-		Next:    "Crashed guests and second guests go unnoticed there. A host that fails is still evacuated.",
+		Next: "Crashed guests and second guests go unnoticed there. Instances with shared disks may not be evacuated " +
+			"from or to such a host, and nova-evac may have to choose among the others.",
 		Action: "Check that the controllers can reach TCP port " + instancemonitor.Port +
 			", and on the host: systemctl status nova-evac-instance-monitor",
 	}

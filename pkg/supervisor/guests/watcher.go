@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
@@ -56,8 +57,12 @@ type Options struct {
 	Ask   func(context.Context, hostmonitor.HostState) (instancemonitor.Report, error)
 	Nova  Nova
 	Rules rules.Restarts
+	// MayLackMonitors is true if no operator has asked for monitors. No host is then named until some monitor answers.
+	MayLackMonitors bool
 	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
 	OnStart func(host, instance string)
+	// DeleteMarks receives the result of shareddisks.View.Abandoned, and deletes the marks of the hosts that are gone.
+	DeleteMarks func(ctx context.Context, abandoned map[string][]string) error
 	// Observer is optional.
 	Observer Observer
 	Now      func() time.Time
@@ -80,6 +85,7 @@ type Watcher struct {
 func New(o Options) *Watcher {
 	w := &Watcher{Options: o, memory: newMemory(), awaitedUntil: o.Now().Add(maxWaitForFirstRound),
 		firstRound: make(chan struct{})}
+	w.memory.hasMonitors = !o.MayLackMonitors
 	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
 	w.findings.Store(&Findings{})
 	return w
@@ -99,13 +105,28 @@ func (w *Watcher) AwaitFirstRound(ctx context.Context) {
 	}
 }
 
-// Run runs a round every ten seconds until ctx ends.
+// Run runs a round every ten seconds, and searches for abandoned marks every hour, until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
+	var background sync.WaitGroup
+	defer background.Wait()
+	background.Go(func() { w.retireMarks(ctx) })
 	for range loop.Every(ctx, roundInterval, loop.Immediately) {
 		if ctx.Err() != nil { // after a long round, the next one is due too
 			return
 		}
 		w.Round(ctx)
+	}
+}
+
+func (w *Watcher) retireMarks(ctx context.Context) {
+	var earlier shareddisks.View
+	var failures loop.FailureLog
+	for range loop.Every(ctx, time.Hour, loop.AfterInterval) {
+		view := shareddisks.NewView(w.Findings().Marks)
+		if abandoned := view.Abandoned(earlier); len(abandoned) > 0 {
+			failures.Observe(w.DeleteMarks(ctx, abandoned), w.Log, "delete the marks of hosts that Nova no longer lists")
+		}
+		earlier = view
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
@@ -34,8 +35,8 @@ type Facts struct {
 	ControllerLoss history.ControllerLoss
 	// Unparked are the remote nodes that have left cleanly, and could not be parked.
 	Unparked []string
-	// DisksNotChosen are Nova's names of the hosts that localdisks.Finder has found.
-	DisksNotChosen []string
+	// Disks is what localdisks.Finder has found.
+	Disks localdisks.Findings
 	// Directory has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
 	Directory    hostname.Directory
 	NovaErr      error
@@ -106,7 +107,7 @@ func Classify(f Facts) Account {
 		a.NovaFailedAt = f.NovaFailedAt
 	}
 	hosts := f.hosts()
-	a.Census.Unhealthy = unhealthyHosts(hosts)
+	a.Census.Unhealthy, a.Census.Storages = unhealthyHosts(hosts), f.Disks.Groups
 	named := map[condition][]host{}
 	all := classifyAlone(hosts)
 	noneFenceable := all.noneFenceable
@@ -168,6 +169,9 @@ func (a *Account) count(h host, c condition) bool {
 	case disksNotChosen:
 		a.Census.LocalDisks = append(a.Census.LocalDisks, h.novaName())
 		return false
+	case disksUnreachable, disksNotShared, storageLost, cannotLook:
+		a.Census.DiskWarnings = append(a.Census.DiskWarnings, h.novaName())
+		return false
 	default:
 		return false
 	}
@@ -208,8 +212,8 @@ func (h host) classify() decision {
 		return decision{sharesCause, "fencing is disabled"}
 	case c == protected && h.isUnfenceable():
 		return decision{unfenceable, ruleUnfenceable}
-	case c == protected && h.lacksDiskChoice():
-		return decision{disksNotChosen, "instances would wait for their local disks, and nobody has chosen that"}
+	case c == protected && h.hasDiskTrouble():
+		return decision{diskConditions[h.disks.Kind], "instances could have to wait for their disks"}
 	}
 	return d
 }

@@ -118,6 +118,14 @@ const (
 	unfenceable
 	// disksNotChosen: the host is protected, but for instances that would wait for their local disks by default.
 	disksNotChosen
+	// disksUnreachable: likewise, but for instances with shared or declared disks, for which no host could be chosen.
+	disksUnreachable
+	// disksNotShared: the monitors contradict the host's declaration.
+	disksNotShared
+	// storageLost: the host writes its mark elsewhere than before.
+	storageLost
+	// cannotLook: its monitor answers, and cannot look for disks.
+	cannotLook
 
 	conditionCount
 )
@@ -172,6 +180,10 @@ var namings = map[condition]naming{
 	unfenceable:              {status.Unfenceable, false},
 	noLibvirt:                {status.NoLibvirt, false},
 	disksNotChosen:           {status.LocalDisksNotChosen, false},
+	disksUnreachable:         {status.DisksUnreachable, false},
+	disksNotShared:           {status.DisksNotShared, false},
+	storageLost:              {status.StorageLost, false},
+	cannotLook:               {status.NoMonitor, false},
 }
 
 func (c condition) isNamed() bool { return namings[c].cause != "" }

@@ -51,6 +51,10 @@ var conditionNames = [conditionCount]string{
 	noLibvirt:                "no_libvirt",
 	unfenceable:              "unfenceable",
 	disksNotChosen:           "local_disks_not_chosen",
+	disksUnreachable:         "disks_unreachable",
+	disksNotShared:           "disks_not_shared",
+	storageLost:              "storage_lost",
+	cannotLook:               "monitor_cannot_look",
 }
 
 func (c condition) String() string { return conditionNames[c] }

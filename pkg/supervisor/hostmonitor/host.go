@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
 
@@ -45,8 +46,8 @@ type host struct {
 	away bool
 	// unparked is true if the host is in Facts.Unparked.
 	unparked bool
-	// disksNotChosen is true if the host is in Facts.DisksNotChosen.
-	disksNotChosen bool
+	// disks is its entry in Facts.Disks, or zero.
+	disks localdisks.Trouble
 	// departed are all compute hosts that have left the cluster without a fencing, and that are not parked.
 	departed []string
 	// lastReturn is the latest returnedAt of all hosts.
@@ -109,7 +110,7 @@ func (f Facts) nodes() []host {
 			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
 			permit.Disabled.If(h.disabledByOperator())
 		h.disarmed = h.vetoes.Has(permit.Disarmed)
-		h.disksNotChosen = slices.Contains(f.DisksNotChosen, h.nova.Service.Host)
+		h.disks = f.Disks.Troubles[h.nova.Service.Host]
 		all = append(all, h)
 	}
 	return all

@@ -59,7 +59,7 @@ func (f fleet) isHeardAmongMany(h host, c condition) bool {
 }
 
 func (f fleet) isUnfenceableLikeAll(h host, c condition) bool {
-	return len(f.noneFenceable) > 0 && !h.disarmed && (c == protected || c == unfenceable || c == disksNotChosen)
+	return len(f.noneFenceable) > 0 && !h.disarmed && (c == protected || c == unfenceable || c.isAboutDisks())
 }
 
 func (f fleet) isSilentWithOthers(h host, c condition) bool {

@@ -2,49 +2,92 @@ package hostmonitor
 
 import (
 	"context"
+	"maps"
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
-// This file keeps Facts.DisksNotChosen. That may take a list of every host's instances, so no poll waits for it.
+// This file keeps Facts.Disks. That may take a list of every host's instances, so no poll waits for it.
 
-// disksInterval is how long a new instance or declaration may go unnoticed.
-const disksInterval = 2 * time.Minute
+const (
+	// marksInterval is how often the monitors' marks are judged.
+	marksInterval = 15 * time.Second
+	// disksInterval is how long a new instance or declaration may go unnoticed.
+	disksInterval = 2 * time.Minute
+)
 
-// WatchDisks looks for the hosts with local disks about which nobody has chosen, until ctx ends. It needs Run.
+// WatchDisks looks for the hosts whose disks would keep instances from being evacuated, until ctx ends. It needs Run.
 func (m *Monitor) WatchDisks(ctx context.Context) {
 	if m.AwaitFirstPoll(ctx) != nil {
 		return
 	}
 	var failures loop.FailureLog
-	for range loop.Every(ctx, disksInterval, loop.Immediately) {
-		if a := m.Account(); !a.Census.NovaUnavailable {
-			if err := m.findDisks(ctx, a.Hosts); ctx.Err() == nil {
-				failures.Observe(err, m.Log, "look for instances with local disks")
-			}
+	var queriedAt time.Time
+	for range loop.Every(ctx, marksInterval, loop.Immediately) {
+		a := m.Account()
+		if a.Census.NovaUnavailable {
+			continue
+		}
+		r := localdisks.Request{OnlyMarks: m.Now().Sub(queriedAt) < disksInterval}
+		if !r.OnlyMarks {
+			queriedAt = m.Now()
+		}
+		if err := m.findDisks(ctx, a.Hosts, r); ctx.Err() == nil && (err != nil || !r.OnlyMarks) {
+			failures.Observe(err, m.Log, "look for instances with local disks")
 		}
 	}
 }
 
-// findDisks renews the list of such hosts, and starts a poll if it has changed.
-func (m *Monitor) findDisks(ctx context.Context, hosts []HostState) error {
-	var services []nova.Service
+// findDisks completes the request, renews the findings, and starts a poll if they have changed.
+func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r localdisks.Request) error {
+	if m.Marks != nil {
+		r.Reports = m.Marks(ctx, hosts, r.IsFinal)
+	}
+	m.mu.Lock()
+	r.Services = m.listing.services
+	m.mu.Unlock()
+	if len(r.Services) == 0 { // Nova has just failed
+		return nil
+	}
+	r.Unsettled = map[string]bool{}
 	for _, h := range hosts {
 		if h.Service.Host != "" && !h.Service.Partial {
-			services = append(services, h.Service)
+			r.Hosts, r.Unsettled[h.Service.Host] = append(r.Hosts, h.Service), !h.Connected || !h.Service.Up
 		}
 	}
-	found, err := m.FindDisks(ctx, services)
-	if before := m.disksNotChosen.Swap(&found); !slices.Equal(*before, found) {
+	found, err := m.FindDisks(ctx, r)
+	before := m.disks.Swap(&found)
+	if !maps.Equal(before.Troubles, found.Troubles) || !reflect.DeepEqual(before.Groups, found.Groups) {
 		m.OnChange()
 	}
 	return err
 }
 
-// lacksDiskChoice reports whether the host is named for its local disks. A maintenance or a drain has its own entry.
-func (h host) lacksDiskChoice() bool {
-	return h.disksNotChosen && !h.disarmed && h.nova.Service.WhyDisabled() != nova.ForDrain
+// diskConditions has the condition for each kind of trouble.
+var diskConditions = map[localdisks.Kind]condition{
+	localdisks.Departed:     storageLost,
+	localdisks.Blinded:      cannotLook,
+	localdisks.Contradicted: disksNotShared,
+	localdisks.Unreachable:  disksUnreachable,
+	localdisks.NotChosen:    disksNotChosen,
+	localdisks.Blind:        cannotLook,
+}
+
+func (c condition) isAboutDisks() bool { return c >= disksNotChosen && c <= cannotLook }
+
+// hasDiskTrouble reports whether the host is named for its disks. A maintenance or a drain has its own entry.
+func (h host) hasDiskTrouble() bool {
+	return h.disks.Kind != 0 && !h.disarmed && h.nova.Service.WhyDisabled() != nova.ForDrain
+}
+
+// diskMessage returns the message about the host's disks. named are all hosts in its condition.
+func (h host) diskMessage(named []host) record.Message {
+	alike := slices.DeleteFunc(slices.Clone(named), func(other host) bool { return other.disks != h.disks })
+	return h.disks.Message(subjectOf(alike, h).String())
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
@@ -51,6 +50,8 @@ func (c condition) entries(hosts []host) []status.Host {
 			message = c.message(hosts)
 		case c.isUnhealthy():
 			message = h.healthMessage()
+		case c.isAboutDisks():
+			message = h.diskMessage(hosts)
 		case h.isExplainedByMount(c):
 			message = h.mountMessage(message)
 		case c == rebooted:
@@ -204,8 +205,6 @@ func (c condition) message(s subject) record.Message {
 		return s.libvirtIsLost()
 	case unfenceable:
 		return s.cannotBeFenced()
-	case disksNotChosen:
-		return localdisks.Warning(s.String())
 	case uninspected:
 		return with(warning, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
 			"Check the logs of the supervisor and of nova-compute.")

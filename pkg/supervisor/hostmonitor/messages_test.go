@@ -17,7 +17,7 @@ func TestEachNamedConditionHasAMessage(t *testing.T) {
 		hosts = append(hosts, host{Memory: &Memory{}, name: name, cover: cluster.Cover{Plug: name}})
 	}
 	for c := range namings {
-		if c.isFailedFencing() || c.isUnrecorded() || c.isUnhealthy() {
+		if c.isFailedFencing() || c.isUnrecorded() || c.isUnhealthy() || c.isAboutDisks() {
 			continue
 		}
 		for _, n := range []int{1, manyHosts, len(hosts)} {

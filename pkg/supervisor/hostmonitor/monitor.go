@@ -18,7 +18,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -100,7 +102,9 @@ type Options struct {
 	// WhyNotMovable returns why fencing a running host would lose an instance or a disk.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
 	// FindDisks is localdisks.Finder.Find.
-	FindDisks func(ctx context.Context, hosts []nova.Service) ([]string, error)
+	FindDisks func(context.Context, localdisks.Request) (localdisks.Findings, error)
+	// Marks returns what the hosts' instance monitors report. It is nil without instance_monitor.
+	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) shareddisks.Reports
 	// Recovery is nil in a survey, which only names hosts.
 	Recovery Recovery
 	// AbsenceTimeout is the parameter absence_timeout.
@@ -146,8 +150,8 @@ type Monitor struct {
 	changes atomic.Uint64
 	// powerQueries has an element for each query of power devices that is running.
 	powerQueries chan struct{}
-	// disksNotChosen is the latest result of FindDisks.
-	disksNotChosen atomic.Pointer[[]string]
+	// disks is the latest result of FindDisks.
+	disks atomic.Pointer[localdisks.Findings]
 
 	mu      sync.Mutex
 	listing listing
@@ -189,7 +193,7 @@ func New(o Options) *Monitor {
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
-	m.disksNotChosen.Store(new([]string))
+	m.disks.Store(&localdisks.Findings{})
 	return m
 }
 
@@ -421,13 +425,14 @@ func (m *Monitor) Survey(ctx context.Context) (Account, error) {
 	_ = m.queryHosts(ctx) // the hosts whose queries fail are named
 	limited, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
-	_ = m.findDisks(limited, Classify(m.facts).Hosts) // `check` reports a query that fails
+	// `check` reports a query that fails.
+	_ = m.findDisks(limited, Classify(m.facts).Hosts, localdisks.Request{IsFinal: true})
 	return m.classify(fencings), nil
 }
 
 // classify runs Classify, and remembers the conditions.
 func (m *Monitor) classify(fencings []cluster.Fencing) Account {
-	m.facts.DisksNotChosen = *m.disksNotChosen.Load()
+	m.facts.Disks = *m.disks.Load()
 	a := Classify(m.facts)
 	a.SparedAt, a.Heard = map[string]time.Time{}, map[string]bool{}
 	for node, memory := range m.facts.Memory {

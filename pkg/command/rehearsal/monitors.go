@@ -1,0 +1,32 @@
+package rehearsal
+
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+)
+
+// askDisks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.
+func (s *simulation) askDisks(
+	_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+) (instancemonitor.DiskAnswer, error) {
+	looks := s.Looks[q.Source]
+	look, hasLooked := looks.By[h.Service.Host]
+	switch {
+	case !hasLooked:
+		return instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
+	case look.Err != nil:
+		return instancemonitor.DiskAnswer{}, look.Err
+	}
+	answer := instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: h.Service.Host, Kind: look.Kind}}
+	if !look.Mark.IsZero() {
+		answer.Mark = s.Now.Add(look.Mark.Sub(looks.LastMark))
+	}
+	for _, id := range q.Instances {
+		if look.Found[id] {
+			answer.Found = append(answer.Found, id)
+		}
+	}
+	return answer, nil
+}

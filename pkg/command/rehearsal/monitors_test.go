@@ -1,0 +1,24 @@
+package rehearsal
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+)
+
+func TestARehearsalMovesTheDisksThatMonitorsHaveFound(t *testing.T) {
+	for lag, want := range map[time.Duration]int{time.Minute: 1, 2 * rules.MarkLifetime: 0} {
+		f := cloudOf(1)
+		server := &f.Instances["compute-1"][0]
+		server.FromImage = true
+		lastMark := f.Now.Add(-9 * time.Hour) // by the host's own clock
+		f.Looks = map[string]rules.Looks{"compute-1": {LastMark: lastMark, HasMarked: true, By: map[string]rules.Look{
+			"compute-3": {Kind: instancemonitor.Files, Mark: lastMark.Add(-lag), Found: map[string]bool{server.ID: true}},
+		}}}
+		if r := rehearse(t, f)[0]; r.Counts.Back != want || want > 0 && r.Instances[0].DiskMayBeReplaced {
+			t.Errorf("with a mark that lags by %v: got %+v, want %d back with their disks", lag, r.Instances, want)
+		}
+	}
+}

@@ -1,0 +1,88 @@
+package localdisks
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/test/support/wording"
+)
+
+func TestTroublesOfAHost(t *testing.T) {
+	now := time.Now()
+	for name, c := range map[string]struct {
+		// storages are the groups of hosts whose monitors have looked. Those of blind answer with an error.
+		storages, blind, declared, disabled, localDisks string
+		// want is the first trouble of a.
+		want Kind
+	}{
+		"shared, and undeclared":          {storages: "abc"},
+		"shared with one":                 {storages: "ab c"},
+		"that one is disabled":            {storages: "ab c", disabled: "b", localDisks: rules.Evacuate, want: Unreachable},
+		"all others are disabled":         {storages: "abc", disabled: "bc"},
+		"local":                           {storages: "a b c", want: NotChosen},
+		"local, and chosen":               {storages: "a b c", localDisks: rules.Leave},
+		"no monitors":                     {want: NotChosen},
+		"no monitors, all declared":       {declared: "abc"},
+		"no monitors, some declared":      {declared: "ab", localDisks: rules.Leave, want: Unreachable},
+		"the undeclared one is disabled":  {declared: "ab", disabled: "c"},
+		"some declared, with monitors":    {storages: "ab", declared: "ab"},
+		"falsely declared":                {storages: "a bc", declared: "abc", want: Contradicted},
+		"another is falsely declared":     {storages: "ab c", declared: "abc"},
+		"one of two is":                   {storages: "a b c", declared: "ab", want: Contradicted},
+		"it cannot look, among sharers":   {storages: "bc", blind: "a", localDisks: rules.Leave, want: Blind},
+		"and is disabled":                 {storages: "bc", blind: "a", localDisks: rules.Leave, disabled: "a"},
+		"and is declared":                 {storages: "bc", blind: "a", declared: "abc"},
+		"it cannot look, and none shares": {storages: "b c", blind: "a", localDisks: rules.Leave},
+		"it can no longer look":           {storages: "abc", blind: "a", declared: "abc", want: Blinded},
+	} {
+		t.Run(name, func(t *testing.T) {
+			site := Site{Reports: shareddisks.Reports{}}
+			for _, host := range []string{"a", "b", "c"} {
+				site.Services = append(site.Services,
+					nova.Service{Host: host, Up: true, Enabled: !strings.Contains(c.disabled, host), Updated: now})
+				r := shareddisks.Report{Err: instancemonitor.ErrRefused}
+				for _, storage := range strings.Fields(c.storages) {
+					if strings.Contains(storage, host) {
+						r = shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{Written: now, Seen: map[string]time.Time{}}}
+						for _, writer := range storage {
+							r.Marks.Seen[string(writer)] = now
+						}
+					}
+				}
+				if host == c.blind {
+					r.Answers, r.Err = true, errors.New("the storage hangs")
+				}
+				site.Reports[host] = r
+			}
+			aggregates := []nova.Aggregate{
+				{Hosts: strings.Split(c.declared, ""), Metadata: map[string]string{rules.SharedDisks: "true"}}}
+			policy := settings.Policy{Rules: rules.Set{LocalDisks: c.localDisks}}
+			got := assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy).troublesOf(site.Services[0])
+			if first := append(got, Trouble{})[0]; first.Kind != c.want {
+				t.Errorf("troubles: got %+v, want first the kind %d", got, c.want)
+			}
+		})
+	}
+}
+
+func TestEachTroubleHasAMessage(t *testing.T) {
+	for kind := Departed; kind <= Blind; kind++ {
+		for lack := range Parameter + 1 {
+			for _, why := range []string{"", "the storage hangs"} {
+				trouble := Trouble{Kind: kind, Lack: lack, Error: why, Storage: "/var/lib/nova/instances", Peer: "compute-2"}
+				m := trouble.Message("compute-1")
+				wording.CheckMessage(t, m)
+				if !strings.Contains(m.Problem, "compute-1") {
+					t.Errorf("it names no host: %s", m)
+				}
+			}
+		}
+	}
+}
