@@ -184,32 +184,46 @@ func (d *Drain) routes(next []instance) map[string]nova.Route {
 	if d.forecast.Room != nil {
 		outlook = d.forecast.Room()
 	}
-	count := func(id, dest string) {
+	count := func(id, dest string, isAccepted bool) {
 		sent[dest]++
-		if outlook != nil {
+		switch {
+		case outlook == nil:
+		case isAccepted:
 			outlook.Add(id, dest)
+		default:
+			outlook.Request(id, dest)
 		}
 	}
+	var unplaced []string
 	for _, i := range d.known {
+		if !i.isElsewhere() && !i.judge().state.isFinal() {
+			unplaced = append(unplaced, i.ID)
+		}
 		for _, host := range i.failingHosts() {
 			failed[host]++
 		}
 		if i.isElsewhere() || i.isMigrating() {
-			count(i.ID, cmp.Or(i.migration.Dest, i.named))
+			count(i.ID, cmp.Or(i.migration.Dest, i.named), i.migration.Dest != "")
 		}
 	}
+	slices.Sort(unplaced)
 	for _, i := range next {
+		isInOtherZone := func(host string) bool { return d.before[host].Zone != d.before[i.source].Zone }
+		mover := evacuate.Mover{ID: i.ID, MayBeHarmed: len(i.Volumes) > 0, Unplaced: unplaced}
+		mover.HasTriedOtherZone = slices.ContainsFunc(i.setbacks, func(s setback) bool {
+			return s.named != "" && isInOtherZone(s.named)
+		})
 		var candidates []evacuate.Candidate
 		for _, host := range i.choice.hosts {
-			c := evacuate.Candidate{Host: host, IsInOtherZone: d.before[host].Zone != d.before[i.source].Zone,
-				Sent: sent[host], Failed: failed[host]}
+			c := evacuate.Candidate{Host: host, IsInOtherZone: isInOtherZone(host), Sent: sent[host],
+				Failed: failed[host]}
 			if slices.Contains(i.failedCopies(), host) {
 				c.Tries = 1
 			}
 			candidates = append(candidates, c)
 		}
-		routes[i.ID] = nova.Route{Host: evacuate.BestHost(i.ID, candidates, outlook), KeepsDisks: i.choice.keepsDisks}
-		count(i.ID, routes[i.ID].Host)
+		routes[i.ID] = nova.Route{Host: evacuate.BestHost(mover, candidates, outlook), KeepsDisks: i.choice.keepsDisks}
+		count(i.ID, routes[i.ID].Host, false)
 	}
 	return routes
 }

@@ -20,20 +20,22 @@ type router struct {
 	refusing []string
 	// outlook is nil without a forecast.
 	outlook Outlook
+	// unplaced is as in Mover.
+	unplaced []string
 }
 
 func newRouter(plan Plan, s Situation) *router {
-	r := &router{s: s, usable: s.History.Destinations()}
+	r := &router{s: s, usable: s.History.Destinations(), unplaced: plan.unplaced()}
 	r.sent, r.failed = s.History.Requests()
 	r.refusing = s.History.RefusingHosts()
 	if s.Forecast != nil {
 		r.outlook = s.Forecast()
 		for id, host := range s.History.Arrivals() {
-			r.outlook.Add(id, host)
+			r.book(id, host)
 		}
 		for id, a := range s.Attempts {
 			if !a.Finished {
-				r.outlook.Add(id, a.Dest)
+				r.book(id, a.Dest)
 			}
 		}
 	}
@@ -47,7 +49,7 @@ func newRouter(plan Plan, s Situation) *router {
 func (r *router) count(send Send) {
 	r.sent[send.Dest]++
 	if r.outlook != nil {
-		r.outlook.Add(send.ID, send.Dest)
+		r.book(send.ID, send.Dest)
 	}
 }
 
@@ -141,18 +143,6 @@ func (r *router) previousHosts(i Verdict, inst history.Instance) []string {
 		return candidates // instances share the list
 	}
 	return r.s.untried(inst, candidates)
-}
-
-// best returns the host to try next for an instance, or "" if there are no hosts.
-func (r *router) best(inst history.Instance, hosts []string) string {
-	tries := r.s.tries(inst, time.Time{})
-	var candidates []Candidate
-	for _, host := range hosts {
-		service, _ := r.s.History.ServiceOf(host)
-		candidates = append(candidates, Candidate{Host: host, IsInOtherZone: service.Zone != r.s.History.Service.Zone,
-			Tries: tries[host], Sent: r.sent[host], Failed: r.failed[host]})
-	}
-	return BestHost(inst.Server.ID, candidates, r.outlook)
 }
 
 // AllShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.

@@ -17,8 +17,14 @@ type Forecast func() Outlook
 type Outlook interface {
 	// Add counts an instance on a host, unless the forecast has it there already.
 	Add(instance, host string)
+	// Request is Add for a request that the scheduler has yet to accept. If the host is in another zone, and Nova does
+	// not show whether the instance is pinned, the request is a probe: it counts only in Fit.Probed.
+	Request(instance, host string)
 	// Fit returns how well a host suits an instance. It is zero if the forecast does not know both.
 	Fit(instance, host string) Fit
+	// HasRoom reports whether the hosts can take all of the instances, in any order. An instance does not count if it
+	// is on a host already, or if none of the hosts would accept it even now.
+	HasRoom(hosts, instances []string) bool
 }
 
 // Fit is how well a host suits an instance.
@@ -28,8 +34,11 @@ type Fit struct {
 	// Crowding is the number of members of the instance's server group on the host, with soft anti-affinity. With soft
 	// affinity it is their negative number.
 	Crowding int
-	// Free is the host's free share of the scarcest resource that the instance needs, from 0 to 1.
+	// Free is how many such instances the host's free resources would hold. The scheduler, too, weighs amounts, and not
+	// shares (nova/scheduler/weights/ram.py).
 	Free float64
+	// Probed is how much of Free the probes take if they are all accepted.
+	Probed float64
 }
 
 const (

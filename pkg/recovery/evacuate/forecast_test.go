@@ -16,6 +16,10 @@ type fits map[string]evacuate.Fit
 
 func (f fits) Fit(_, host string) evacuate.Fit { return f[host] }
 
+func (fits) HasRoom(_, _ []string) bool { return true }
+
+func (f fits) Request(id, host string) { f.Add(id, host) }
+
 func (f fits) Add(_, host string) {
 	fit := f[host]
 	fit.Free -= 0.1

@@ -1,9 +1,11 @@
 package forecast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
@@ -18,40 +20,62 @@ func (s *Scheduler) Forecast() evacuate.Forecast {
 	if s == nil {
 		return nil
 	}
-	return func() evacuate.Outlook { return outlook{s, map[string]*hostCapacity{}, map[[2]string]bool{}} }
+	return func() evacuate.Outlook {
+		return outlook{s, map[string]*hostCapacity{}, map[string][]string{}, map[string][]string{}}
+	}
 }
 
 // outlook implements evacuate.Outlook.
 type outlook struct {
 	*Scheduler
-	// changed has copies of the hosts on which instances have arrived, and added those instances with their hosts.
+	// changed has copies of the hosts on which instances have arrived, and added the hosts of each such instance.
 	changed map[string]*hostCapacity
-	added   map[[2]string]bool
+	added   map[string][]string
+	// probes has the instances that may be pinned to another zone than the host that they ask for, by that host.
+	probes map[string][]string
 }
 
 func (o outlook) Add(instanceID, host string) {
 	inst, known := o.instances[instanceID]
 	h := o.hosts[host]
-	if !known || h == nil || h.consumers[instanceID] != nil || o.added[[2]string{instanceID, host}] {
+	if !known || h == nil || slices.Contains(o.added[instanceID], host) {
+		return
+	}
+	o.added[instanceID] = append(o.added[instanceID], host)
+	if h.consumers[instanceID] != nil {
 		return
 	}
 	if o.changed[host] == nil {
 		o.changed[host] = h.clone()
 	}
 	o.changed[host].add(inst)
-	o.added[[2]string{instanceID, host}] = true
+}
+
+func (o outlook) Request(instanceID, host string) {
+	h, origin := o.hosts[host], o.origin[instanceID]
+	switch {
+	case h == nil || origin == nil:
+	case h.zone == origin.zone, o.instances[instanceID].pin.Known, h.consumers[instanceID] != nil:
+		o.Add(instanceID, host)
+	case !slices.Contains(o.probes[host], instanceID):
+		o.probes[host] = append(o.probes[host], instanceID)
+	}
 }
 
 func (o outlook) Fit(instanceID, host string) evacuate.Fit {
 	inst, known := o.instances[instanceID]
-	h, isChanged := o.changed[host]
-	if !isChanged {
-		h = o.hosts[host]
-	}
+	h := o.current(host)
 	if !known || h == nil {
 		return evacuate.Fit{}
 	}
-	fit := evacuate.Fit{Refused: h.shortage(inst) != "", Free: h.freeShare(inst.needs)}
+	fit := evacuate.Fit{Refused: h.shortage(inst) != "", Free: h.timesFree(inst.needs)}
+	if len(o.probes[host]) > 0 {
+		h = h.clone()
+		for _, id := range o.probes[host] {
+			h.add(o.instances[id])
+		}
+		fit.Probed = fit.Free - h.timesFree(inst.needs)
+	}
 	switch inst.softGroup.Policy {
 	case softAntiAffinity:
 		fit.Crowding = h.members[inst.softGroup.ID]
@@ -59,6 +83,43 @@ func (o outlook) Fit(instanceID, host string) evacuate.Fit {
 		fit.Crowding = -h.members[inst.softGroup.ID]
 	}
 	return fit
+}
+
+// current returns a host with its arrivals, or nil if the forecast does not know it.
+func (o outlook) current(host string) *hostCapacity { return cmp.Or(o.changed[host], o.hosts[host]) }
+
+// timesFree returns how many times the host's free resources cover the needs.
+func (h *hostCapacity) timesFree(needs []need) (times float64) {
+	for i, n := range needs {
+		if covered := float64(h.free[n.class]) / float64(max(n.amount, 1)); i == 0 || covered < times {
+			times = covered
+		}
+	}
+	return times
+}
+
+// HasRoom places the instances on copies of the hosts, the largest first. The real requests come in another order and
+// pack less tightly, so the room is enough only if each instance would then fit once more.
+func (o outlook) HasRoom(hosts, instances []string) bool {
+	var copies []*hostCapacity
+	for _, host := range hosts {
+		if h := o.current(host); h != nil {
+			h = h.clone()
+			h.usable, copies = true, append(copies, h)
+		}
+	}
+	p := newPool(copies, func(*hostCapacity) bool { return true })
+	var rivals []instance
+	for _, id := range instances {
+		if inst, known := o.instances[id]; known && o.added[id] == nil && p.best(inst) != nil {
+			rivals = append(rivals, inst)
+		}
+	}
+	moves, unplaced := p.fit(rivals)
+	for _, m := range moves {
+		m.to.members[m.instance.group.ID]-- // or its group would refuse it once more
+	}
+	return len(unplaced) == 0 && !slices.ContainsFunc(rivals, func(inst instance) bool { return p.best(inst) == nil })
 }
 
 // capacityMaxAge is for how long the evacuations of several hosts share one query of the cloud's capacity.
@@ -104,7 +165,7 @@ func (f *Forecaster) Of(ctx context.Context, host string) (evacuate.Forecast, er
 	cloud.queryImages(ctx, f.client)
 	cloud.Volumes.Err = errNotQueried
 	cloud.StopsEvacuated, _ = f.client.CanEvacuateStopped(ctx) // Nova's version is known by now
-	return NewScheduler(Facts{Cloud: &cloud, Supervisor: f.settings}).Forecast(), nil
+	return NewScheduler(Facts{Cloud: &cloud, Supervisor: f.settings, IgnoresDisks: true}).Forecast(), nil
 }
 
 // recentCapacity returns the facts that all hosts' forecasts have in common.

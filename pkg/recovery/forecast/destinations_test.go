@@ -27,14 +27,14 @@ func TestForecastJudgesHostsAsInstancesArrive(t *testing.T) {
 		}
 	}
 	o := forecast()
-	expect(o, "apart-1", "a", evacuate.Fit{Crowding: 1, Free: 0.5})
-	expect(o, "apart-1", "b", evacuate.Fit{Free: 1})
-	expect(o, "together-1", "a", evacuate.Fit{Crowding: -1, Free: 0.5})
-	expect(o, "large", "a", evacuate.Fit{Refused: true, Free: 0.5})
+	expect(o, "apart-1", "a", evacuate.Fit{Crowding: 1, Free: 4})
+	expect(o, "apart-1", "b", evacuate.Fit{Free: 8})
+	expect(o, "together-1", "a", evacuate.Fit{Crowding: -1, Free: 4})
+	expect(o, "large", "a", evacuate.Fit{Refused: true, Free: 2048.0 / 2500})
 	expect(o, "large", "new", evacuate.Fit{})
 
 	o.Add("apart-1", "b")
 	o.Add("apart-1", "b") // both Nova and the ledger report it
-	expect(o, "apart-2", "b", evacuate.Fit{Crowding: 1, Free: 0.875})
-	expect(forecast(), "apart-2", "b", evacuate.Fit{Free: 1})
+	expect(o, "apart-2", "b", evacuate.Fit{Crowding: 1, Free: 7})
+	expect(forecast(), "apart-2", "b", evacuate.Fit{Free: 8})
 }

@@ -52,7 +52,8 @@ type Drained struct {
 func Drain(f Facts, hosts []string, batches ...[]nova.Server) Drained {
 	result := Drained{Obstacles: map[string]*Obstacle{}, Sizes: map[string]float64{}}
 	inv, knowsRoom := newInventory(f)
-	before := &Scheduler{hosts: map[string]*hostCapacity{}, instances: map[string]instance{}}
+	before := &Scheduler{hosts: map[string]*hostCapacity{}, instances: map[string]instance{},
+		origin: map[string]*hostCapacity{}}
 	for _, h := range inv.hosts {
 		h.usable = h.usable && !slices.Contains(hosts, h.host)
 		before.hosts[h.host] = h.clone()
@@ -74,6 +75,7 @@ func Drain(f Facts, hosts []string, batches ...[]nova.Server) Drained {
 			inst.minVersion = d.hypervisor.Version
 			inst.restrict(diskHostsOf(i.Host, i))
 			byHost[i.Host], before.instances[i.ID] = append(byHost[i.Host], inst), inst
+			before.origin[i.ID] = homes[0]
 		}
 		for _, host := range hosts {
 			if len(byHost[host]) > 0 {
