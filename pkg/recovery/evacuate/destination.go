@@ -4,9 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // router chooses the destinations that the requests of one plan name. From microversion 2.29 on, the scheduler still
@@ -143,12 +141,6 @@ func (r *router) previousHosts(i Verdict, inst history.Instance) []string {
 		return candidates // instances share the list
 	}
 	return r.s.untried(inst, candidates)
-}
-
-// AllShareDisks reports whether all of Nova's hosts share their disks with the one of these facts.
-func AllShareDisks(facts rules.HostFacts, services []nova.Service) bool {
-	peers := facts.Peers()
-	return !slices.ContainsFunc(services, func(s nova.Service) bool { return !peers[s.Host] })
 }
 
 // inZoneOf returns those of hosts that are in the same availability zone as host. An instance may be pinned to a zone,
