@@ -48,13 +48,22 @@ func confirmDiskStakes(c *cli.Context, stakes []operator.DiskStake) error {
 	return confirm(c)
 }
 
-// warnOfOldDisks says that admitting the hosts deletes the old disks of the instances that have left them.
-func (conn connections) warnOfOldDisks(c *cli.Context, hosts []operator.Host) error {
+// warnOfOldDisks says that admitting the hosts deletes the old disks of the instances that have left them. It lists
+// those that lack a proof, and returns them.
+func (conn connections) warnOfOldDisks(c *cli.Context, hosts []operator.Host) ([]verify.Verification, error) {
 	all, err := verify.Load(c.Context, conn.records)
 	for _, v := range operator.WithOldDisks(all, hosts) {
 		fmt.Fprintf(c.App.Writer, "%s: its nova-compute will DELETE THE OLD DISKS of %s "+
 			"that may have got blank ones. To list them: nova-evac report %[1]s\n",
 			v.Host, screen.Plural(len(v.ReplacedDisks()), "evacuated instance", "evacuated instances"))
 	}
-	return err
+	unproven := operator.UnprovenDisks(all, hosts)
+	for _, v := range unproven {
+		fmt.Fprintf(c.App.Writer, "%s: %s MAY LOSE THE DATA on a root or ephemeral disk, unless you have saved it:\n",
+			v.Host, screen.Plural(len(v.Results), "instance", "instances"))
+		for _, r := range v.Results {
+			fmt.Fprintf(c.App.Writer, "  %s\n", screen.OneLine(r.Described()+": "+r.WhyUnproven(v.Source)))
+		}
+	}
+	return unproven, err
 }

@@ -30,6 +30,9 @@ type NovaMarker struct {
 	// Released is true if a supervisor has released the host after the evacuation under Claim. It is for a gate that
 	// cannot read the record, and is written only if that gate would stay closed otherwise.
 	Released bool
+	// Unproven is true if the host waits for the proof of an evacuated instance's disk. It is for such a gate too, and
+	// Released ends it.
+	Unproven bool
 }
 
 // NovaMarker returns the marker that Nova should hold for this record.
@@ -84,6 +87,9 @@ func (m NovaMarker) DisabledReason() string {
 	}
 	if m.Released { // in place of the explanation, which is longer
 		return text + " released=yes"
+	}
+	if m.Unproven {
+		return text + " unproven=yes"
 	}
 	return text + explanation
 }
@@ -147,6 +153,8 @@ func ParseMarker(reason string) (m NovaMarker, ours bool) {
 			m.Node = value
 		case "released":
 			m.Released = value == "yes"
+		case "unproven":
+			m.Unproven = value == "yes"
 		}
 	}
 	return m, true

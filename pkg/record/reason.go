@@ -94,6 +94,9 @@ const (
 	ReasonInstancesFailed Reason = "instances_failed"
 	// ReasonInstancesSkipped: instances remain on the host, and wait for its return.
 	ReasonInstancesSkipped Reason = "instances_skipped"
+	// ReasonDiskUnproven: an evacuated instance's new host has not shown the old host's storage. The instance may run
+	// on a blank disk, and the old host keeps its files.
+	ReasonDiskUnproven Reason = "disk_unproven"
 	// ReasonPurgePending: RabbitMQ has yet to confirm that the host's RPC queues are empty.
 	ReasonPurgePending Reason = "purge_pending"
 	// ReasonQueuedRPC: a user's RPC message is queued for the host, and an operator has to purge the queue.

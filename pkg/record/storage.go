@@ -12,13 +12,15 @@ import (
 // Storage is what the instance monitors have shown of a fenced host's instance storage. It lasts through further
 // fencings, until the host's nova-compute runs again. In the zero value nothing is known.
 type Storage struct {
-	// LastMark is the time against which the age of the host's marks is judged, in whole seconds. If IsReported, it is that
-	// of the last mark that the host's monitor has reported as written. Otherwise the host gave no sign of life after it.
+	// LastMark is the time against which the age of the host's marks is judged, in whole seconds. If IsReported, it is
+	// that of the last mark that the host's monitor has reported as written. Otherwise the host gave no sign of life
+	// after it.
 	LastMark   time.Time
 	IsReported bool
 	// Kind is an instancemonitor.StorageKind, or empty unless the host is known to have written a mark.
 	Kind string
-	// IsShared is true if another host has found one of its disks beside its mark. local_disks=evacuate then gives up none.
+	// IsShared is true if another host has found one of its disks beside its mark. local_disks=evacuate then gives up
+	// none.
 	IsShared bool
 }
 

@@ -20,7 +20,7 @@ func TestStorageKeepsTheBestTime(t *testing.T) {
 		"a report, even an old one": {reported(earlier), record.Storage{LastMark: later}, reported(earlier)},
 		"the earlier sign of life": {record.Storage{LastMark: earlier}, record.Storage{LastMark: later},
 			record.Storage{LastMark: earlier}},
-		"a mark that another host has seen": {record.Storage{LastMark: later}, record.Storage{Kind: "ceph", IsShared: true},
+		"a mark that a peer has seen": {record.Storage{LastMark: later}, record.Storage{Kind: "ceph", IsShared: true},
 			record.Storage{LastMark: later, Kind: "ceph", IsShared: true}},
 	} {
 		if one, other := c.a.With(c.b), c.b.With(c.a); one != c.want || other != c.want {

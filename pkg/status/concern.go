@@ -35,9 +35,12 @@ func (h Host) ConcernAt(now time.Time) Concern {
 	return c
 }
 
-// summary describes the instances that were evacuated from a host, without naming any.
+// summary describes the instances that were evacuated from a host. It names only one whose old disk has to be saved.
 func (a Arrivals) summary(host string) string {
 	lines := []string{a.String()}
+	if a.UnprovenDisks() > 0 {
+		lines = append(lines, a.ReplacedDisks[0].checkLine(), a.ReplacedDisks[0].Advice)
+	}
 	if a.NoneHasWritten {
 		lines = append(lines, noneHasWritten)
 	}

@@ -17,19 +17,57 @@ type ReplacedDisk struct {
 	On   string `json:"on"`
 	// Accepted is true if it raises no warning: see verify.DiskAccepted.
 	Accepted bool `json:"accepted"`
+	// Proof is set if the disk was believed to be shared, and its proof has failed. That needs an operator, unless
+	// Accepted.
+	Proof verify.Proof `json:"proof,omitempty"`
+	// Evidence says in a sentence why it has failed, and Advice how to save the old disk.
+	Evidence string `json:"evidence,omitempty"`
+	Advice   string `json:"advice,omitempty"`
 }
 
-// replacedDisksOf returns the instances with a warning, and then the others.
+func (d ReplacedDisk) needsOperator() bool { return d.Proof != "" && !d.Accepted }
+
+// replacedDisksOf returns the instances that need an operator, then those with a warning, and then the others.
 func replacedDisksOf(v verify.Verification) []ReplacedDisk {
-	var warned, accepted []ReplacedDisk
+	var urgent, warned, accepted []ReplacedDisk
 	for _, r := range v.ReplacedDisks() {
-		if r.Disk == verify.DiskAccepted {
-			accepted = append(accepted, ReplacedDisk{r.Instance, r.Name, r.Host, true})
-		} else {
-			warned = append(warned, ReplacedDisk{r.Instance, r.Name, r.Host, false})
+		d := ReplacedDisk{ID: r.Instance, Name: r.Name, On: r.Host, Accepted: !r.WarnsOfDisk()}
+		if r.Proof.HasFailed() {
+			d.Proof, d.Evidence, d.Advice = r.Proof, r.WhyUnproven(v.Source), r.SaveOldDisk(v.Source)
+		}
+		switch {
+		case d.needsOperator():
+			urgent = append(urgent, d)
+		case d.Accepted:
+			accepted = append(accepted, d)
+		default:
+			warned = append(warned, d)
 		}
 	}
-	return slices.Concat(warned, accepted)
+	return slices.Concat(urgent, warned, accepted)
+}
+
+// UnprovenDisks returns how many of the DiskWarnings need an operator.
+func (a Arrivals) UnprovenDisks() int {
+	n := 0
+	for _, d := range a.ReplacedDisks {
+		if d.needsOperator() {
+			n++
+		}
+	}
+	return n
+}
+
+// checkLine names the instance, and says why its data has to be checked.
+func (d ReplacedDisk) checkLine() string {
+	instance := strings.TrimSpace(record.QuoteName(d.Name) + " " + d.ID)
+	if d.ID == "" {
+		instance = "an instance"
+	}
+	if d.On != "" {
+		instance += " on " + d.On
+	}
+	return screen.OneLine(strings.TrimSpace("Check the data of " + instance + ". " + d.Evidence))
 }
 
 // DiskWarnings returns how many of the ReplacedDisks raise a warning.
@@ -59,17 +97,18 @@ func (h Host) diskLines(all bool) (lines []string) {
 		named = named[:min(len(named), maxFindings)]
 	}
 	for _, d := range named {
-		instance := strings.TrimSpace(record.QuoteName(d.Name) + " " + d.ID)
-		if d.On != "" {
-			instance += " on " + d.On
-		}
-		lines = append(lines, screen.OneLine("Check the data of "+instance+"."))
+		lines = append(lines, d.checkLine())
 	}
 	if len(named) < len(disks) {
 		lines = append(lines, fmt.Sprintf("To see all %d: nova-evac report %s", len(disks), h.Host))
 	}
-	if h.Arrivals.DiskWarnings() == 0 {
+	switch {
+	case h.Arrivals.DiskWarnings() == 0:
 		return lines
+	case h.Reason == record.ReasonDiskUnproven && h.HasRecord(): // its status has the advice
+		return lines
+	case h.Arrivals.UnprovenDisks() > 0:
+		return append(lines, disks[0].Advice, "To dismiss this alert: nova-evac forget --findings "+h.Host)
 	}
 	if h.Power == "off" && h.Phase == record.Evacuated && h.Reason != record.ReasonOperatorHold {
 		lines = append(lines, record.Lines(verify.SaveDisks(h.Host))...)

@@ -58,9 +58,10 @@ func (c *claim) powerOn(host string, ifOff record.Message) {
 			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
 		}
 		if err == nil && !again { // planPowerOn has checked the conditions of a start
-			keepsGate := r.Unreleased && c.s.Broker != nil && c.s.role.outlastsBoots()
+			checksAgain := c.s.Broker != nil || c.s.keepsOldDisks(*r) && c.s.prover.HasProven(r.Host)
+			keepsGate := r.Unreleased && checksAgain && c.s.role.outlastsBoots()
 			markReleased(r, purged)
-			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge
+			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge, and for new proofs
 		}
 		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
 		if !again && !interrupted && !r.OnHold() && (r.Skipped == 0 || err != nil) {

@@ -245,7 +245,7 @@ func TestSharedDiskWithoutAPeerStartsAtHome(t *testing.T) {
 				w.start("ctl1")
 				w.must(h.fenceHost("compute-1"))
 				w.awaitRecord("saying why", func(r record.Record) bool {
-					return r.Skipped == 1 && strings.Contains(r.Status.String(), "No host that shares the disk of vm-2")
+					return r.Skipped == 1 && r.Status.Reason == record.ReasonInstancesSkipped
 				})
 				w.awaitReturn()
 				w.requireRunningOnSource(id)

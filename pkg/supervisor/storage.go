@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
@@ -125,7 +126,8 @@ func (e *evacuator) disks() evacuate.Disks {
 		return evacuate.Disks{}
 	}
 	return evacuate.Disks{
-		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
+		) (instancemonitor.DiskAnswer, error) {
 			answer, err := ask(ctx, host, q)
 			if err != nil {
 				return answer, err
@@ -142,12 +144,11 @@ func (e *evacuator) disks() evacuate.Disks {
 	}
 }
 
-// noteSharing notes an answer that shows a disk beside a fresh mark. Only that tells a later owner that a blank disk was
-// not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
+// noteSharing notes an answer that shows a disk beside a fresh mark. Only that tells a later owner that a blank disk
+// was not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
 func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
 	r := e.stored().Record
-	isFresh := !answer.Mark.IsZero() && e.s.storageOf(r).LastMark.Sub(answer.Mark) <= rules.MarkLifetime
-	if r.Storage.IsShared || !isFresh || len(answer.Found) == 0 {
+	if r.Storage.IsShared || !verify.IsFresh(answer.Mark, e.s.storageOf(r)) || len(answer.Found) == 0 {
 		return nil
 	}
 	e.mu.Lock()

@@ -24,18 +24,27 @@ func simulateWithStorage(t *testing.T, kind instancemonitor.StorageKind, test fu
 			coverage.Nodes[host] = cluster.Cover{Plug: host, Hooked: true, StaysOff: true, CutsPower: true}
 		}
 		w.coverage = func(context.Context) (cluster.Coverage, error) { return coverage, nil }
-		w.options = func(o *fakes) {
-			o.InstanceMonitor, o.judgesDisks = true, true
-			o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-				return w.cloud.Monitor(h.Node)
-			}
-			o.AskDisks = func(_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
-			) (instancemonitor.DiskAnswer, error) {
-				return w.cloud.AskDisks(h.Service.Host, q)
-			}
-		}
+		w.askForDisks()
 		test(w, h)
 	})
+}
+
+// askForDisks has the supervisors ask the instance monitors.
+func (w *world) askForDisks() {
+	options := w.options
+	w.options = func(o *fakes) {
+		if options != nil {
+			options(o)
+		}
+		o.InstanceMonitor, o.judgesDisks = true, true
+		o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
+			return w.cloud.Monitor(h.Node)
+		}
+		o.AskDisks = func(_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+		) (instancemonitor.DiskAnswer, error) {
+			return w.cloud.AskDisks(h.Service.Host, q)
+		}
+	}
 }
 
 // forceDown does in Nova what the hook does.

@@ -59,6 +59,8 @@ func describeHazard(h nova.StartHazard, host string) string {
 	switch {
 	case h.Leaving != "":
 		return fmt.Sprintf("Nova is evacuating instance %s from %s", h.Leaving, host)
+	case h.OldDisks:
+		return fmt.Sprintf("an instance that has left %s may run on a blank disk, and need its old one", host)
 	case h.Rebuild != "":
 		return fmt.Sprintf("a rebuild of another host's instance %s may be queued for %s", h.Rebuild, host)
 	}

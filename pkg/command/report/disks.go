@@ -15,9 +15,12 @@ import (
 // JudgeDisks sets f.ReplacedDisks. A supervisor's result counts, because it dates from the evacuation. Without one, the
 // present declarations decide.
 func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI) {
-	journaled := map[int]bool{}
+	journaled, isProven := map[int]bool{}, map[int]bool{}
 	for _, e := range f.Fencing.Verifications {
 		journaled[e.Evacuation] = journaled[e.Evacuation] || e.Name == event.DiskReplaced
+		if e.Name == event.DiskProven || e.Proof == verify.ProofMissing { // a proof may lapse
+			isProven[e.Evacuation] = e.Name == event.DiskProven
+		}
 	}
 	f.ReplacedDisks = map[string]bool{}
 	var unjudged []nova.Server
@@ -26,7 +29,8 @@ func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI
 		stored, _ := v.stored(evacuations[id])
 		server, exists := f.Servers[id]
 		switch {
-		case journaled[evacuations[id]], stored.Disk.MayBeReplaced():
+		case stored.Proof == verify.Proven, isProven[evacuations[id]] && stored.Proof != verify.ProofMissing:
+		case journaled[evacuations[id]], stored.DiskMayBeReplaced(), stored.Proof.IsLacking():
 			f.ReplacedDisks[id] = true
 		case stored.Disk == verify.DiskUnjudged && exists:
 			unjudged = append(unjudged, server)

@@ -45,7 +45,7 @@ type Verifier struct {
 func (v Verifier) Verify(ctx context.Context, f *Facts) {
 	journaled := map[int]verify.Result{}
 	for _, e := range f.Fencing.Verifications {
-		if e.Name != event.DiskReplaced {
+		if e.Name != event.DiskReplaced && e.Name != event.DiskProven {
 			journaled[e.Evacuation] = merge(journaled[e.Evacuation], e.Result())
 		}
 	}

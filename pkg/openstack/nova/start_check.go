@@ -25,6 +25,8 @@ type StartHazard struct {
 	Request QueuedRequest
 	// Rebuild is the ID of another host's instance that the host would rebuild; see QueuedRebuilds.
 	Rebuild string
+	// OldDisks is true if the marker says that an evacuated instance may need the disk that the host would delete.
+	OldDisks bool
 }
 
 // IsZero reports whether h stands for no hazard.
@@ -41,7 +43,11 @@ func CheckStart(ctx context.Context, cloud StartReader, service Service, service
 		return StartHazard{Leaving: leaving[0].Instance}, nil
 	}
 	check := QueueCheck{Host: service.Host}
-	if marker, _ := record.ParseMarker(service.DisabledReason); !marker.Since.IsZero() {
+	marker, _ := record.ParseMarker(service.DisabledReason)
+	if marker.Unproven {
+		return StartHazard{OldDisks: true}, nil
+	}
+	if !marker.Since.IsZero() {
 		check.Died = marker.Since.Add(-record.MaxClockSkew)
 	}
 	request, err := check.Run(ctx, cloud)

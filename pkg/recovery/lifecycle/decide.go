@@ -139,13 +139,17 @@ func (h *State) mayForget() bool {
 }
 
 // planForget deletes the record of a host that is not being evacuated. For an unfinished record, an owner does that.
-// No supervisor checks the host's RPC queue afterwards, and its gate opens. So it must be as empty as for a start.
+// No supervisor checks the host's RPC queue afterwards, and its gate opens. So it must be as empty as for a start,
+// and its old disks must be dispensable.
 func (h *State) planForget() Step {
 	if !h.isOurTurn() {
 		return Step{}
 	}
 	isEvacuated := !h.Unfinished() && h.Match.State == hostname.Unique
 	if isEvacuated && awaitsStart(h.Record) && !h.ComputeAlive {
+		if wait, blocked := h.awaitProofs(QueryUnprovenDisks); blocked {
+			return wait
+		}
 		if wait, blocked := h.awaitEmptyQueue(provenStopped); blocked {
 			return wait
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 // decided calls Decide until it returns a step, and returns that with the queries on the way. It answers a query from
@@ -102,6 +103,7 @@ func TestDecide(t *testing.T) {
 		return map[Query]Result{QueryRetriedRebuilds: {Blocker: cellDown("compute-1"), OK: true}}
 	}
 	queuedRetry := retriedRebuildIsQueued("compute-1", "compute-1")
+	blank := []verify.Result{{Instance: "a", Proof: verify.ProofMissing}}
 	storm := found(record.ReasonStorm)
 	coldStart := func(h *State) { h.Late, h.Guard = true, storm }
 	again := "phase=evacuating waiting_for=" + free
@@ -146,6 +148,11 @@ func TestDecide(t *testing.T) {
 			nil, "", Write, notPoweredOn(empty, permit.Standby)},
 		{"a request for it may be in flight", "phase=fenced hold=guard doubt=1", coldStart, yes(QueryColdStart), "", Write, storm},
 		{"it has not booted after a cold start", on + " cold=1", func(h *State) { h.ComputeAlive = false }, nil, "", Write, awaitsCompute(record.Record{Host: "compute-1", Phase: record.Returning, Gen: 1, ColdStart: 1}, "compute-1")},
+
+		{"an instance may run on a blank disk", off, nil, map[Query]Result{QueryUnprovenDisks: {Unproven: blank}},
+			"", Write, disksUnproven(empty, blank)},
+		{"its new host has lost the storage since", off, nil, map[Query]Result{QueryLapsedProofs: {Unproven: blank}},
+			"", Write, disksUnproven(empty, blank)},
 
 		// Nobody evacuates the host.
 		{"its evacuation begins", "phase=fenced", nil, nil, claimed, Begin, blocker{}},

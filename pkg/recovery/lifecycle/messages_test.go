@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/test/support/wording"
 )
 
@@ -61,6 +62,12 @@ func TestMessages(t *testing.T) {
 	c.Add("awaitsBoot", awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute))
 	c.Add("awaitsBoot, at a cold start", awaitsBoot(late, time.Hour))
 	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
+	for _, proof := range []verify.Proof{verify.ProofAwaited, verify.ProofUnanswered, verify.ProofMissing} {
+		web := verify.Result{Instance: "3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f", Name: "web",
+			Host: "compute-2", Proof: proof}
+		c.Add("disksUnproven, "+string(proof), disksUnproven(burnt, []verify.Result{web, web}))
+	}
+	c.Add("disksUnproven", disksUnproven(burnt, []verify.Result{{Evacuation: 7, Proof: verify.ProofMissing}}))
 	c.Check(t, "Resumable", "vetoed")
 }
 

@@ -5,6 +5,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 // Query names an input that Decide requests only when it needs it, because the result costs a request or starts a
@@ -42,6 +43,8 @@ const (
 	QueryRestartOverdue      Query = "restart overdue"      // whether such a request has long had no effect
 	QueryRestartRecent       Query = "restart recent"       // whether it has had its effect only just now
 	QueryMissingMount        Query = "missing mount"        // the mount for which the host's gate waits
+	QueryUnprovenDisks       Query = "unproven disks"       // whether the host awaits proofs, and which
+	QueryLapsedProofs        Query = "lapsed proofs"        // the same, after the proven hosts were asked again
 )
 
 // Result is the result of a query. Each query sets only some of the fields; see its accessor in this file.
@@ -56,6 +59,7 @@ type Result struct {
 	Purge           Purge
 	Vetoes          permit.Vetoes
 	Stranded        evacuate.Stranded
+	Unproven        []verify.Result
 }
 
 // resultOf returns the result of q. If q has not run yet, it returns the zero result and marks q as pending, so that

@@ -26,6 +26,9 @@ const (
 
 // planPowerOn powers on an evacuated host, unless a veto prevents that.
 func (h *State) planPowerOn() Step {
+	if wait, blocked := h.awaitProofs(QueryUnprovenDisks); blocked { // a veto's status may advise a power-on
+		return wait
+	}
 	if veto := h.vetoes().Against(h.powerOnAction()); veto != permit.None {
 		return h.wait(h.keptOff(veto))
 	}
@@ -112,6 +115,9 @@ const (
 // awaitStart has the conditions of every step after which the host's nova-compute may start. Most are checked only once
 // it is this supervisor's turn, with a fresh view.
 func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
+	if wait, blocked := h.awaitProofs(QueryUnprovenDisks); blocked {
+		return wait, true
+	}
 	if wait, blocked := h.awaitQueuedRebuilds(proof); blocked {
 		return wait, true
 	}
@@ -133,7 +139,10 @@ func (h *State) awaitStart(proof stopProof) (wait Step, blocked bool) {
 	if !h.inboundMigration().IsZero() {
 		return h.wait(h.inboundMigration()), true
 	}
-	return h.awaitEmptyQueue(proof)
+	if wait, blocked := h.awaitEmptyQueue(proof); blocked {
+		return wait, true
+	}
+	return h.awaitProofs(QueryLapsedProofs)
 }
 
 // awaitEmptyQueue blocks while a user's request may be queued for the host. If only an operator can purge it, the

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 // Nova is the part of the Nova API that the commands use.
@@ -50,6 +51,9 @@ type Commands struct {
 	// RPC queues are empty. Set it only for those that awaited the purge when they were shown to the operator. Both
 	// commands refuse any other host that awaits one.
 	PurgeConfirmed map[string]bool
+	// DisksAtStake are those results of UnprovenDisks that the operator has seen and accepted. Admit waives their
+	// proofs.
+	DisksAtStake []verify.Verification
 	// Rebooted are the hosts whose last boot has no record, by their names in Nova. Admit starts their guests, and
 	// Forget leaves them off.
 	Rebooted map[string]Reboot

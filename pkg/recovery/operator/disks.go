@@ -105,10 +105,13 @@ func (o Commands) disksAtStake(
 	return atStake, nil
 }
 
-// disksOf returns the means to ask for the disks of r's host. Until a claim has stored a better time, the fencing counts.
+// disksOf returns the means to ask for the disks of r's host. Until a claim has stored a better time, the fencing
+// counts.
 func (o Commands) disksOf(r record.Record) evacuate.Disks {
 	lastMark := cmp.Or(r.Storage.LastMark, r.Since)
-	return evacuate.Disks{Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() }}
+	return evacuate.Disks{
+		Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
+	}
 }
 
 // WithOldDisks returns the verifications of those hosts whose admission deletes old disks: their nova-compute has yet

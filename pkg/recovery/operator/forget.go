@@ -15,8 +15,8 @@ import (
 // disabled in Nova, but the Nova marker is replaced, so that no supervisor restores the record. The guests that a boot
 // has left off are marked as stopped.
 //
-// Forget refuses a host whose evacuation has begun and not ended, and one that awaits a purge unless PurgeConfirmed has
-// it.
+// Forget refuses a host whose evacuation has begun and not ended, one that keeps the old disk of an unproven instance,
+// and one that awaits a purge unless PurgeConfirmed has it.
 func (o Commands) Forget(ctx context.Context, hosts ...string) error {
 	return o.request(ctx, record.RequestForget, hosts, o.checkForget)
 }
@@ -37,7 +37,7 @@ func (o Commands) CheckForget(ctx context.Context, h Host) error {
 			return beingEvacuatedError(h.Name, r, h.Recorded)
 		}
 	}
-	return nil
+	return o.checkOldDisks(ctx, h)
 }
 
 func (o Commands) checkForget(ctx context.Context, host string, f lookupResult) (target, error) {

@@ -53,6 +53,11 @@ func (o Commands) request(ctx context.Context, request record.OperatorRequest, h
 	case err != nil:
 		return err
 	}
+	if request == record.RequestAdmit {
+		if err := o.waiveProofs(ctx); err != nil {
+			return err
+		}
+	}
 	results := &results{Commands: o}
 	var stored []pending
 	storing := context.WithoutCancel(ctx) // Ctrl-C must not leave the requests half stored

@@ -32,7 +32,8 @@ func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]eva
 		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
 	}
 	hosts := evacuate.FencedHosts{Controllers: o.fencedControllers(ctx)}
-	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced, Disks: o.disksOf(r.Record),
+	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced,
+		Disks:       o.disksOf(r.Record),
 		FencedHosts: func([]nova.Service) evacuate.FencedHosts { return hosts }}.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err

@@ -52,12 +52,12 @@ func (d Disk) expired() Disk {
 
 // ReplacedDisks returns the results of the instances whose disks may have been replaced.
 func (v Verification) ReplacedDisks() []Result {
-	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.Disk.MayBeReplaced() })
+	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.DiskMayBeReplaced() })
 }
 
 // DiskWarnings returns those of ReplacedDisks of which operators are warned.
 func (v Verification) DiskWarnings() []Result {
-	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.Disk != DiskAtRisk })
+	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.WarnsOfDisk() })
 }
 
 // HasUnjudgedDisks reports whether an instance whose verification has ended still lacks its Disk.
@@ -126,8 +126,7 @@ type Source struct {
 
 // Of returns what the evacuation of an instance does to its disk. On an error, that is DiskUnjudged.
 func (j *DiskJudge) Of(ctx context.Context, from Source, s nova.Server) (Disk, error) {
-	hasDisk, missing := rules.HostFacts{}.HasDiskOf(s)
-	if !hasDisk {
+	if mayHaveDisk, _ := (rules.HostFacts{}).HasDiskOf(s); !mayHaveDisk {
 		return DiskKept, nil
 	}
 	if !from.GaveUpDisks {
@@ -139,19 +138,32 @@ func (j *DiskJudge) Of(ctx context.Context, from Source, s nova.Server) (Disk, e
 			return DiskKept, nil
 		}
 	}
-	if missing == rules.RootDisk {
-		onVolume, err := j.API.RootOnVolume(ctx, s)
-		switch {
-		case onVolume, errors.Is(err, nova.ErrNotFound):
-			return DiskKept, nil
-		case err != nil && !nova.IsDenied(err): // after a denial it stays unknown, which is a risk
-			return DiskUnjudged, err
-		}
-	}
-	if j.Rules.GivesUpDiskOf(s) {
+	switch hasDisk, err := j.hasDisk(ctx, s); {
+	case err != nil:
+		return DiskUnjudged, err
+	case !hasDisk:
+		return DiskKept, nil
+	case j.Rules.GivesUpDiskOf(s):
 		return DiskAccepted, nil
 	}
 	return DiskAtRisk, nil
+}
+
+// hasDisk reports whether an instance has a disk that is not a volume. After a denial that stays unknown, which is a
+// risk.
+func (j *DiskJudge) hasDisk(ctx context.Context, s nova.Server) (bool, error) {
+	hasDisk, missing := rules.HostFacts{}.HasDiskOf(s)
+	if missing != rules.RootDisk {
+		return hasDisk, nil
+	}
+	onVolume, err := j.API.RootOnVolume(ctx, s)
+	switch {
+	case errors.Is(err, nova.ErrNotFound):
+		return false, nil
+	case nova.IsDenied(err):
+		return true, nil
+	}
+	return !onVolume, err
 }
 
 // isDeclared reports whether a host is declared to share its disks.
@@ -184,14 +196,16 @@ func (j *DiskJudge) OfAll(ctx context.Context, from Source, servers []nova.Serve
 }
 
 // judgeDisks judges the disks of a host's arrivals. It uses the evidence of their first probes, and so costs few
-// requests. It asks Nova only about an instance whose verification has ended without that.
+// requests. It asks Nova only about an instance whose verification has ended without that. It leaves those to a
+// Prover that need a Proof.
 func (t *Tracker) judgeDisks(
 	ctx context.Context, judge *DiskJudge, h *trackedHost, evidence map[string]*Evidence,
 ) error {
 	from := Source{Host: h.Source, GaveUpDisks: t.GaveUpDisks != nil && t.GaveUpDisks(h.Host)}
+	hasMarked := t.HasMarked != nil && t.HasMarked(h.Host)
 	due := slices.DeleteFunc(slices.Clone(h.Results), func(r Result) bool {
 		awaitsProbe := r.State == Starting && evidence[r.Instance] == nil
-		return r.Disk != DiskUnjudged || r.Instance == "" || awaitsProbe
+		return r.Disk != DiskUnjudged || r.Instance == "" || awaitsProbe || r.isToBeProven(hasMarked)
 	})
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout) // the next poll continues
 	defer cancel()

@@ -53,10 +53,10 @@ func (v Verification) Among(hosts int) Verification {
 //
 //	more,needs_look,no_writes=k,1,a more,working,=m,2
 //
-// Each number is the difference between an evacuation and the one before it, in base 36. Each result's Disk is in such a
-// list too:
+// Each number is the difference between an evacuation and the one before it, in base 36. Each result's Proof and Disk
+// are in such lists too:
 //
-//	disk,at_risk=h,1 disk,kept=j
+//	proof,missing=h proof,proven=j disk,at_risk=h,1 disk,kept=j
 //
 // A verification of restarts keeps only its findings. It has the key on in place of source.
 func (v Verification) Encode() string {
@@ -69,7 +69,7 @@ func (v Verification) Encode() string {
 	for _, r := range detailed {
 		b.WriteString(v.pair(r))
 	}
-	for _, list := range append(briefLists(brief), diskLists(v.Results)...) {
+	for _, list := range slices.Concat(briefLists(brief), proofLists(v.Results), diskLists(v.Results)) {
 		if free := MaxEncoded - b.Len(); len(list) > free {
 			list = list[:max(strings.LastIndex(list[:max(free, 0)], ","), 0)]
 		}
@@ -138,7 +138,7 @@ func (r Result) stored() Result {
 	if r.AliveAt.IsZero() { // until then SilentAt changes with every probe
 		r.SilentAt = time.Time{}
 	}
-	if r.State != NeedsLook && !r.Disk.MayBeReplaced() {
+	if r.State != NeedsLook && !r.DiskMayBeReplaced() && !r.Proof.IsLacking() {
 		r.Instance, r.Name, r.Host, r.Subject = "", "", "", ""
 	}
 	r.Name = strings.ToValidUTF8(r.Name[:min(len(r.Name), maxName)], "")
@@ -214,7 +214,7 @@ func (v Verification) Adds(stored Verification) bool {
 	}
 	lacks := func(r Result) bool {
 		theirs, _ := stored.Find(r.Evacuation)
-		return theirs.State != r.State || theirs.Cause != r.Cause || theirs.Disk != r.Disk
+		return theirs.State != r.State || theirs.Cause != r.Cause || theirs.Disk != r.Disk || theirs.Proof != r.Proof
 	}
 	lacksDetails := func(r Result) bool {
 		theirs, _ := stored.Find(r.Evacuation)
@@ -287,8 +287,9 @@ func Parse(key, value string) (Verification, error) {
 		return !slices.Contains([]State{Starting, Working, NeedsLook, Unverified, Exempt}, r.State)
 	}
 	all, disks := slices.DeleteFunc(append(results, brief...), unknown), parseDiskLists(pairs)
+	proofs := parseProofLists(pairs)
 	for n := range all {
-		all[n].Disk = disks[all[n].Evacuation]
+		all[n].Disk, all[n].Proof = disks[all[n].Evacuation], proofs[all[n].Evacuation]
 	}
 	return v.with(all), nil
 }

@@ -47,7 +47,9 @@ type Tracker struct {
 	// may be nil.
 	Rules       rules.Set
 	GaveUpDisks func(host string) bool
-	Now         func() time.Time
+	// HasMarked reports whether the arrivals from a followed host get a Proof, and may be nil.
+	HasMarked func(host string) bool
+	Now       func() time.Time
 	// OnUnverified, if not nil, receives the error for which an instance of a host has become Unverified.
 	OnUnverified func(host string, err error)
 
@@ -94,6 +96,14 @@ func (t *Tracker) Track(v Verification) {
 		t.hosts[v.Host] = &trackedHost{timers: map[int]*timers{}}
 	}
 	t.hosts[v.Host].Verification = t.hosts[v.Host].Merge(v)
+}
+
+// TrackProofs adds the proofs in a verification to what is known of its host, and begins to follow that.
+func (t *Tracker) TrackProofs(v Verification) {
+	if t.hosts[v.Host] == nil {
+		t.Track(Verification{Host: v.Host, Source: v.Source, Since: v.Since})
+	}
+	t.hosts[v.Host].Verification = t.hosts[v.Host].WithProofs(v)
 }
 
 // Forget stops following a host.
@@ -262,7 +272,7 @@ func (h *trackedHost) reconcile(arrivals map[int]string, now time.Time) {
 		if r.State.Open() {
 			r.State, r.Cause = Exempt, Gone
 		}
-		if isListWhole {
+		if isListWhole && r.Proof != ProofAwaited {
 			r.Disk = r.Disk.expired()
 		}
 		changed = append(changed, r)

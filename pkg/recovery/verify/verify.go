@@ -2,8 +2,8 @@
 // ACTIVE only means that QEMU has started: the guest's disk may be locked, or its port down.
 //
 // Probe collects the Evidence, Assess interprets it, and a Tracker repeats both until each evacuated instance has a
-// Result. Restarts does so for all other starts. The package only reads from the cloud, and no decision about a host or
-// an instance depends on it.
+// Result. Restarts does so for all other starts. A Prover finds out whether an evacuated guest has its old disk. The
+// package only reads from the cloud, and only a Proof decides anything about a host.
 package verify
 
 import (
@@ -101,7 +101,8 @@ type Result struct {
 	State      State
 	Cause      Cause
 	// Disk is independent of State: a guest works on a blank disk, too.
-	Disk Disk
+	Disk  Disk
+	Proof Proof
 	// Instance and Name identify the instance, Host is where it runs, and Subject is the port, volume or host that
 	// Cause is about. They are stored only for the first findings and disks at risk; see Verification.Encode.
 	Instance, Name, Host, Subject string
@@ -196,7 +197,7 @@ func (v Verification) Find(evacuation int) (Result, bool) {
 	return v.Results[n], true
 }
 
-// Dismiss returns the verification with its findings closed, and without warnings about disks.
+// Dismiss returns the verification with its findings closed, and without warnings about disks. It waives no Proof.
 func (v Verification) Dismiss() Verification {
 	findings := v.Findings()
 	for n := range findings {
@@ -218,14 +219,14 @@ func (v Verification) Merge(stored Verification) Verification {
 	var newer []Result
 	for _, theirs := range stored.Results {
 		ours, known := v.Find(theirs.Evacuation)
-		disk := ours.Disk.later(theirs.Disk)
+		disk, proof := ours.Disk.later(theirs.Disk), ours.Proof.later(theirs.Proof)
 		if known && ours.State.progress() > theirs.State.progress() &&
 			(ours.State != Unverified || theirs.State != NeedsLook) {
-			ours.Disk = disk
+			ours.Disk, ours.Proof = disk, proof
 			newer = append(newer, ours)
 			continue
 		}
-		theirs.Disk = disk
+		theirs.Disk, theirs.Proof = disk, proof
 		if theirs.Instance == "" {
 			theirs.Instance, theirs.Name, theirs.Host, theirs.Subject = ours.Instance, ours.Name, ours.Host, ours.Subject
 		}

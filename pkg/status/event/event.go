@@ -70,8 +70,8 @@ const (
 	Working Name = "working"
 	// NotVerified: evacuated instances cannot be verified. This is notified once for each cause.
 	NotVerified Name = "not_verified"
-	// DiskReplaced: an evacuated instance has a local disk that is not declared as shared, or was given up. It may have
-	// been replaced by a blank one. This is not notified if the site or the flavor has set `evacuate`.
+	// DiskReplaced: an evacuated instance's local disk may have been replaced by a blank one. If nova-evac had believed
+	// it to be shared (`disk_unproven`), an operator has to act. A disk that `evacuate` has given up is not notified.
 	DiskReplaced Name = "disk_replaced"
 	// GuestCrashed: an instance monitor reports that a guest has crashed, whether or not a rule restarts it.
 	GuestCrashed Name = "guest_crashed"
@@ -105,6 +105,8 @@ const (
 	Started Name = "started"
 	// Exempt: the evacuated instance needs no verification, or its finding was dismissed.
 	Exempt Name = "exempt"
+	// DiskProven: the evacuated instance's new host has shown the old host's storage.
+	DiskProven Name = "disk_proven"
 	// Lost: events were dropped here, because the journal's disk was too slow.
 	Lost Name = "lost"
 )
@@ -185,6 +187,8 @@ type Event struct {
 	AliveAt    time.Time    `json:"alive_at,omitzero"`
 	// Accepted is true if a DiskReplaced raises no warning.
 	Accepted bool `json:"accepted,omitempty"`
+	// Proof is set if a DiskReplaced needs an operator.
+	Proof verify.Proof `json:"proof,omitempty"`
 	// Repeated is true if an earlier event has said the same to operators, and Resolved if the event ends a finding.
 	Repeated bool `json:"-"`
 	Resolved bool `json:"-"`

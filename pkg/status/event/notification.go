@@ -145,6 +145,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		}
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, fmt.Sprint(e.Evacuation)
 		n.Urgency = record.NoAction
+		if e.Proof != "" {
+			n.Urgency, discriminator = record.ActionRequired, fmt.Sprint(e.Evacuation, " ", e.Proof)
+		}
 	case GuestCrashed, GuestRestarted:
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
 		n.Urgency, n.localOnly = record.NoAction, e.Name == GuestRestarted

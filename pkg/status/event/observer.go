@@ -312,8 +312,8 @@ func (o *Observer) Standing() []Notification {
 			if r.State == verify.NeedsLook || r.State == verify.Unverified {
 				add(record.Record{Host: v.Host}, resultEvent(v, r))
 			}
-			if r.Disk == verify.DiskAtRisk {
-				add(record.Record{Host: name}, diskEvent(r))
+			if r.WarnsOfDisk() {
+				add(record.Record{Host: name}, diskEvent(v, r))
 			}
 		}
 	}

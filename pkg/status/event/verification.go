@@ -30,8 +30,8 @@ func (o *Observer) OnVerifications(all []verify.Verification) {
 		}
 		for _, r := range v.Results {
 			was, _ := before.Find(r.Evacuation)
-			if r.Disk.MayBeReplaced() && !was.Disk.MayBeReplaced() {
-				e := diskEvent(r)
+			if hasDiskNews(was, r) {
+				e := diskEvent(v, r)
 				e.Preexisting, e.Since = o.verifications == nil, v.Since
 				o.emit(record.Record{Host: v.Host}, e)
 			}
@@ -83,9 +83,22 @@ func resultEvent(v verify.Verification, r verify.Result) Event {
 	return e
 }
 
-func diskEvent(r verify.Result) Event {
-	return Event{
-		Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
-		Reason: record.ReasonDiskReplaced, Why: verify.DiskReplaced, Accepted: r.Disk == verify.DiskAccepted,
+// hasDiskNews reports whether a result's disk has become proven, or doubtful, or more so than it was.
+func hasDiskNews(was, r verify.Result) bool {
+	isDecisive := r.Proof == verify.Proven || r.PagesForDisk()
+	return isDecisive && r.Proof != was.Proof || r.DiskMayBeReplaced() && !was.DiskMayBeReplaced()
+}
+
+func diskEvent(v verify.Verification, r verify.Result) Event {
+	e := Event{Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host}
+	switch {
+	case r.Proof == verify.Proven:
+		e.Name = DiskProven
+	case r.PagesForDisk():
+		e.Reason, e.Why = record.ReasonDiskUnproven, r.WhyUnproven(v.Source)+" "+r.SaveOldDisk(v.Source)
+		e.Proof = r.Proof
+	default:
+		e.Reason, e.Why, e.Accepted = record.ReasonDiskReplaced, verify.DiskReplaced, r.Disk == verify.DiskAccepted
 	}
+	return e
 }

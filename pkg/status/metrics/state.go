@@ -53,6 +53,7 @@ var (
 		[]string{"host", "state"}, nil)
 	disksDesc = prometheus.NewDesc("nova_evac_host_disks_replaced",
 		"Instances that were evacuated from a host, and whose local disks may have been replaced, by state: warning, "+
+			"unproven (it was believed to be shared, and an operator has to act), "+
 			"or accepted (evacuate is set, or the warning was dismissed).",
 		[]string{"host", "state"}, nil)
 	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
@@ -173,7 +174,8 @@ func collectArrivals(gauge gaugeFunc, h status.Host) {
 		gauge(arrivalsDesc, float64(n), h.Host, state)
 	}
 	if all, warned := len(a.ReplacedDisks), a.DiskWarnings(); all > 0 {
-		gauge(disksDesc, float64(warned), h.Host, "warning")
+		gauge(disksDesc, float64(warned-a.UnprovenDisks()), h.Host, "warning")
+		gauge(disksDesc, float64(a.UnprovenDisks()), h.Host, "unproven")
 		gauge(disksDesc, float64(all-warned), h.Host, "accepted")
 	}
 	switch {

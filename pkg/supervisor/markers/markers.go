@@ -34,6 +34,8 @@ type Keeper struct {
 	APITimeout time.Duration
 	// Handles reports whether this supervisor may act on a record's host.
 	Handles func(record.Record) bool
-	Now     func() time.Time
-	Log     *logrus.Entry
+	// AwaitsProofs reports whether a record's host waits for the proof of an evacuated instance's disk.
+	AwaitsProofs func(record.Record) bool
+	Now          func() time.Time
+	Log          *logrus.Entry
 }

@@ -24,22 +24,28 @@ import (
 type releaseKey struct {
 	fencing facts.Fencing
 	claim   string
+	// isWithheld is true while the host waits for the proof of a disk instead.
+	isWithheld bool
 }
 
-// WatchReleases marks the releases in Nova until ctx ends.
+// WatchReleases marks the releases in Nova, and those that wait for a proof, until ctx ends.
 func (k *Keeper) WatchReleases(ctx context.Context) {
 	due := map[releaseKey]time.Time{}
 	var failures loop.FailureLog
 	for range loop.Every(ctx, facts.WatchInterval, loop.AfterInterval) {
 		next := map[releaseKey]time.Time{}
-		for _, r := range k.released(k.Facts.CachedRecords()) {
-			key := releaseKey{facts.FencingOf(r.Record), r.Claim}
+		all := k.Facts.CachedRecords()
+		for _, r := range append(k.released(all), k.unproven(all)...) {
+			key, mark := releaseKey{facts.FencingOf(r.Record), r.Claim, r.HoldsGate()}, k.markRelease
+			if key.isWithheld {
+				mark = k.markUnproven
+			}
 			at, known := due[key]
 			if !known { // the supervisors take turns: a repeated write would look like a heartbeat
 				at = k.Now().Add(time.Duration(k.Facts.Rank(k.Facts.Views.Last())) * markerInterval)
 			}
 			if !k.Now().Before(at) {
-				err := k.markRelease(ctx, r.Record)
+				err := mark(ctx, r.Record)
 				// The check is repeated, because the gate cannot tell for which host a later request is queued.
 				at = k.Now().Add(lifecycle.ComputeStartTime)
 				if err != nil && ctx.Err() == nil {
@@ -99,25 +105,35 @@ func (k *Keeper) markRelease(ctx context.Context, r record.Record) error {
 		marker = r.NovaMarker()
 	}
 	marker.Released = true
-	if !before.Service.CanStore(marker.DisabledReason()) {
+	return k.rewrite(ctx, r, before.Service, marker, func(now record.Stored) bool { return !now.HoldsGate() })
+}
+
+// rewrite replaces the marker of r's host, unless its service has changed, or isAsRead rejects one of its records.
+func (k *Keeper) rewrite(
+	ctx context.Context, r record.Record, service nova.Service, marker record.NovaMarker,
+	isAsRead func(record.Stored) bool,
+) error {
+	if !service.CanStore(marker.DisabledReason()) {
 		k.Log.WithField("host", r.Host).Warn("the operator's disabled_reason is too long to append the release " +
 			"to it. If the host's gate reaches only Nova, shorten that reason, and keep the marker in brackets")
 		return nil
 	}
 	// The check may have taken a while, and the write must not replace a later claim or an operator's reason.
-	if current, err := k.isStillReleased(ctx, r, before.Service); err != nil || !current {
+	if current, err := k.isUnchanged(ctx, r, service, isAsRead); err != nil || !current {
 		return err
 	}
 	if err := k.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	reason, _ := before.Service.ForceDownUpdate(marker.DisabledReason())
-	return k.Nova.Disable(ctx, before.Service, reason)
+	reason, _ := service.ForceDownUpdate(marker.DisabledReason())
+	return k.Nova.Disable(ctx, service, reason)
 }
 
-// isStillReleased queries Nova and the records again. It reports whether the service has the same state and reason,
-// and none of the host's records has an owner or holds its gate.
-func (k *Keeper) isStillReleased(ctx context.Context, r record.Record, service nova.Service) (bool, error) {
+// isUnchanged queries Nova and the records again. It reports whether the service has the same state and reason,
+// and none of the host's records has an owner or is rejected by isAsRead.
+func (k *Keeper) isUnchanged(
+	ctx context.Context, r record.Record, service nova.Service, isAsRead func(record.Stored) bool,
+) (bool, error) {
 	services, err := k.Nova.Services(ctx)
 	if err != nil {
 		return false, err
@@ -130,7 +146,7 @@ func (k *Keeper) isStillReleased(ctx context.Context, r record.Record, service n
 	now, records := directory.Of(r).Service, directory.ByHost(all)[service.Host]
 	unchanged := now.ForcedDown && now.DisabledReason == service.DisabledReason
 	busy := slices.ContainsFunc(records, func(r record.Stored) bool {
-		return r.Err != nil || r.HoldsGate() || r.Owner != ""
+		return r.Err != nil || !isAsRead(r) || r.Owner != ""
 	})
 	return unchanged && len(records) > 0 && !busy, nil
 }

@@ -91,8 +91,8 @@ func (v *Verifier) save(ctx context.Context) error {
 // mustBeStored reports whether a verification that the store lacks belongs there.
 func (v *Verifier) mustBeStored(ours verify.Verification) bool {
 	h := v.hosts[ours.Host]
-	hasNews := len(ours.Results) > 0 && v.Timeout > 0 || len(ours.ReplacedDisks()) > 0
-	return ours.Open() || hasNews && h.stage.recorded || len(ours.DiskWarnings()) > 0
+	hasNews := len(ours.Results) > 0 && v.Timeout > 0 || len(ours.ReplacedDisks()) > 0 || ours.HasProofs()
+	return ours.Open() || ours.AwaitsProofs() || hasNews && h.stage.recorded || len(ours.DiskWarnings()) > 0
 }
 
 // finish forgets the hosts that have returned to service and have no open result or warning. It returns those of them
@@ -109,6 +109,7 @@ func (v *Verifier) finish() (stored []string) {
 		switch {
 		case !isStored:
 			v.tracker.Forget(name)
+			v.Prover.Forget(name)
 			delete(v.hosts, name)
 			v.turns.Forget(name)
 		case len(ours.DiskWarnings())+len(theirs.DiskWarnings()) > 0:

@@ -23,7 +23,8 @@ func (quorate) ReserveWrite() bool                 { return true }
 func TestSaveBoundsTheFindingsOfAllHosts(t *testing.T) {
 	const hosts, findings = 10, 200
 	recordStore, now := &store.Memory{}, time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	v := New(Options{State: quorate{store: recordStore}, Store: recordStore, Now: func() time.Time { return now }})
+	v := New(Options{State: quorate{store: recordStore}, Store: recordStore, Prover: &verify.Prover{},
+		Now: func() time.Time { return now }})
 	// settle runs rounds until one writes nothing, and returns the size of the stored values.
 	settle := func() (size int) {
 		t.Helper()

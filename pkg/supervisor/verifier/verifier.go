@@ -16,6 +16,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -70,6 +71,9 @@ type Options struct {
 	Timeout time.Duration
 	// Rules say whether the operator has accepted that local disks are replaced.
 	Rules rules.Set
+	// Prover is the supervisor's, and StorageOf returns what it knows of the storage of a record's host.
+	Prover    *verify.Prover
+	StorageOf func(record.Record) record.Storage
 	// OnResults receives all verifications every few seconds. It must not block.
 	OnResults func([]verify.Verification)
 	Now       func() time.Time
@@ -110,6 +114,8 @@ type verifiedHost struct {
 	seen, polled time.Time
 	// gaveUpDisks is true if any state of the record has had a waiver, which ends when the host is back.
 	gaveUpDisks bool
+	// storage is all that was known of it before the host could start again.
+	storage record.Storage
 }
 
 // evacuationStage changes whenever instances may have arrived without an owner being at work any longer.
@@ -124,6 +130,7 @@ func New(o Options) *Verifier {
 	v := &Verifier{Options: o, hosts: map[string]*verifiedHost{}, reads: -1}
 	v.tracker = verify.Tracker{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now, Rules: o.Rules,
 		GaveUpDisks: func(host string) bool { return v.host(host).gaveUpDisks },
+		HasMarked:   func(host string) bool { return v.host(host).storage.HasMarked() },
 		OnUnverified: func(host string, err error) {
 			o.Log.WithField("host", host).Debugf("an instance is not verified: %v", err)
 		}}
@@ -148,6 +155,7 @@ func (v *Verifier) round(ctx context.Context) error {
 		return err
 	}
 	v.noteRecords()
+	v.noteProofs()
 	v.noteStarts()
 	v.OnResults(v.all())
 	if len(v.hosts) == 0 && v.restarts.IsIdle() {
@@ -189,7 +197,10 @@ func (v *Verifier) noteRecords() {
 		if r.Err == nil && (r.Claim != "" || v.hosts[r.Host] != nil && !r.IsReboot()) {
 			h := v.host(r.Host)
 			if r.ID != h.record.ID { // another outage
-				h.gaveUpDisks = false
+				h.gaveUpDisks, h.storage = false, record.Storage{}
+			}
+			if r.HoldsGate() || r.Storage.HasMarked() {
+				h.storage = h.storage.With(v.StorageOf(r.Record))
 			}
 			h.gaveUpDisks = h.gaveUpDisks || r.Waiver.Given
 			h.record, h.seen = r.Record, v.Now()
@@ -202,7 +213,8 @@ func (v *Verifier) noteRecords() {
 // pollInterval returns how often the host is polled, or 0 if its results cannot change.
 func (h *verifiedHost) pollInterval(results verify.Verification, expectsLateRequests bool) time.Duration {
 	switch {
-	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0, results.HasUnjudgedDisks():
+	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0, results.HasUnjudgedDisks(),
+		results.AwaitsProofs():
 		return verify.PollInterval
 	// Even a record without an owner or counts may have rebuilds in progress: those that an earlier owner has requested.
 	case h.stage.recorded && (h.record.Unfinished() || expectsLateRequests), results.Open():
@@ -228,12 +240,39 @@ func (v *Verifier) poll(ctx context.Context) error {
 	due, err := v.identify(ctx, due)
 	failed := v.tracker.Poll(ctx, due, delay)
 	for _, name := range due {
+		if failed[name] == nil {
+			failed[name] = v.prove(ctx, name)
+		}
 		if h := v.hosts[name]; failed[name] == nil {
 			h.listed = h.stage
 		}
 		err = cmp.Or(err, failed[name])
 	}
+	v.noteProofs()
 	return err
+}
+
+// prove seeks the proofs that a host's arrivals still lack.
+func (v *Verifier) prove(ctx context.Context, name string) error {
+	h, results := v.hosts[name], v.tracker.Get(name)
+	if !results.NeedsProver(h.storage.HasMarked()) {
+		return nil
+	}
+	subject := verify.Subject{
+		Verification: results, Storage: h.storage,
+		Rules: settings.Policy{Rules: v.Rules}.For(h.record).Rules,
+	}
+	subject.Rules.GivesUpDisks = h.gaveUpDisks
+	_, err := v.Prover.Prove(ctx, subject)
+	return err
+}
+
+// noteProofs takes over the proofs that any loop of this supervisor has found.
+func (v *Verifier) noteProofs() {
+	for _, found := range v.Prover.Found() {
+		v.tracker.TrackProofs(found)
+		v.host(found.Host)
+	}
 }
 
 // identify begins to track those of the hosts that are new, and returns all that are tracked. Nothing is evacuated

@@ -58,7 +58,9 @@ func TestOnlyTheRecordOfAFencingKeepsAFinishedVerification(t *testing.T) {
 			record.Stamp{At: now}), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			v := New(Options{State: recordsState{records: []record.Stored{{Record: c.record}}}, Now: func() time.Time { return now }})
+			v := New(Options{State: recordsState{records: []record.Stored{{Record: c.record}}},
+				StorageOf: func(r record.Record) record.Storage { return r.Storage },
+				Now:       func() time.Time { return now }})
 			v.stored = map[string]verify.Verification{"compute-1": {Host: "compute-1"}}
 			h := v.host("compute-1")
 			v.noteRecords()
