@@ -13,7 +13,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/prefetch"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
-	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
 // This file has the drains beside a bad host.
@@ -57,7 +56,9 @@ func (c *cluster) requireFailingHosts(o drainOutcome, want ...string) {
 
 func guestsStayOnCeph(c *cluster) {
 	defer c.favour(badHost)()
-	defer c.declareShared(drainedHost, soundHost)()
+	c.restartWithOwnDisks(badHost, "yes")
+	defer c.restartWithOwnDisks(badHost, "")
+	defer c.deleteAllServers()
 	guests := c.bootGuests(drainedHost, "image", "volume")
 	c.endDrainAfterwards()
 	o := c.startDrain("--drain-only")()
@@ -81,13 +82,13 @@ func noDiskIsCopiedUnasked(c *cluster) {
 	o := c.startDrain()()
 	c.requireDrain(o, false, "blocks:local_disk blocks:local_disk")
 	c.requireFailingHosts(o)
-	c.expectEqual("requests", len(c.startsOf("live-migration", guests...)), len(lab.Hypervisors)-1)
+	c.expectEqual("requests", len(c.startsOf("live-migration", guests...)), 0)
 	c.requireRunningOn(drainedHost, guests...)
 	c.requireUndisturbed(guests...)
 }
 
-// undeclaredSharedDisksMove: the scheduler prefers badHost, which lacks the mount.
-func undeclaredSharedDisksMove(c *cluster) {
+// disksStayShared: the scheduler prefers badHost, which lacks the mount.
+func disksStayShared(c *cluster) {
 	shared := c.TempDir()
 	defer c.mountInstances(drainedHost, shared, "rw")()
 	defer c.mountInstances(soundHost, shared, "rw")()
@@ -96,36 +97,13 @@ func undeclaredSharedDisksMove(c *cluster) {
 	c.awaitReturnOnNova(drainedHost)
 	booted, err := c.BootGuests(c.Context(), drainedHost, "a", "b")
 	c.must(err)
-	guests := []guest{{Guest: booted[0]}, {Guest: booted[1]}}
+	c.hypervisorShell(soundHost, "until ls %s/.nova-evac-marks/%s@*; do sleep 1; done 2>/dev/null", shared, drainedHost)
 	c.endDrainAfterwards()
 	c.requireDrain(c.startDrain("--drain-only")(), true, "moved moved")
-	c.requireRunningOn(soundHost, guests...)
-	c.expectEqual("requests", len(c.startsOf("live-migration", guests...)), len(guests)+1)
-}
-
-// disksStayShared: badHost lacks the mount. At first the aggregate says so.
-func disksStayShared(c *cluster) {
-	shared := c.TempDir()
-	defer c.mountInstances(drainedHost, shared, "rw")()
-	defer c.mountInstances(soundHost, shared, "rw")()
-	defer c.deleteAllServers()
-	defer c.favour(badHost)()
-	for refusals, declared := range [][]string{{drainedHost, soundHost}, lab.Hypervisors} {
-		c.scenario(fmt.Sprint(len(declared), " hosts are declared"), func(c *cluster) {
-			defer c.declareShared(declared...)()
-			c.awaitReturnOnNova(drainedHost)
-			booted, err := c.BootGuests(c.Context(), drainedHost, "a", "b")
-			c.must(err)
-			c.endDrainAfterwards()
-			o := c.startDrain("--drain-only")()
-			c.requireDrain(o, true, "moved moved")
-			c.expectEqual("warnings of the mount", len(o.Notes), refusals)
-			for _, g := range booted {
-				c.requireRunningOn(soundHost, guest{Guest: g})
-				c.hypervisorShell(badHost, "test -s %s/%s/disk && test ! -e %s/%[2]s", shared, g.ID, instancesPath)
-				c.expectEqual("requests for "+g.Name, len(c.startsOf("live-migration", guest{Guest: g})), 1+refusals)
-			}
-		})
+	for _, g := range booted {
+		c.requireRunningOn(soundHost, guest{Guest: g})
+		c.hypervisorShell(badHost, "test -s %s/%s/disk && test ! -e %s/%[2]s", shared, g.ID, instancesPath)
+		c.expectEqual("requests for "+g.Name, len(c.startsOf("live-migration", guest{Guest: g})), 1)
 	}
 }
 

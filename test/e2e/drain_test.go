@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/command/drain"
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
@@ -18,20 +19,27 @@ import (
 
 const drainedHost, copyLocalDisks = "compute-1", "--copy-local-disks"
 
-// 'maintenance --migrate' with real guests on Ceph. It judges by Nova's power states.
+// 'maintenance --migrate' with real guests on Ceph.
 func TestDrainOnCeph(t *testing.T) {
 	c := startLabWithGuests(t, lab.Ceph, false)
-	c.scenario("guests stay in the aggregate of their pool", guestsStayOnCeph)
-	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, false) })
+	c.scenario("guests stay on the hosts of their pool", guestsStayOnCeph)
+	c.scenario("guests die on arrival, and only Nova's power states show it", func(c *cluster) {
+		c.setParameter("instance_monitor", "no")
+		guestsDieOnArrival(c, false)
+	})
 	c.drainScenarios([]string{"image", "volume"})
 }
 
-// The same with disks that each migration copies, and with instance monitors.
+// The same with disks that each migration copies.
 func TestDrainOnLocalDisks(t *testing.T) {
 	c := startLabWithGuests(t, lab.LocalDisks, false)
+	c.setParameter("local_disks", rules.Evacuate)
 	c.scenario("no disk is copied unasked", noDiskIsCopiedUnasked)
-	c.scenario("undeclared shared disks move", undeclaredSharedDisksMove)
 	c.scenario("no disk leaves its shared storage", disksStayShared)
+	c.scenario("nor does it under a false declaration", func(c *cluster) {
+		defer c.declareShared(lab.Hypervisors...)()
+		disksStayShared(c)
+	})
 	c.scenario("destinations are read-only", destinationsAreReadOnly)
 	c.scenario("guests die on arrival", func(c *cluster) { guestsDieOnArrival(c, true, copyLocalDisks) })
 	c.drainScenarios([]string{"a", "b"}, copyLocalDisks)
@@ -150,7 +158,7 @@ func guestsCannotMove(c *cluster, options []string) {
 	c.act(api, paused, `{"pause": null}`)
 	c.awaitGuestStatus(api, paused, "PAUSED", drainedHost)
 	c.slowDown(slow, 24)
-	c.requireDrain(c.startDrain("--dry-run")(), true, "waiting:no-host blocks:paused waiting waiting")
+	c.requireDrain(c.startDrain(append(options, "--dry-run")...)(), true, "waiting:no-host blocks:paused waiting waiting")
 
 	c.endDrainAfterwards()
 	outcome := c.startDrain(options...)

@@ -13,22 +13,14 @@ import (
 // TestGuestsKeepDeclaredDisks declares that all hosts share their disks, although one has a directory of its own.
 func TestGuestsKeepDeclaredDisks(t *testing.T) {
 	c := startRecommendedLab(t, lab.Options{Guests: lab.SharedDisks})
-	c.unshareDisks()
+	c.must(c.Unmount(c.Context(), unsharedHost))
 	c.declareShared(lab.Hypervisors...)
-	c.scenario("a lock error does not lead to the host without the mount", lockedDisk)
-	c.scenario("the disks are local, and the guests wait for their host", falseDeclaration)
-	c.scenario("the owner dies after the refusal", ownerDiesAfterRefusal)
-}
-
-// awaitRefusal waits until status asks for an operator, because a host lacks the disks of another.
-func (c *cluster) awaitRefusal(host, lacking string) status.Host {
-	c.Helper()
-	h := c.awaitHost(host, 2*time.Minute, "to be refused by "+lacking, func(h status.Host) bool {
-		_, hosts, _ := strings.Cut(h.WaitingFor, "but missing on")
-		return h.Urgency == record.ActionRequired && strings.Contains(hosts, lacking)
+	c.scenario("the monitors contradict the declaration", func(c *cluster) {
+		c.hypervisorShell("compute-1", "rm -f %s/.nova-evac-marks/%s@*", instancesPath, unsharedHost) // as status advises
+		c.awaitDiskWarning(unsharedHost, status.DisksNotShared)
 	})
-	c.Log(h.WaitingFor)
-	return h
+	c.scenario("a lock error does not lead to the host without the mount", lockedDisk)
+	c.scenario("without monitors, Nova refuses, and the guests wait for their host", falseDeclaration)
 }
 
 // lockedDisk has another process hold the lock of a disk for a while, as an NFSv4 server does for a dead host.
@@ -46,24 +38,13 @@ func lockedDisk(c *cluster) {
 }
 
 func falseDeclaration(c *cluster) {
+	c.setParameter("instance_monitor", "no")
 	guests := c.bootGuests(unsharedHost, "a", "b")
 	c.cutPower(unsharedHost)
-	c.awaitRefusal(unsharedHost, "compute-")
+	h := c.awaitHost(unsharedHost, 2*time.Minute, "to name a host that has refused", func(h status.Host) bool {
+		return h.Urgency == record.ActionRequired && strings.Contains(h.WaitingFor, "are missing on compute-")
+	})
+	c.Log(h.WaitingFor)
 	c.awaitReturnOnNova(unsharedHost)
 	c.requireRunningAgain(guests, unsharedHost)
-}
-
-func ownerDiesAfterRefusal(c *cluster) {
-	const host, peer = "compute-2", "compute-1"
-	defer c.favour(unsharedHost)()
-	c.setParameter("max_in_flight", "1")
-	guests := c.bootGuests(host, "a", "b", "c")
-	c.cutPower(host)
-	h := c.awaitRefusal(host, unsharedHost)
-	c.must(c.Kill(c.Context(), h.Owner, "power"))
-	c.awaitHost(host, 2*time.Minute, "to have another owner", func(next status.Host) bool {
-		return next.Owner != "" && next.Owner != h.Owner && next.Done < len(guests)
-	})
-	c.awaitReturnOnNova(host)
-	c.requireRunningAgain(guests, peer)
 }

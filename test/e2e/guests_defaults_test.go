@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
@@ -65,7 +64,7 @@ func hostStaysDead(c *cluster) {
 		func(h status.Host) bool { return h.Urgency == record.ActionRequired })
 	c.Logf("the alert came %v after the power-on: %s", time.Since(poweredOn).Round(time.Second), h.WaitingFor)
 	giveUp, fence := "nova-evac resume --give-up-disks "+host, "nova-evac host --fence "+host
-	for _, step := range []string{rules.DeclareShared, giveUp, fence} {
+	for _, step := range []string{giveUp, fence} {
 		if !strings.Contains(h.WaitingFor, step) {
 			c.Errorf("the alert lacks %q: %s", step, h.WaitingFor)
 		}

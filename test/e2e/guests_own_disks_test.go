@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
 
@@ -13,34 +12,18 @@ import (
 // unsharedHost is the host that does not share its disks.
 const unsharedHost = "compute-3"
 
-// unshareDisks restarts the unshared host with a directory of its own.
-func (c *cluster) unshareDisks() {
-	c.must(c.SetKnob(unsharedHost, "own_disks", "yes"))
-	c.must(c.ComputeKill(unsharedHost))
-	c.must(c.ComputeStart(unsharedHost))
+// restartWithOwnDisks restarts a host with a directory or a pool of its own, or, if knob is "", with the shared one.
+func (c *cluster) restartWithOwnDisks(host, knob string) {
+	c.must(c.SetKnob(host, "own_disks", knob))
+	c.must(c.ComputeKill(host))
+	c.must(c.ComputeStart(host))
 }
 
 // ownDisks runs the scenarios in which a disk can be lost.
 func ownDisks(c *cluster) {
-	c.unshareDisks()
-	c.scenario("guests stay in the aggregate that shares their disks", withinTheAggregate)
+	c.must(c.Unmount(c.Context(), unsharedHost))
 	c.scenario("guests that waited for it run again after the power sync", powerSyncFirst)
 	c.scenario("a guest whose image is deleted goes home", imageDeleted)
-}
-
-// withinTheAggregate: Nova does not know which hosts share disks. On the unshared host the guests would get blank
-// disks, and their old host would delete the real ones when it returns.
-func withinTheAggregate(c *cluster) {
-	const host, peer = "compute-1", "compute-2"
-	defer c.createAggregate("shared", fmt.Sprintf(`{%q: "true"}`, rules.SharedDisks), host, peer)()
-	defer c.favour(unsharedHost)()
-	if probe := c.bootGuests(lab.AnyHost, "probe")[0]; probe.before.Store != unsharedHost {
-		c.Fatalf("the scheduler was to prefer %s and its own disks: %+v", unsharedHost, probe.before)
-	}
-	guests := c.bootGuests(host, "a", "b", "c")
-	c.cutPower(host)
-	c.awaitReturnOnNova(host)
-	c.requireRunningAgain(guests, peer)
 }
 
 // powerSyncFirst: Nova stops the guests of a returning host before nova-evac can start them.
@@ -74,6 +57,7 @@ type novaAction struct {
 
 // imageDeleted: no other host can make the guest's disk, and its own host has the only copy.
 func imageDeleted(c *cluster) {
+	c.setParameter("local_disks", rules.Evacuate)
 	guests := c.bootGuests(unsharedHost, "a")
 	c.must(c.Image(c.Context(), "delete"))
 	c.Cleanup(func() { c.must(c.Image(context.Background(), "restore")) })

@@ -2,12 +2,14 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -75,14 +77,37 @@ func (c *cluster) checkStatusLacks(text string) error {
 // onlyUnstable matches the row of a host that is listed for nothing but its repeated failures.
 var onlyUnstable = regexp.MustCompile(`(?m)^\S+ +unprotected .* ago +\S+ keeps failing: .*$`)
 
-// checkReturned returns an error while status mentions a host. The labs declare no shared disks by default, so it
-// dismisses the host's warning about disks, once nothing else is left.
-func (c *cluster) checkReturned(host string) error {
-	err := c.checkStatusLacks(host + " ")
-	if err != nil && strings.Contains(err.Error(), "forget --findings "+host) {
-		return errors.Join(err, c.dismissDiskWarning(host))
+// outOfService returns what status lists of a host, unless that is only a warning about a host in service: of its
+// repeated failures, or of where its disks are.
+func (c *cluster) outOfService(host string) (h status.Host, isListed bool, err error) {
+	out, err := c.execOnAnyController("nova-evac", "status", "--output", "json")
+	if err != nil {
+		return status.Host{}, false, err
 	}
-	return err
+	var hosts []status.Host
+	if err := json.Unmarshal([]byte(out), &hosts); err != nil {
+		return status.Host{}, false, fmt.Errorf("status printed %q: %w", out, err)
+	}
+	ofDisks := []status.Cause{status.LocalDisksNotChosen, status.StorageLost, status.DisksNotShared, status.DisksUnreachable}
+	for _, h := range status.Named(hosts, host) {
+		if !h.IsOnlyUnstable() && !slices.Contains(ofDisks, h.Cause) {
+			return h, true, nil
+		}
+	}
+	return status.Host{}, false, nil
+}
+
+// checkReturned returns an error while status has a host as out of service. Labs without real guests give local disks
+// up, so it dismisses the host's warning about that, once nothing else is left.
+func (c *cluster) checkReturned(host string) error {
+	h, isListed, err := c.outOfService(host)
+	if !isListed {
+		return err
+	}
+	if h.Reason == record.ReasonDiskReplaced {
+		err = c.dismissDiskWarning(host)
+	}
+	return errors.Join(fmt.Errorf("%+v", h), err)
 }
 
 // dismissDiskWarning follows the advice of status, if it lists a host for nothing but its instances' disks.

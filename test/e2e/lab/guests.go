@@ -105,6 +105,18 @@ func (l *Lab) OnHypervisor(ctx context.Context, host string, args ...string) (st
 	return l.guests(ctx, "host.sh", append([]string{"exec", host}, args...)...)
 }
 
+// Unmount takes the directory of [SharedDisks] from a host, which goes on with one of its own, also after a boot.
+func (l *Lab) Unmount(ctx context.Context, host string) error {
+	_, err := l.guests(ctx, "host.sh", "unmount", host)
+	return err
+}
+
+// Mount undoes [Lab.Unmount].
+func (l *Lab) Mount(ctx context.Context, host string) error {
+	_, err := l.guests(ctx, "host.sh", "mount", host)
+	return err
+}
+
 // Running lists the instances whose guests libvirt runs on a host.
 func (l *Lab) Running(ctx context.Context, host string) ([]string, error) {
 	out, err := l.OnHypervisor(ctx, host, "virsh", "list", "--uuid")
