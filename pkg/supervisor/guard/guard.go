@@ -193,11 +193,7 @@ func (g *Guard) WouldHold(ctx context.Context, host string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	down := countDown(now, *g.aliveComputes.Load(), g.Now())
-	if !slices.Contains(down.hosts, host) {
-		down.hosts = append(down.hosts, host)
-	}
-	if !down.storm(g.Limits).IsZero() {
+	if !countDown(now, *g.aliveComputes.Load(), g.Now()).afterLossOf(host).storm(g.Limits).IsZero() {
 		return true, nil
 	}
 	return g.Holds(ctx)

@@ -2,6 +2,8 @@ package guard
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -74,6 +76,52 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 				t.Errorf("%+v, expected %d of %d", o, c.down, c.all)
 			}
 		})
+	}
+}
+
+func TestAnOldFaultIsNoMassFailure(t *testing.T) {
+	// Each letter is a host: fine, stuck, lost, evacuated just now, evacuated long ago, or held since long ago.
+	for hosts, want := range map[string]struct {
+		down, all int
+		held      string // the hosts whose failure would be held
+	}{
+		"fff":   {0, 3, ""},
+		"sff":   {0, 3, ""},
+		"slf":   {1, 3, "02"},
+		"ssf":   {2, 3, "2"},
+		"ssl":   {3, 3, "01"},
+		"sslff": {1, 5, "34"},
+		"nff":   {1, 3, "12"},
+		"off":   {0, 2, ""},
+		"olf":   {1, 2, "2"},
+		"hff":   {1, 3, "12"},
+	} {
+		now, running := facts.Snapshot{View: cluster.View{Nodes: map[string]cluster.Node{}}}, []string{}
+		var services []nova.Service
+		for n, kind := range hosts {
+			host := strconv.Itoa(n)
+			isOn := kind == 'f' || kind == 's'
+			services = append(services, nova.Service{Host: host, Enabled: true, Up: kind == 'f', Updated: t0.Add(-2 * time.Hour)})
+			now.View.Nodes[host] = cluster.Node{Remote: true, Online: isOn}
+			r := record.Record{Host: host, Gen: 1, Phase: record.Evacuated, Since: t0.Add(-oldFailureAfter - time.Second)}
+			switch kind {
+			case 'n':
+				r.Since = t0.Add(-oldFailureAfter)
+			case 'h':
+				r.Phase = record.Fenced
+			}
+			if isOn {
+				running = append(running, host)
+			} else if kind != 'l' {
+				now.Records = append(now.Records, record.Stored{Record: r})
+			}
+		}
+		now.Directory = hostname.NewDirectory(services, "", history.Clock{})
+		count := countDown(now, nil, t0)
+		held, _ := HeldFailures(now, settings.Guard{Share: 50}, running, t0)
+		if count.down() != want.down || count.all != want.all || strings.Join(held, "") != want.held {
+			t.Errorf("%s: got %d of %d down, and %v held; want %+v", hosts, count.down(), count.all, held, want)
+		}
 	}
 }
 
@@ -165,7 +213,7 @@ func TestWhatTheGuardHasAgainstNewEvacuations(t *testing.T) {
 		{"too many hosts are down", func(g *Guard, now *facts.Snapshot) {
 			g.Limits.Share = 50
 			now.Directory = hostname.NewDirectory([]nova.Service{{Host: "a", Enabled: true}}, "", history.Clock{})
-		}, tooLargeShare(downCount{hosts: []string{"a"}, all: 1}, 50)},
+		}, tooLargeShare(downCount{lost: []string{"a"}, all: 1}, 50)},
 		{"too many were a moment ago", func(g *Guard, _ *facts.Snapshot) {
 			g.Limits.Cooldown = time.Minute
 			g.lastStorm.Store(t0.Add(-time.Second).UnixNano())

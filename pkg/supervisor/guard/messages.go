@@ -28,8 +28,8 @@ func tooManyHosts(o downCount, hosts int) record.Message {
 // tooManyDown reports a storm: so many compute hosts are down that something else may be broken.
 func tooManyDown(o downCount, limit string) record.Message {
 	names := ""
-	if len(o.hosts) > 0 {
-		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts)), hostname.MaxNamed) + ")"
+	if len(o.hosts()) > 0 {
+		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts())), hostname.MaxNamed) + ")"
 	}
 	return record.Message{
 		Reason:  record.ReasonStorm,

@@ -15,8 +15,8 @@ func TestMessages(t *testing.T) {
 	var c wording.Catalog
 	c.Add("inMaintenanceMode", resumable(inMaintenanceMode()))
 	c.Add("tooLargeShare",
-		resumable(tooLargeShare(downCount{hosts: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
-	c.Add("tooManyHosts", resumable(tooManyHosts(downCount{hosts: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
+		resumable(tooLargeShare(downCount{lost: []string{"compute-1", "compute-2", "compute-3"}, all: 5}, 50)))
+	c.Add("tooManyHosts", resumable(tooManyHosts(downCount{lost: []string{"compute-1"}, unnamed: 2, all: 50}, 2)))
 	c.Add("stormCooldown", resumable(stormCooldown(5*time.Minute)))
 	c.Add("serviceMissing", resumable(serviceMissing([]string{"nova-conductor", "nova-scheduler"})))
 	c.Add("otherHostsUnreachable", otherHostsUnreachable(undetectedFailures{}, t0))

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -15,14 +16,47 @@ import (
 
 // downCount counts the compute hosts that are down.
 type downCount struct {
-	hosts []string // by Nova's names
+	// lost are the hosts that are off, or down in Nova and not known to be on. All names are Nova's.
+	lost []string
+	// online are the hosts that are on, and unheard those among them that Nova has as down.
+	online, unheard []string
 	// unnamed is the number of further down hosts whose names in Nova are unknown.
 	unnamed int
 	// all is the total number of compute hosts, down or not.
 	all int
 }
 
-func (o downCount) down() int { return len(o.hosts) + o.unnamed }
+// hosts returns the named hosts that count as down. A few online hosts without heartbeats have a stuck nova-compute,
+// which says nothing about the next failure. Most of them lack heartbeats if the broker is dead.
+func (o downCount) hosts() []string {
+	if 2*len(o.unheard) > len(o.online) {
+		return slices.Concat(o.lost, o.unheard)
+	}
+	return o.lost
+}
+
+func (o downCount) down() int { return len(o.hosts()) + o.unnamed }
+
+// afterLossOf returns the count if one more host were off.
+func (o downCount) afterLossOf(host string) downCount {
+	without := func(hosts []string) []string {
+		return slices.DeleteFunc(slices.Clone(hosts), func(other string) bool { return other == host })
+	}
+	o.lost, o.online, o.unheard = append(without(o.lost), host), without(o.online), without(o.unheard)
+	return o
+}
+
+// HeldFailures returns those of some running hosts whose evacuation would be held as a storm if that host failed now,
+// and the problem of the first. All names are Nova's.
+func HeldFailures(n facts.Snapshot, limits settings.Guard, hosts []string, now time.Time) (held []string, why string) {
+	count := countDown(n, nil, now)
+	for _, host := range hosts {
+		if storm := count.afterLossOf(host).storm(limits); !storm.IsZero() {
+			held, why = append(held, host), cmp.Or(why, storm.Problem)
+		}
+	}
+	return held, why
+}
 
 // storm returns a blocker if the count exceeds one of the guard's limits.
 func (o downCount) storm(g settings.Guard) record.Message {
@@ -39,16 +73,21 @@ func (o downCount) storm(g settings.Guard) record.Message {
 // host is long gone, but its service was never deleted.
 const abandonedAfter = 24 * time.Hour
 
+// oldFailureAfter is how long after its fencing a host that is evacuated and still down is no longer counted. It is in
+// repair, and its failure has nothing to do with the next one.
+const oldFailureAfter = time.Hour
+
 // countDown returns the compute hosts that are down according to the cluster or Nova. It ignores hosts that an operator
-// has disabled, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute was seen alive
-// although they are forced down.
+// has disabled, old failures, and abandoned hosts that are not being evacuated. alive are the hosts whose nova-compute
+// was seen alive although they are forced down.
 func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) downCount {
 	var o downCount
-	c := findKnownHosts(n, alive)
+	c := findKnownHosts(n, alive, now)
 	counts := func(s nova.Service) bool {
 		past := !s.Up && !s.Partial && !s.Updated.IsZero() &&
 			n.Directory.Clock.Time(now).Sub(history.Stamp(s.Updated)) > abandonedAfter
-		return !s.TakenOutOfUse() && (!past || s.DisabledByUs() || c.recorded[s.Host])
+		isInRepair := c.longEvacuated[s.Host] && !c.recorded[s.Host] && !s.Up && !c.on[s.Host]
+		return !s.TakenOutOfUse() && !isInRepair && (!past || s.DisabledByUs() || c.recorded[s.Host])
 	}
 	downInNova := func(s nova.Service) bool {
 		return !s.Up && !s.Partial && !(s.ForcedDown && s.DisabledByUs() && c.on[s.Host])
@@ -62,12 +101,17 @@ func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) downCount
 		}
 		o.all++
 		switch known := c.known[s.Host]; {
-		case known && !c.on[s.Host], downInNova(s):
-			o.hosts = append(o.hosts, s.Host)
+		case known && c.on[s.Host]:
+			o.online = append(o.online, s.Host)
+			if downInNova(s) {
+				o.unheard = append(o.unheard, s.Host)
+			}
+		case known, downInNova(s):
+			o.lost = append(o.lost, s.Host)
 			if !known {
 				mapped--
 			}
-		case !known:
+		default:
 			unseen++
 		}
 	}
@@ -89,14 +133,17 @@ type knownHosts struct {
 	// known are the hosts of which the cluster or a record knows anything, on those that are on, and recorded those
 	// that are being evacuated.
 	known, on, recorded map[string]bool
+	// longEvacuated are those that were fenced before oldFailureAfter, and are evacuated.
+	longEvacuated map[string]bool
 	// mapped is the number of down remote nodes whose names in Nova only the fence device's host map knows.
 	mapped int
 }
 
 // findKnownHosts finds the hosts that are fenced and still off, and those that are not live members of the cluster. When
 // many hosts die together, the cluster detects it long before Nova does. alive is as for countDown.
-func findKnownHosts(n facts.Snapshot, alive map[string]bool) knownHosts {
-	c := knownHosts{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{}}
+func findKnownHosts(n facts.Snapshot, alive map[string]bool, now time.Time) knownHosts {
+	c := knownHosts{known: map[string]bool{}, on: map[string]bool{}, recorded: map[string]bool{},
+		longEvacuated: map[string]bool{}}
 	maps.Copy(c.on, alive)
 	off, hosts := keptOff(n), hostsOfNodes(n)
 	for name, node := range n.View.Nodes {
@@ -109,8 +156,12 @@ func findKnownHosts(n facts.Snapshot, alive map[string]bool) knownHosts {
 		}
 	}
 	for _, r := range n.Records {
-		if m := n.Directory.Of(r.Record); m.State == hostname.Unique && r.Err == nil && r.Unfinished() {
+		switch m := n.Directory.Of(r.Record); {
+		case m.State != hostname.Unique || r.Err != nil:
+		case r.Unfinished():
 			c.known[m.Service.Host], c.recorded[m.Service.Host] = true, true
+		case now.Sub(r.Since) > oldFailureAfter:
+			c.longEvacuated[m.Service.Host] = true
 		}
 	}
 	return c
