@@ -144,6 +144,8 @@ const (
 	// Down: hosts that are forced down, or disabled by nova-evac, without a record; notes of past fencings; hosts that
 	// are disabled or being evacuated; unreadable records.
 	Down Topic = "down"
+	// Storm: so many hosts are down that the next failure would be held as [a mass failure](hosts.md#mass-failures).
+	Storm Topic = "storm"
 	// Instances: instances that would be skipped because of their state, leave_error or instance_rules; those that
 	// Nova refuses, that fail to rebuild, that wait for a volume, or whose result is unknown; hosts that are over their
 	// capacity in placement; the faults of failed evacuations, and the attachments that they have left in Cinder;
@@ -175,7 +177,8 @@ var topics = []Topic{
 	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Pacemaker, Stonith, Quorum, CIB, Hook, Level, Watchdog, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect,
 	Patching, Masakari, Disarmed, Unmanaged, Resources, Health, Monitors,
-	Names, Hosts, Unstable, Down, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks, Password,
+	Names, Hosts, Unstable, Down, Storm, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks,
+	Password,
 }
 
 // Finding is one result of the check.

@@ -762,6 +762,7 @@ func TestFindings(t *testing.T) {
 			s := f.Cloud.service("compute-1")
 			s.Up, s.Updated = false, noon.Add(-2*time.Minute)
 		}, []string{"warning silent compute-1"}},
+		{"one failure is too many for the guard", nil, func(f *Facts) { f.Supervisor.Guard.Share = 30 }, []string{"warning storm "}},
 		{"a host that is forced down without a record is nobody's", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
 			s.Up, s.ForcedDown = false, true

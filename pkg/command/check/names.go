@@ -148,6 +148,7 @@ func (ck *checker) checkServices(f Facts) {
 	for _, s := range directory.Services {
 		ck.checkService(f, s, recorded[s.Host], clock.Time(f.Now).Sub(history.Stamp(s.Updated)))
 	}
+	ck.checkNextFailure(f, directory)
 	reserve := f.Supervisor.Reserve
 	if reserve != "" && c.Aggregates.Err == nil &&
 		!slices.ContainsFunc(c.Aggregates.Value,
