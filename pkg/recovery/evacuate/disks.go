@@ -23,7 +23,7 @@ const (
 	// maxRefusals is how often Nova may refuse an instance for lack of its disk before no declaration counts for it.
 	maxRefusals = 4
 	// answerTimeout is how long an instance waits for a host that may yet say yes, such as a reserved one.
-	answerTimeout = time.Minute
+	answerTimeout = 1 * time.Minute
 )
 
 // keepsDisk reports whether an instance has a disk that another host may have, and that its requests must not replace.

@@ -15,7 +15,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // Nova is the part of the OpenStack API that an evacuation uses. *nova.Client implements it.
@@ -190,9 +189,9 @@ type Engine struct {
 	// sharedHeartbeat is a copy of heartbeat for the goroutines of those requests.
 	sharedHeartbeat *atomic.Int32
 	// looker is nil unless the monitors are asked. looking is the context of its questions, which end with Run.
-	looker       *looker
-	looking      context.Context
-	noteFailures loop.FailureLog
+	looker        *looker
+	looking       context.Context
+	hasNoteFailed bool // the last call of Disks.Note
 	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
 	purging context.Context
 	purges  map[string]*purge

@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
@@ -39,8 +38,8 @@ const (
 type looker struct {
 	ask instancemonitor.AskDisks
 	now func() time.Time
-	// news is signaled when an answer differs from the host's last one, and no first answer is missing.
-	news loop.Wakeup
+	// news gets a value when an answer differs from the host's last one, and no first answer is missing.
+	news chan struct{}
 
 	mu       sync.Mutex
 	question instancemonitor.DiskQuestion
@@ -61,7 +60,7 @@ type datedLook struct {
 }
 
 func newLooker(source string, ask instancemonitor.AskDisks, now func() time.Time) *looker {
-	return &looker{ask: ask, now: now, news: make(loop.Wakeup, 1), question: instancemonitor.DiskQuestion{Source: source},
+	return &looker{ask: ask, now: now, news: make(chan struct{}, 1), question: instancemonitor.DiskQuestion{Source: source},
 		answers: map[string]datedLook{}, open: map[string]chan struct{}{}, wasFound: map[string]bool{}}
 }
 
@@ -122,8 +121,8 @@ func (l *looker) store(host string, look datedLook) {
 	}
 	l.answers[host] = look
 	delete(l.open, host)
-	if isNews && l.haveAllAnswered() {
-		l.news.Signal()
+	if isNews && l.haveAllAnswered() && len(l.news) == 0 {
+		l.news <- struct{}{}
 	}
 }
 
@@ -249,7 +248,10 @@ func (e *Engine) noteMark(ctx context.Context, kind instancemonitor.StorageKind)
 		return true
 	}
 	err := e.Disks.Note(ctx, kind)
-	e.noteFailures.Observe(err, e.Log, "record that the host has marked its storage")
+	if err != nil && !e.hasNoteFailed {
+		e.Log.Warnf("no disk is moved until the record has the host's mark: %v", err)
+	}
+	e.hasNoteFailed = err != nil
 	return err == nil
 }
 
