@@ -90,8 +90,8 @@ func TestEveryFieldOfAConfigIsFilledByOneParameter(t *testing.T) {
 		for field, at := range reflect.ValueOf(of).Elem().Fields() {
 			// These are the program's own, or follow from others.
 			own := []string{"Nova", "Supervisor", "Guard", "Flapping", "Health", "Policy", "Rules", "KeepOff", "APITimeout", "RetryMin", "RetryMax",
-				"UserAgent", "Dial", "Observe", "Log", "Renew", "UnknownPolicy", "Trials", "CloudUnreadable", "GivesUpDisks", "Reserve",
-				"InstanceMonitorIsSet"}
+				"UserAgent", "Dial", "Observe", "Log", "Renew", "UnknownPolicy", "Trials", "CloudUnreadable",
+				"GivesUpDisks", "Reserve", "InstanceMonitorIsSet"}
 			if filled[at.Addr().Interface()] == "" && !slices.Contains(own, field.Name) {
 				t.Errorf("no parameter fills %s", field.Name)
 			}

@@ -42,7 +42,8 @@ func onSharedStorage(t *testing.T, monitors novasim.MonitorState, test func(s *s
 }
 
 func (s *site) declareShared(hosts ...string) {
-	s.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts, Metadata: map[string]string{rules.SharedDisks: "true"}})
+	s.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: hosts,
+		Metadata: map[string]string{rules.SharedDisks: "true"}})
 }
 
 // expectNoDiskWarning watches the status for a time.

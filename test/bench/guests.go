@@ -156,7 +156,9 @@ func (p declaredPool) Aggregates(context.Context) ([]nova.Aggregate, error) {
 }
 
 // judgeMarks adds what a supervisor makes of the marks to the cost of a round. It counts one judgement for each round.
-func judgeMarks(ctx context.Context, hosts []hostmonitor.HostState, marks shareddisks.Reports, round time.Duration) error {
+func judgeMarks(
+	ctx context.Context, hosts []hostmonitor.HostState, marks shareddisks.Reports, round time.Duration,
+) error {
 	var pool declaredPool
 	request := localdisks.Request{Site: localdisks.Site{Reports: marks}, IsFinal: true}
 	for _, h := range hosts {

@@ -153,9 +153,10 @@ const (
 	// zone that does not exist; instances whose guest a live migration may have left on another host, or that have no
 	// allocation in placement.
 	Instances Topic = "instances"
-	// Disks: which hosts share their disks; a host that has lost its storage, or whose monitor cannot look; a declaration
-	// that the monitors contradict, or that none confirms; instances that would wait for a disk, or lose it. Running ones
-	// are a warning unless somebody has chosen that, and broken if no instance at all would be evacuated.
+	// Disks: which hosts share their disks; a host that has lost its storage, or whose monitor cannot look; a
+	// declaration that the monitors contradict, or that none confirms; instances that would wait for a disk, or lose
+	// it. Running ones are a warning unless somebody has chosen that, and broken if no instance at all would be
+	// evacuated.
 	Disks Topic = "disks"
 	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
 	// groups and aggregates; what is missing; a fit that needs overcommitted memory, or more than 50 instances on a host;

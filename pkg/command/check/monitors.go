@@ -50,8 +50,8 @@ func monitorAddresses(f Facts) map[string]string {
 	return addresses
 }
 
-// askMonitors asks all monitors at once, so that many silent hosts take no longer than one. It also returns the means to
-// ask them for disks. hosts has Nova's name of each node that has one.
+// askMonitors asks all monitors at once, so that many silent hosts take no longer than one. It also returns the means
+// to ask them for disks. hosts has Nova's name of each node that has one.
 func askMonitors(
 	ctx context.Context, keyFile string, addresses, hosts map[string]string,
 ) (InstanceMonitors, instancemonitor.AskDisks) {
@@ -78,9 +78,10 @@ func askMonitors(
 		})
 	}
 	requests.Wait()
-	return all, func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+	ask := func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
 		return client.AskDisks(ctx, addressOf[host], q)
 	}
+	return all, ask
 }
 
 // queryMonitors fills in f.Monitors, and what the monitors say about the disks in f.Cloud.

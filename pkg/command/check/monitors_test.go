@@ -48,9 +48,11 @@ func TestMonitors(t *testing.T) {
 		{"another program has the port", answers(errors.New("not TLS"), nil, nil), nil,
 			[]string{warning + "compute-1", fine}, "not TLS -> check the host's address"},
 		{"two causes", answers(silent, refused, silent), nil, []string{warning + "compute-2", warning}, "does not run"},
-		{"by default, none runs", answers(refused, refused, silent), nil, []string{"hint instance-monitor "}, "enable --now"},
+		{"by default, none runs", answers(refused, refused, silent), nil,
+			[]string{"hint instance-monitor "}, "enable --now"},
 		{"by default, one runs", answers(refused, refused, nil), nil, []string{warning, fine}, "does not run"},
-		{"by default, no key", &InstanceMonitors{KeyErr: os.ErrNotExist}, nil, []string{"hint instance-monitor "}, "key"},
+		{"by default, no key", &InstanceMonitors{KeyErr: os.ErrNotExist}, nil,
+			[]string{"hint instance-monitor "}, "key"},
 		{"no key here", &InstanceMonitors{KeyErr: os.ErrPermission}, nil, []string{warning}, "permission denied -> run"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -38,7 +38,8 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 				for _, number := range storage {
 					host := "compute-" + string(number)
 					seen[host] = noon
-					reports[host] = shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{Written: noon, Seen: seen,
+					reports[host] = shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{
+						Written: noon, Seen: seen,
 						Storage: instancemonitor.Storage{Host: host, Kind: instancemonitor.Ceph, Name: "vms"}}}
 				}
 			}
@@ -46,8 +47,11 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 				f.Cloud.Aggregates.Value = []nova.Aggregate{{Hosts: []string{"compute-1", "compute-2", "compute-3"},
 					Metadata: map[string]string{rules.SharedDisks: "true"}}}
 			}
-			ask := func(_ context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-				return instancemonitor.DiskAnswer{Storage: reports[host].Marks.Storage, Mark: noon, Found: q.Instances}, nil
+			ask := func(
+				_ context.Context, host string, q instancemonitor.DiskQuestion,
+			) (instancemonitor.DiskAnswer, error) {
+				return instancemonitor.DiskAnswer{Storage: reports[host].Marks.Storage,
+					Mark: noon, Found: q.Instances}, nil
 			}
 			f.Monitors = &InstanceMonitors{Marks: reports}
 			f.Cloud.QueryDisks(t.Context(), nil, f.Supervisor.Policy.Rules, ask, reports)

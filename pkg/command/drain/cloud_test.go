@@ -103,7 +103,9 @@ func (s *site) withMonitors() {
 		return s.AskDisks(host, q)
 	}
 	for _, host := range []string{"a", "b", "c"} {
-		s.options.Monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) { return s.Monitor(host) }
+		s.options.Monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) {
+			return s.Monitor(host)
+		}
 	}
 }
 

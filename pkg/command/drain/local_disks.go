@@ -8,9 +8,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// This file handles the disks that no monitor has found elsewhere, and that are not declared as shared. If a guest powers
-// off while Nova copies such a disk, Nova can delete the only whole one, so a copy needs Options.CopiesLocalDisks. A host
-// without a monitor may still share the disk. The request therefore forbids the copy, and Nova's check of that host tells.
+// This file handles the disks that no monitor has found elsewhere, and that are not declared as shared. If a guest
+// powers off while Nova copies such a disk, Nova can delete the only whole one, so a copy needs
+// Options.CopiesLocalDisks. A host without a monitor may still share the disk. The request therefore forbids the copy,
+// and Nova's check of that host tells.
 
 // hasUnsharedDisk reports whether an instance has a root or ephemeral disk that is not known to be shared. facts are
 // those of its host. A swap disk or a config drive beside a boot volume does not count, and may be copied:

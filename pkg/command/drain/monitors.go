@@ -84,10 +84,11 @@ func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
 	}
 	var sources []shareddisks.Source
 	isDue := isThorough || d.Now().Sub(d.disksAskedAt) >= maxAnswerAge
+	isNew := func(id string) bool { return !d.cloud.Disks.Covers(id) }
 	for _, host := range d.Hosts {
 		if source := shareddisks.SourceOf(d.before[host], factsOf(host), servers[host]); len(source.Instances) > 0 {
 			sources = append(sources, source)
-			isDue = isDue || slices.ContainsFunc(source.Instances, func(id string) bool { return !d.cloud.Disks.Covers(id) })
+			isDue = isDue || slices.ContainsFunc(source.Instances, isNew)
 		}
 	}
 	if isDue {

@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
-// Query asks Nova, placement and the monitors, and returns the plan for a host that Nova knows. It changes nothing. It fills in
-// f.Cloud itself, and adds settingsNotes to the plan's notes.
+// Query asks Nova, placement and the monitors, and returns the plan for a host that Nova knows. It changes nothing. It
+// fills in f.Cloud itself, and adds settingsNotes to the plan's notes.
 func Query(
 	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, monitors shareddisks.Monitors,
 	settingsNotes []string,

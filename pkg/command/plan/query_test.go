@@ -40,7 +40,8 @@ func TestThePlanFollowsTheMonitors(t *testing.T) {
 					}
 				}
 				hosts := []string{"a", "b", "c"}
-				cloud := novasim.New(novasim.Config{Hosts: hosts, Instances: []novasim.Batch{{Host: "a", FromImage: true}}})
+				cloud := novasim.New(novasim.Config{Hosts: hosts,
+					Instances: []novasim.Batch{{Host: "a", FromImage: true}}})
 				for _, host := range c.sharing {
 					must(cloud.ChangeHost(host, novasim.HostChange{Storage: "vms", StorageKind: instancemonitor.Ceph}))
 				}

@@ -24,8 +24,11 @@ func (s *simulation) askDisks(
 		answer.Mark = s.Now.Add(look.Mark.Sub(looks.LastMark))
 	}
 	for _, id := range q.Instances {
-		if look.Found[id] {
+		switch isFound, isSure := look.Found[id]; {
+		case isFound:
 			answer.Found = append(answer.Found, id)
+		case !isSure:
+			answer.Unknown = append(answer.Unknown, id)
 		}
 	}
 	return answer, nil

@@ -15,7 +15,8 @@ func TestARehearsalMovesTheDisksThatMonitorsHaveFound(t *testing.T) {
 		server.FromImage = true
 		lastMark := f.Now.Add(-9 * time.Hour) // by the host's own clock
 		f.Looks = map[string]rules.Looks{"compute-1": {LastMark: lastMark, HasMarked: true, By: map[string]rules.Look{
-			"compute-3": {Kind: instancemonitor.Files, Mark: lastMark.Add(-lag), Found: map[string]bool{server.ID: true}},
+			"compute-3": {Kind: instancemonitor.Files, Mark: lastMark.Add(-lag),
+				Found: map[string]bool{server.ID: true}},
 		}}}
 		if r := rehearse(t, f)[0]; r.Counts.Back != want || want > 0 && r.Instances[0].DiskMayBeReplaced {
 			t.Errorf("with a mark that lags by %v: got %+v, want %d back with their disks", lag, r.Instances, want)

@@ -77,7 +77,8 @@ type Request struct {
 	Unsettled map[string]bool
 	// IsFinal is true if no later request follows, so that each trouble counts at once.
 	IsFinal bool
-	// OnlyMarks is true if what Nova said for an earlier request still serves. It is then asked only about a new suspect.
+	// OnlyMarks is true if what Nova said for an earlier request still serves. It is then asked only about a new
+	// suspect.
 	OnlyMarks bool
 }
 
@@ -207,7 +208,9 @@ func (f *Finder) changes(ctx context.Context, suspects []suspect) (map[string][]
 }
 
 // examine returns a host's witness, or "". changed are its instances among the result of changes.
-func (f *Finder) examine(ctx context.Context, of suspect, facts rules.HostFacts, changed []nova.Server) (string, error) {
+func (f *Finder) examine(
+	ctx context.Context, of suspect, facts rules.HostFacts, changed []nova.Server,
+) (string, error) {
 	facts.Images, facts.RootOnVolume = map[string]nova.Image{}, map[string]bool{}
 	last := f.known[of]
 	if last.isClear() {
@@ -232,25 +235,28 @@ func (f *Finder) examine(ctx context.Context, of suspect, facts rules.HostFacts,
 }
 
 // firstToWait returns the ID of the first instance that would wait, or "". It adds to facts what the rules need.
-func (f *Finder) firstToWait(ctx context.Context, k Kind, servers []nova.Server, facts rules.HostFacts) (string, error) {
+func (f *Finder) firstToWait(
+	ctx context.Context, k Kind, servers []nova.Server, facts rules.HostFacts,
+) (string, error) {
 	for _, s := range servers {
 		if k == Unreachable { // the disk is shared, so that no choice about local disks applies to it
-			facts.Looks = rules.Looks{By: map[string]rules.Look{"": {Found: map[string]bool{s.ID: true}}}}
+			facts.Looks = rules.Looks{WasFound: map[string]bool{s.ID: true}}
 		}
 		err := f.complete(ctx, s, facts)
 		switch {
 		case errors.Is(err, nova.ErrNotFound): // it was deleted meanwhile
 		case err != nil:
 			return "", err
-		case k == Unreachable && NeedsPeer(s, facts, f.Policy), k == NotChosen && evacuate.WaitsUnchosen(s, facts, f.Policy):
+		case k == Unreachable && needsPeer(s, facts, f.Policy),
+			k == NotChosen && evacuate.WaitsUnchosen(s, facts, f.Policy):
 			return s.ID, nil
 		}
 	}
 	return "", nil
 }
 
-// NeedsPeer reports whether a running instance would be evacuated, but only to a host that has its disk.
-func NeedsPeer(s nova.Server, facts rules.HostFacts, p settings.Policy) bool {
+// needsPeer reports whether a running instance would be evacuated, but only to a host that has its disk.
+func needsPeer(s nova.Server, facts rules.HostFacts, p settings.Policy) bool {
 	isShared, _ := facts.SharesDiskOf(s)
 	return s.Running() && isShared && evacuate.SkipReason(s, facts, p) == evacuate.NoReason
 }

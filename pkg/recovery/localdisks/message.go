@@ -23,7 +23,8 @@ func (t Trouble) Message(hosts string) record.Message {
 	m := record.Message{Reason: record.ReasonUnprotected, Action: t.Remedy()}
 	switch t.Kind {
 	case Departed:
-		m.Problem = fmt.Sprintf("The storage %s of %s is no longer used by %s.", record.Foreign(t.Storage), t.Peer, hosts)
+		m.Problem = fmt.Sprintf("The storage %s of %s is no longer used by %s.",
+			record.Foreign(t.Storage), t.Peer, hosts)
 		m.Next = "New disks there are not shared, and the old ones may not be evacuated."
 	case Blinded:
 		m.Problem = fmt.Sprintf("The instance monitor can no longer look for disks on %s (%s).", hosts,
@@ -46,7 +47,8 @@ func (t Trouble) Message(hosts string) record.Message {
 		}
 	case Blind:
 		m.Problem = fmt.Sprintf("The instance monitor cannot look for disks on %s (%s).", hosts, record.Foreign(t.Error))
-		m.Next = "No instance with a shared disk is evacuated to such a host, and nova-evac has to choose among the others."
+		m.Next = "No instance with a shared disk is evacuated to such a host, " +
+			"and nova-evac has to choose among the others."
 	}
 	if t.Kind.needsInstance() && t.Error != "" {
 		m.Next += " The monitor there cannot look (" + record.Foreign(t.Error) + ")."
@@ -65,7 +67,8 @@ func (t Trouble) Remedy() string {
 		return record.Steps("Check the mount of Nova's instances, and images_rbd_pool.",
 			"If the change is intended, delete the old mark on "+cmp.Or(t.Peer, "another host")+": "+t.deleteMark())
 	case t.Kind == Contradicted:
-		return "Check the mount of Nova's instances, and images_rbd_pool. If they are right, take the declaration back: " +
+		return "Check the mount of Nova's instances, and images_rbd_pool. " +
+			"If they are right, take the declaration back: " +
 			"openstack aggregate unset --property " + rules.SharedDisks + " AGGREGATE"
 	case t.Kind == Unreachable && t.Lack == Nothing:
 		return "Enable or add a host with the same storage. To see who has it: nova-evac check"

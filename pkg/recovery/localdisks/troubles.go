@@ -177,7 +177,9 @@ func (a assessment) lackFor(hosts ...string) Lack {
 func (a assessment) causesNaming(host string, facts rules.HostFacts) bool {
 	declared := facts.Peers()
 	isUndeclared := func(other string) bool { return !declared[other] }
-	isAffected := func(g shareddisks.Group) bool { return len(g.Hosts) > 1 && slices.ContainsFunc(g.Hosts, isUndeclared) }
+	isAffected := func(g shareddisks.Group) bool {
+		return len(g.Hosts) > 1 && slices.ContainsFunc(g.Hosts, isUndeclared)
+	}
 	return slices.Contains(a.usable, host) && slices.ContainsFunc(a.view.Groups, isAffected)
 }
 

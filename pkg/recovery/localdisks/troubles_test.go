@@ -24,7 +24,7 @@ func TestTroublesOfAHost(t *testing.T) {
 	}{
 		"shared, and undeclared":          {storages: "abc"},
 		"shared with one":                 {storages: "ab c"},
-		"that one is disabled":            {storages: "ab c", disabled: "b", localDisks: rules.Evacuate, want: Unreachable},
+		"that one is disabled":            {storages: "ab c", disabled: "b", localDisks: rules.Leave, want: Unreachable},
 		"all others are disabled":         {storages: "abc", disabled: "bc"},
 		"local":                           {storages: "a b c", want: NotChosen},
 		"local, and chosen":               {storages: "a b c", localDisks: rules.Leave},
@@ -50,7 +50,8 @@ func TestTroublesOfAHost(t *testing.T) {
 				r := shareddisks.Report{Err: instancemonitor.ErrRefused}
 				for _, storage := range strings.Fields(c.storages) {
 					if strings.Contains(storage, host) {
-						r = shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{Written: now, Seen: map[string]time.Time{}}}
+						r = shareddisks.Report{Answers: true,
+							Marks: instancemonitor.Marks{Written: now, Seen: map[string]time.Time{}}}
 						for _, writer := range storage {
 							r.Marks.Seen[string(writer)] = now
 						}
@@ -64,7 +65,8 @@ func TestTroublesOfAHost(t *testing.T) {
 			aggregates := []nova.Aggregate{
 				{Hosts: strings.Split(c.declared, ""), Metadata: map[string]string{rules.SharedDisks: "true"}}}
 			policy := settings.Policy{Rules: rules.Set{LocalDisks: c.localDisks}}
-			got := assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy).troublesOf(site.Services[0])
+			a := assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy)
+			got := a.troublesOf(site.Services[0])
 			if first := append(got, Trouble{})[0]; first.Kind != c.want {
 				t.Errorf("troubles: got %+v, want first the kind %d", got, c.want)
 			}
@@ -76,7 +78,8 @@ func TestEachTroubleHasAMessage(t *testing.T) {
 	for kind := Departed; kind <= Blind; kind++ {
 		for lack := range Parameter + 1 {
 			for _, why := range []string{"", "the storage hangs"} {
-				trouble := Trouble{Kind: kind, Lack: lack, Error: why, Storage: "/var/lib/nova/instances", Peer: "compute-2"}
+				trouble := Trouble{Kind: kind, Lack: lack, Error: why,
+					Storage: "/var/lib/nova/instances", Peer: "compute-2"}
 				m := trouble.Message("compute-1")
 				wording.CheckMessage(t, m)
 				if !strings.Contains(m.Problem, "compute-1") {

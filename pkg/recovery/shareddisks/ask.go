@@ -3,6 +3,7 @@ package shareddisks
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -72,7 +73,7 @@ func SourceOf(s nova.Service, facts rules.HostFacts, servers []nova.Server) Sour
 type Answers struct {
 	// Looks is the value of rules.CloudFacts.Looks.
 	Looks map[string]rules.Looks
-	// finders names, by instance, the hosts that were asked for its disk and have found it.
+	// finders has, by instance, what the hosts that were asked for its disk have said.
 	finders map[string]string
 }
 
@@ -186,9 +187,7 @@ func (in *inquiry) askHost(ctx context.Context, host string) rules.Look {
 	}
 	look := rules.LookOf(in.question, answer, err)
 	for id, isFound := range look.Found {
-		if isFound {
-			in.finders[id] += host + " "
-		}
+		in.finders[id] += fmt.Sprintln(host, isFound)
 	}
 	return look
 }

@@ -20,7 +20,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// InstallMonitors is the advice for hosts that share their disks, and have no monitor to show it. It can follow a comma.
+// InstallMonitors is the advice for hosts that share their disks, and have no monitor to show it. It can follow a
+// comma.
 const InstallMonitors = "run the instance monitor on each host: systemctl enable --now nova-evac-instance-monitor"
 
 // Report is what is known of one host's marks.
@@ -224,8 +225,8 @@ func (v View) Departures() map[string]Group {
 	return left
 }
 
-// Contradicts reports whether a host is declared together with hosts that use another storage, and those are at least as
-// many as the declared ones that use its own. The hosts in departed are no evidence against a declaration.
+// Contradicts reports whether a host is declared together with hosts that use another storage, and those are at least
+// as many as the declared ones that use its own. The hosts in departed are no evidence against a declaration.
 func (v View) Contradicts(host string, declared map[string]bool, departed map[string]Group) bool {
 	if !v.IsCurrent(host) {
 		return false

@@ -101,7 +101,9 @@ func TestAskPutsOneQuestionForEachSource(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			reports := reportsOf(c.reports...)
 			var asked []string
-			ask := func(_ context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+			ask := func(
+				_ context.Context, host string, q instancemonitor.DiskQuestion,
+			) (instancemonitor.DiskAnswer, error) {
 				asked = append(asked, host)
 				answer := instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: host}}
 				switch mark, wasSeen := reports[host].Marks.Seen["a"]; {
@@ -148,7 +150,8 @@ func TestAskSpreadsItsQuestions(t *testing.T) {
 
 func TestOnlyTheMarkOfAHostThatIsGoneIsRetired(t *testing.T) {
 	const old = "a: x-800h"
-	listed := []nova.Service{{Host: "a"}}
+	listed, partial := []nova.Service{{Host: "a"}}, []nova.Service{{Host: "a", Partial: true}}
+	records := []record.Stored{{Record: record.Record{Host: "x"}}}
 	for name, c := range map[string]struct {
 		earlier, now []string
 		services     []nova.Service
@@ -157,9 +160,9 @@ func TestOnlyTheMarkOfAHostThatIsGoneIsRetired(t *testing.T) {
 	}{
 		"it is gone":                      {[]string{old}, []string{old}, listed, nil, true},
 		"Nova lists it":                   {[]string{old}, []string{old}, []nova.Service{{Host: "x"}}, nil, false},
-		"a cell is down":                  {[]string{old}, []string{old}, []nova.Service{{Host: "a", Partial: true}}, nil, false},
+		"a cell is down":                  {[]string{old}, []string{old}, partial, nil, false},
 		"Nova lists nothing":              {[]string{old}, []string{old}, nil, nil, false},
-		"it has a record":                 {[]string{old}, []string{old}, listed, []record.Stored{{Record: record.Record{Host: "x"}}}, false},
+		"it has a record":                 {[]string{old}, []string{old}, listed, records, false},
 		"the cluster has it":              {[]string{old}, []string{old, "x!:"}, listed, nil, false},
 		"another cloud's host is down":    {[]string{"a: x-200h"}, []string{"a: x-200h"}, listed, nil, false},
 		"another cloud's clock is wrong":  {[]string{"a: x-801h"}, []string{old}, listed, nil, false},

@@ -9,8 +9,8 @@ import (
 
 // This file keeps what the monitors report about the marks in their hosts' instance storage.
 
-// noteMarks takes the marks of a host's answer. They count also while libvirt does not answer. A report outlasts a short
-// silence, so that a network that loses some does not restart the wait before each warning.
+// noteMarks takes the marks of a host's answer. They count also while libvirt does not answer. A report outlasts a
+// short silence, so that a network that loses some does not restart the wait before each warning.
 func (m *memory) noteMarks(h *host, a answer) {
 	m.hasMonitors = m.hasMonitors || a.err == nil || errors.Is(a.err, instancemonitor.ErrOtherKey)
 	if a.err == nil {
