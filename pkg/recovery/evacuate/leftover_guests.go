@@ -14,7 +14,7 @@ import (
 // operator has removed that guest. This file has the advice to do so, and decides when that is safe.
 
 // removalCost warns that such a guest may be serving its users.
-const removalCost = "Removing a guest is a power cut of up to 5 minutes, until the next retry, and loses its local disks."
+const removalCost = "Removing a guest is a power cut of up to 5 minutes, until the next retry."
 
 func probablyRuns(name, host string) string {
 	return fmt.Sprintf("The guest of %s probably runs on %s, but Nova has the instance in error: it already exists there.",
@@ -42,6 +42,9 @@ func guestRetryMessage(plan Plan, s Situation) record.Message {
 // until it is gone, it keeps a retry from starting a guest beside those on other hosts.
 func removeLeftoverGuests(inst history.Instance) string {
 	var steps []string
+	if isOlderThanRecords(inst) && len(inst.Server.Volumes) > 0 { // the retry would fail for a duplicate connector
+		steps = append(steps, "If Nova's database was restored, first repair the instance's attachments. "+followProcedure)
+	}
 	for _, host := range append(inst.OtherGuestHosts(inst.Last.Dest), inst.Last.Dest) {
 		on := "On"
 		if len(steps) > 0 {
@@ -51,6 +54,13 @@ func removeLeftoverGuests(inst history.Instance) string {
 			on, host, nova.RemoveGuestCommand(inst.Server.ID)))
 	}
 	return record.Steps(steps...)
+}
+
+// isOlderThanRecords reports whether an instance's guest was there before its first evacuation that Nova remembers.
+func isOlderThanRecords(inst history.Instance) bool {
+	return !slices.ContainsFunc(inst.Evacuations, func(e history.Evacuation) bool {
+		return e.Open() || e.Events.Exception.Guest == nova.MayHaveStartedGuest
+	})
 }
 
 // hasLeftoverGuest reports whether a guest on Last.Dest, and on no other host, may keep an instance from being rebuilt.
@@ -126,7 +136,7 @@ func leftoverSummary(plan Plan, s Situation) (m record.Message, covered map[stri
 	return record.Message{
 		Reason:  record.ReasonInstancesFailed,
 		Problem: fmt.Sprintf("The guests of %d instances probably run, but Nova has them in error.", l.count()),
-		Next:    "Removing a guest is a power cut, and loses its local disks.",
+		Next:    "Removing a guest is a power cut.",
 		Action: record.Steps("Pause the retries before you remove the leftover guests. "+followProcedure,
 			"To see all: "+record.InstancesCommand(s.History.Host)),
 	}, l.hosts

@@ -72,6 +72,10 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 	exists := of
 	exists.Guest.Exists = true
 	says("a guest exists", instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
+	restored := exists
+	restored.Server.Volumes = []string{"3d1e"}
+	says("a guest with a volume is older than Nova's records",
+		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, restored, s))
 	exists.MigratedTo, exists.Guest.State = "compute-2", history.GuestHostUsable
 	says("a migrated guest exists",
 		instanceMessage(Verdict{ID: "6f0c8a52", Name: "web-1", Reason: RebuildFailed}, exists, s))
