@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -32,6 +33,16 @@ func (s *Supervisor) diskAsker() instancemonitor.AskDisks {
 		return nil
 	}
 	return DiskAsker(s.AskDisks, s.hostState)
+}
+
+// monitorAsker returns the way to ask a host for its guests by its name in Nova, or nil if the monitors are not asked.
+func (s *Supervisor) monitorAsker() evacuate.AskMonitor {
+	if !s.InstanceMonitor || s.AskMonitor == nil {
+		return nil
+	}
+	return func(ctx context.Context, host string) (instancemonitor.Report, error) {
+		return s.AskMonitor(ctx, s.hostState(host))
+	}
 }
 
 // hostState returns what the account has of a host, by its name in Nova. Its Node is empty if the account lacks it.

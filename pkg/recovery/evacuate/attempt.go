@@ -22,7 +22,7 @@ type Attempt struct {
 	// LastRecord is the highest id among the instance's evacuation records when the request was submitted. A record
 	// with a higher id belongs to the request.
 	LastRecord int
-	// GuestOn is the host on which a hypervisor found a guest of the instance that Nova does not know about. It is kept
+	// GuestOn is the host on which a hypervisor or a monitor found a guest that Nova does not know about. It is kept
 	// here because a host that consumes an old message overwrites the instance's fault.
 	GuestOn string
 	// NoGuest is the evacuation whose destination checked for a guest of the instance and found none. That also rules

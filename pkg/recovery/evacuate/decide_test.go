@@ -972,7 +972,7 @@ func TestPolicyDecidesOnWhatCostsTheUserSomething(t *testing.T) {
 	}{
 		{"an instance in error is evacuated", with("error"), nil, []Send{{ID: "a", CheckStopped: true}}},
 		{"or left", with("error"), func(p *settings.Policy) { p.LeaveError = true }, nil},
-		{"but not one whose rebuild has failed", with("error", failed), func(p *settings.Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", CheckStopped: true}}},
+		{"but not one whose rebuild has failed", with("error", failed), func(p *settings.Policy) { p.LeaveError = true }, []Send{{ID: "a", Dest: "d2", FailedHosts: []string{"d1"}, CheckStopped: true}}},
 		{"a stopped one stays stopped", with("stopped"), nil, []Send{{ID: "a"}}},
 		{"unless its user has asked the dead host to start it", starting, nil, []Send{{ID: "a", Reset: "active"}}},
 		{"a paused one is left", with("paused"), nil, nil},
@@ -1263,7 +1263,7 @@ func TestAnInstanceThatIsToComeBackStopped(t *testing.T) {
 		{"one that is stopped stays so", "stopped", nil, Send{}},
 		{"one in error is reset first", "error", nil, Send{Stopped: true, Reset: "active", CheckStopped: true}},
 		{"so is one that is paused", "paused", nil, Send{Stopped: true, Reset: "active"}},
-		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: "active", CheckStopped: true, Dest: "d2"}},
+		{"and one whose evacuation has failed", "error", []nova.Migration{evacuation(1, "a", "failed", "d1")}, Send{Stopped: true, Reset: "active", CheckStopped: true, Dest: "d2", FailedHosts: []string{"d1"}}},
 		{"where only its being in error tells what became of that, it is stopped when it has arrived", "error", []nova.Migration{evacuation(1, "a", "accepted", "")}, Send{Stop: true, CheckStopped: true}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

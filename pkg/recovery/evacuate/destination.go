@@ -57,6 +57,7 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 	send.IsBound = send.Dest != ""
 	if !send.IsBound {
 		send.Dest = r.destination(i, inst)
+		send.FailedHosts = r.s.failedHosts(inst, send.Dest)
 	}
 	if send.HasDiskCheck() && send.Stopped { // no microversion has both
 		send.Stopped, send.Stop = false, true

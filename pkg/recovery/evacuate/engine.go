@@ -122,6 +122,8 @@ type Engine struct {
 	Forecast func(ctx context.Context, host string) (Forecast, error)
 	// Disks is how the destinations are asked for the host's disks.
 	Disks Disks
+	// AskMonitor is nil without instance monitors.
+	AskMonitor AskMonitor
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.

@@ -41,6 +41,7 @@ type reply struct {
 	id      string
 	dest    string // the destination that the request named, if any
 	request string // Nova's request id; empty if there was no response
+	guestOn string // the host whose domain of the instance has kept the request from being sent, if any
 	err     error
 }
 
@@ -186,6 +187,7 @@ func (l *Ledger) answered(response reply, p settings.Policy, now time.Time) {
 	l.pending--
 	a := l.attempts[response.id]
 	a.Pending, a.Answered, a.Forbidden = false, now, nova.IsEvacuationForbidden(response.err)
+	a.GuestOn = cmp.Or(response.guestOn, a.GuestOn)
 	switch {
 	case nova.HasLeftAPI(response.err):
 		l.leftAPI[response.id] = history.Answer{LastRecord: a.LastRecord, IsUndelivered: response.err != nil}

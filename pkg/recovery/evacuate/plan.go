@@ -107,6 +107,9 @@ type Send struct {
 	// PreviousHosts are the hosts to which the instance may have been evacuated before, whatever Nova's records show.
 	// If it has an allocation in placement on one of them, that host overrides Dest.
 	PreviousHosts []string
+	// FailedHosts are the other hosts on which a rebuild of the instance has failed. If one has a domain of it, the request
+	// is not sent, and the retries go only there.
+	FailedHosts []string
 	// Retry is not nil if the request replaces a lost one.
 	Retry *Retry
 	// CheckStopped is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).

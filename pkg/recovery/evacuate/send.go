@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -68,8 +69,12 @@ func (e *Engine) send(send Send) {
 				send.Dest, send.IsBound = previous, true
 			}
 		}
-		response := reply{id: send.ID, dest: send.Dest}
-		response.err = e.post(ctx, send, &response.request)
+		response := reply{id: send.ID, dest: send.Dest, guestOn: e.findDomain(ctx, send)}
+		if response.guestOn == "" {
+			response.err = e.post(ctx, send, &response.request)
+		} else {
+			response.err = notSent(send.ID, fmt.Errorf("its failed rebuild has left a domain on %s", response.guestOn))
+		}
 		answers <- response
 	}()
 }
