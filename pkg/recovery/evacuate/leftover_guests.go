@@ -43,7 +43,7 @@ func guestRetryMessage(plan Plan, s Situation) record.Message {
 func removeLeftoverGuests(inst history.Instance) string {
 	var steps []string
 	if isOlderThanRecords(inst) && len(inst.Server.Volumes) > 0 { // the retry would fail for a duplicate connector
-		steps = append(steps, "If Nova's database was restored, first repair the instance's attachments. "+followProcedure)
+		steps = append(steps, "If Nova's database was restored, read 'Leftover guests' in the manual first.")
 	}
 	for _, host := range append(inst.OtherGuestHosts(inst.Last.Dest), inst.Last.Dest) {
 		on := "On"
