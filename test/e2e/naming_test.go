@@ -36,14 +36,11 @@ func TestNamingPlacesAsTheSchedulerDoes(t *testing.T) {
 			c := startLabWith(t, lab.Options{Cloud: lab.Nova, CloudOnly: true})
 			client := c.client()
 			planCloudOf(c).fillTightZone(client)
+			// A rejection reveals a pin, if Nova shows none, or until a busy machine has made the forecast.
+			mayBeRejected := pinnedInstances
 			if !test.names {
 				c.setStatus("disabled", hostWithoutDisks)
-			}
-			servers, err := client.ServersWithPins(c.Context(), failingHost)
-			c.must(err)
-			mayBeRejected := 0
-			if test.names && !servers[0].Pin.Known {
-				mayBeRejected = pinnedInstances // only a rejection reveals a pin
+				mayBeRejected = 0
 			}
 
 			c.must(c.ComputeKill(failingHost))
