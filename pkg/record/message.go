@@ -156,7 +156,10 @@ func sentences(parts ...string) string {
 }
 
 // Steps joins alternative or consecutive actions. Each gets its own line on a screen, so that its command can be copied.
-func Steps(actions ...string) string { return strings.Join(actions, separator) }
+// Empty ones are left out.
+func Steps(actions ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(actions), func(a string) bool { return a == "" }), separator)
+}
 
 // FormatTime formats a time for a Message.
 func FormatTime(t time.Time) string { return t.UTC().Format("15:04 UTC on 2006-01-02") }
