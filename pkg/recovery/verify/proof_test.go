@@ -103,3 +103,12 @@ func TestProofsSurviveTheStoreAndASupervisorThatDropsThem(t *testing.T) {
 		t.Error("the proofs are not stored again")
 	}
 }
+
+func TestAnOpenEvacuationThatALaterOneHasReplacedIsNoArrival(t *testing.T) {
+	for _, status := range []nova.Status{nova.StatusDone, nova.StatusCompleted} {
+		evacuations := []nova.Migration{{ID: 2, Instance: "a", Status: status}, {ID: 1, Instance: "a", Status: nova.StatusAccepted}}
+		if _, isArrival := (Verification{}).withArrivals(evacuations, true).Find(1); isArrival {
+			t.Errorf("after one that is %s, the open evacuation counts as an arrival", status)
+		}
+	}
+}

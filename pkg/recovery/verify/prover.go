@@ -95,12 +95,15 @@ func (p *Prover) Prove(ctx context.Context, s Subject) ([]Result, error) {
 // withArrivals adds a result for each instance whose evacuation has ended, and that the old host has yet to complete.
 // If isOver, an open evacuation counts too: Nova changes an instance's host before it closes the record.
 func (v Verification) withArrivals(evacuations []nova.Migration, isOver bool) Verification {
-	chosen := map[string]nova.Migration{}
+	chosen, isCompleted := map[string]nova.Migration{}, map[string]bool{}
 	for _, m := range evacuations { // newest first, as for a Tracker
 		other, hasOther := chosen[m.Instance]
-		if m.Status == nova.StatusDone && other.Status != nova.StatusDone || isOver && m.AwaitsSource() && !hasOther {
+		isNewestDone := m.Status == nova.StatusDone && other.Status != nova.StatusDone
+		mayHaveArrived := isOver && m.AwaitsSource() && !hasOther && !isCompleted[m.Instance]
+		if isNewestDone || mayHaveArrived {
 			chosen[m.Instance] = m
 		}
+		isCompleted[m.Instance] = isCompleted[m.Instance] || m.Status == nova.StatusCompleted
 	}
 	var arrivals []Result
 	for _, m := range evacuations {
