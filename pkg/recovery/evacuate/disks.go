@@ -37,11 +37,17 @@ func (s Situation) keepsDisk(inst history.Instance, p settings.Policy) (keeps bo
 		return false, rules.Nothing
 	}
 	// An earlier owner had a yes from a host that has died since. Or an operator has withdrawn a false declaration.
-	wasSentOnYes := s.Facts.Looks.HasMarked && !p.Rules.GivesUpDiskOf(inst.Server) && !intact(inst, s)
+	wasSentOnYes := s.asksMonitors() && !p.Rules.GivesUpDiskOf(inst.Server) && s.hasBegunToLeave(inst)
 	if wasSentOnYes || s.hasRefusal() {
 		return true, missing
 	}
 	return false, rules.Nothing
+}
+
+// hasBegunToLeave reports whether an evacuation has left a guest of an instance elsewhere, or has its host delete its disk.
+func (s Situation) hasBegunToLeave(inst history.Instance) bool {
+	guest := s.guest(inst)
+	return guest.State != history.NoGuest && !guest.LiveMigrating || inst.DiskLost()
 }
 
 func (s Situation) hasRefusal() bool { return len(s.History.RefusingHosts()) > 0 }

@@ -274,8 +274,8 @@ func TestARetryThatIsBoundToAHostWaitsWhileThatSaysNo(t *testing.T) {
 	})
 }
 
-// The only host that had the disk dies during the rebuild, and so does the owner. The open evacuation would make the
-// instance's own host delete the disk.
+// The only host that had the disk dies during the rebuild, and so does the owner. The record has lost the host's mark. The
+// open evacuation would make the instance's own host delete the disk.
 func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 	for _, after := range []time.Duration{1500 * time.Millisecond, 4 * time.Second} {
 		t.Run(fmt.Sprint(after), func(t *testing.T) {
@@ -287,6 +287,7 @@ func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 				w.changeHost("d1", novasim.HostChange{Power: "off"})
 				w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
 				disks := w.engine.Disks
+				disks.LastMark = func() (time.Time, bool) { return time.Now().Add(-time.Minute), false }
 				w.engine = w.nextOwner()
 				w.engine.Disks, w.engine.CanReturn = disks, func() bool { return true }
 				w.run(func() {

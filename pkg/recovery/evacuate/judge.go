@@ -62,9 +62,7 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 	i.Decision.Rule, i.Decision.Stopped = decision.Rule, decision.Stopped
 	var missing rules.Fact
 	i.SharedDisk, missing = s.keepsDisk(inst, p)
-	// The operator's rules never skip an instance if an evacuation has left its guest elsewhere, or if its disk is
-	// lost: it has nothing to wait for on its host.
-	if (guest.State == history.NoGuest || guest.LiveMigrating) && !inst.DiskLost() {
+	if !s.hasBegunToLeave(inst) { // otherwise it has nothing to wait for on its host, and no rule skips it
 		i.Decision = decision
 		isLocal := decision.Skip == rules.LocalDisk && !i.SharedDisk
 		// A rebuild on that host would make a blank disk, and one anywhere else a second guest.
