@@ -145,8 +145,8 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 	hosts := without(all.usable, refusers)
 	isShared, _ := facts.SharesDiskOf(i.Server)
 	reach, possible := facts.ReachOf(i.ID, all.usable), len(hosts)
-	if isShared { // no request names a host on its declaration alone
-		hosts = without(reach.Hosts[rules.Yes], refusers)
+	if isShared { // unlike in an evacuation, Nova checks a named host as well as one that the scheduler chooses
+		hosts = without(reach.Destinations(), refusers)
 	}
 	keepsLocalDisk := i.hasLocalDisk && !all.copiesLocalDisks
 	var found sharing

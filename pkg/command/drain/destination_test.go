@@ -20,7 +20,7 @@ func TestASharedDiskIsNeverCopied(t *testing.T) {
 		hasMonitors       bool
 	}{
 		"b is not declared":               {"a c", "a c", ErrNotEmpty, "blocks:no_shared_host", "[]", false},
-		"the scheduler chooses b":         {"a b c", "a c", ErrNotEmpty, "blocks:failed", "[:error]", false},
+		"the scheduler chooses b":         {"a b c", "a c", nil, "moved", "[:error c:completed]", false},
 		"all share, as declared":          {"a b c", "a b c", nil, "moved", "[b:completed]", false},
 		"nothing is declared":             {"", "a c", nil, "moved", "[:error c:completed]", false},
 		"the monitors find c":             {"", "a c", nil, "moved", "[c:completed]", true},
