@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -36,6 +37,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"keep failing", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "alertAfter")},
 		{"still fail", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "giveUpAfter")},
 		{"an API fails", spellWait(record.Patience)},
+		{"proves an evacuated disk", spellWait(verify.ProofTimeout)},
 		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},
 		{"does not boot", spellWait(timing.MaxBoot)},
 		{"nobody has chosen", spellWait(lifecycle.ChoiceTimeout)},
