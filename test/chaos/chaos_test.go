@@ -97,7 +97,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			script.prepare(w, &cfg)
 		}
 		w.cloud = novasim.New(cfg)
-		w.declareShared()
+		w.buildStorage()
 		w.noteTiers()
 		w.reserveLastHost()
 		for n := range controllers {
@@ -150,6 +150,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			w.checkCrashes()
 		}
 		w.stall.abandoned.Wait()
+		w.checkDeletedDisks()
 		o.config, o.faults, o.harms = w.config, w.env.counts, w.allHarm(patient)
 		o.violations, o.crashes = w.env.violations()
 		for _, h := range o.harms {

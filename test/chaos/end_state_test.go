@@ -32,6 +32,9 @@ func (w *world) whatIsUnsettled() string {
 		if h, harmed := w.damage(i); harmed && exemptionOf(h) == nil && !w.awaitsHost(i, all) {
 			missing = append(missing, h.String())
 		}
+		if w.hasWrongDisk(i) {
+			missing = append(missing, i.ID+" has a blank or stale disk")
+		}
 	}
 	return strings.Join(missing, "\n")
 }

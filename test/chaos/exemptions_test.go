@@ -85,9 +85,10 @@ var exemptions = []exemption{
 	}},
 }
 
-// exemptionOf returns the exemption that covers harm, or nil.
+// exemptionOf returns the exemption that covers harm, or nil. In the recommended configuration, none covers a host's
+// deletion of an instance with a disk that is no volume.
 func exemptionOf(h harm) *exemption {
-	if h.breaksGuarantee() {
+	if h.breaksGuarantee() || (h.isOfGuardedDisk && classOf(h.kind) == lostDisk) {
 		return nil
 	}
 	for n := range exemptions {
@@ -172,6 +173,19 @@ func TestAnExemptionDependsOnTheEventThatDidTheHarm(t *testing.T) {
 				t.Errorf("the exemption is %q, want %q", got, c.want)
 			}
 		})
+	}
+}
+
+func TestNoExemptionCoversALostDiskInTheRecommendedConfiguration(t *testing.T) {
+	for _, kind := range []string{novasim.Lost, novasim.DeletedEarly} {
+		h := harm{kind: kind, cause: earlyBoot, start: computeStart{config: recommendedConfig, forgotten: true}}
+		if exemptionOf(h) == nil {
+			t.Errorf("%s of an instance on volumes is not covered", kind)
+		}
+		h.isOfGuardedDisk = true
+		if e := exemptionOf(h); e != nil {
+			t.Errorf("%s covers %s", e.id, kind)
+		}
 	}
 }
 

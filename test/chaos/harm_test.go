@@ -72,6 +72,8 @@ type harm struct {
 	loggedAsShelved bool
 	// afterKnownLimit: an exemption covers the split brain that has left two guests, and the site has no instance monitors.
 	afterKnownLimit bool
+	// isOfGuardedDisk: the instance has a disk that is no volume, at a site with just the recommended configuration.
+	isOfGuardedDisk bool
 }
 
 func (h harm) String() string {
@@ -236,6 +238,9 @@ func (s *surroundings) diagnose(kind, instance, what string, events ...novasim.C
 	}
 	if h.event.Host != "" {
 		h.start = s.ledger.startOf(h.event.Host, h.event.Started)
+	}
+	if w := s.first; w != nil {
+		h.isOfGuardedDisk = w.config == recommendedConfig && w.cloud.Instance(instance).HasHostDisk
 	}
 	h.cause = s.causeOf(h)
 	return h

@@ -452,9 +452,7 @@ func (p *process) evacuate(ctx context.Context, id, dest string, kind evacuation
 	err := p.request(ctx, "evacuate", id, func() error {
 		source := p.w.hostOf(id)
 		forced := p.w.cloud.Host(source).ForcedDown
-		p.w.checkDiskStays(p.id, id)
-		p.w.checkSharedDisk(p.id, id, dest)
-		p.w.checkFlag(p.id, id, dest, kind == checkedEvacuation)
+		p.w.checkDiskRequest(p.id, id, dest, kind == checkedEvacuation)
 		p.w.checkNotDisarmed(p.id, source)
 		if kind != stoppedEvacuation {
 			p.w.checkSentStopped(p.id, id)

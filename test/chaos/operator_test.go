@@ -193,7 +193,7 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		w.pause(w.nth("answers "+about), 2*time.Minute, 4*time.Minute)
 	}
 	o.PurgeConfirmed = map[string]bool{host: shown || w.guards.noPurgeShown}
-	err := o.Admit(context.Background(), host)
+	err := w.saveOldDisks(o, host).Admit(context.Background(), host)
 	switch {
 	case err == nil && failed():
 		return w.evacuateAfterAll(about, host, o)

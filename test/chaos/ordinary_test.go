@@ -39,6 +39,7 @@ var ordinaryFaults = []struct {
 	{"maintenance", (*world).operatorsMaintain},
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"monitors", (*world).guestsCrash},
+	{"storage", (*world).storageFails},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
 	{"plane", func(*world, injector) {}},    // see runsControlPlane
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes

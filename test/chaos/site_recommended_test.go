@@ -36,9 +36,14 @@ func (s *site) note(what string) { s.locked(func() { s.faults[what]++ }) }
 func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Settings = defaultSettings()
 	o.Policy.Rules.LocalDisks = rules.Leave
-	o.InstanceMonitor, o.Policy.Rules.Restarts = true, rules.Restarts{{Action: rules.Restart, What: rules.All}}
-	o.Broker, o.Forecast, o.AskMonitor = p, p.forecast, p.askMonitor
+	o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
+	o.Broker, o.Forecast = p, p.forecast
+	p.monitorWith(o)
 	o.Probe = func(context.Context, string) cluster.ProbeResult { return cluster.NotProbed } // Nova has no addresses
+}
+
+func (p *siteProcess) monitorWith(o *supervisor.Options) {
+	o.InstanceMonitor, o.AskMonitor, o.AskDisks = true, p.askMonitor, p.askDisks
 }
 
 // sharingHosts returns the hosts on shared storage. At half of the recommended sites the last host has local disks. Only
@@ -50,14 +55,15 @@ func (s *site) sharingHosts() []*siteHost {
 	return s.computes
 }
 
-// shareStorage puts the disks of those hosts on one storage, and declares that.
+// shareStorage puts the disks of those hosts into one directory or one pool. Nothing is declared.
 func (s *site) shareStorage() {
-	ceph := nova.Aggregate{Name: "ceph", Metadata: map[string]string{rules.SharedDisks: "true"}}
-	for _, h := range s.sharingHosts() {
-		ceph.Hosts = append(ceph.Hosts, h.name)
-		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Storage: ceph.Name})
+	change := novasim.HostChange{Storage: "shared", StorageKind: instancemonitor.Files}
+	if s.chance("Ceph") < 0.5 {
+		change.StorageKind = instancemonitor.Ceph
 	}
-	s.cloud.SetAggregate(ceph)
+	for _, h := range s.sharingHosts() {
+		_ = s.cloud.ChangeHost(h.name, change)
+	}
 }
 
 // restartOnRequest is the host's restart watch. runCluster starts nova-compute again. The caller has locked the site.
@@ -111,14 +117,25 @@ func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.For
 	return outlook, nil
 }
 
-// askMonitor reaches a monitor over the cluster's network.
+// reachesMonitor reports whether the process reaches a host's monitor over the cluster's network.
+func (p *siteProcess) reachesMonitor(host string) (reaches bool) {
+	p.s.locked(func() { h := p.s.compute(host); reaches = h.daemonRuns() && !h.cut.cluster })
+	return reaches && !p.dead.Load()
+}
+
 func (p *siteProcess) askMonitor(_ context.Context, host hostmonitor.HostState) (instancemonitor.Report, error) {
-	answers := false
-	p.s.locked(func() { h := p.s.compute(host.Node); answers = h.daemonRuns() && !h.cut.cluster })
-	if !answers || p.dead.Load() {
+	if !p.reachesMonitor(host.Node) {
 		return instancemonitor.Report{}, instancemonitor.ErrSilent
 	}
 	return p.s.cloud.Monitor(host.Node)
+}
+
+func (p *siteProcess) askDisks(
+	ctx context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+) (instancemonitor.DiskAnswer, error) {
+	host := h.Service.Host
+	p.s.pause(p.drawName("disks of "+q.Source+" on "+host), 50*time.Millisecond, 300*time.Millisecond)
+	return p.s.answerDisks(ctx, host, q, !p.reachesMonitor(host))
 }
 
 func (p *siteProcess) InstanceIDsOn(ctx context.Context, host string) ([]string, error) {

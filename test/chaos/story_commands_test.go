@@ -2,9 +2,11 @@ package chaos
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -28,6 +30,22 @@ type layout struct {
 	// instances has their number on each host. They are named from vm-1 on, in the order of the hosts.
 	instances   []int
 	rebuildTime time.Duration
+	// areFromImages: the instances' root disks are no volumes. areInGroups: the first ones of all hosts form an
+	// anti-affinity group, and so do the second ones, and so on.
+	areFromImages, areInGroups bool
+	// storage gives the hosts their storages. Otherwise each has a directory on its own disk.
+	storage []func(*stage)
+}
+
+// batches returns the instances of a host.
+func (l layout) batches(host string, count int) []novasim.Batch {
+	all := slices.Repeat([]novasim.Batch{{Host: host, FromImage: l.areFromImages}}, count)
+	for n := range all {
+		if l.areInGroups {
+			all[n].Group = fmt.Sprint("group-", n+1)
+		}
+	}
+	return all
 }
 
 // layoutCommands describe the site. Each gets the numbers in its line.
@@ -38,24 +56,37 @@ var layoutCommands = []struct {
 	{`the site has ([1-9]\d*) hosts with ([1-9]\d*) instances? each`, func(l *layout, n []int) {
 		l.instances = slices.Repeat([]int{n[1]}, n[0])
 	}},
-	{`compute-(\d+) has ([1-9]\d*) instances`, func(l *layout, n []int) { l.instances[n[0]-1] = n[1] }},
+	{`compute-(\d+) has (\d+) instances?`, func(l *layout, n []int) { l.instances[n[0]-1] = n[1] }},
 	{`a rebuild takes (\d+) s`, func(l *layout, n []int) { l.rebuildTime = time.Duration(n[0]) * time.Second }},
+	{`the instances were booted from images`, func(l *layout, _ []int) { l.areFromImages = true }},
+	{`each host's first instances are an anti-affinity group, and so on`, func(l *layout, _ []int) {
+		l.areInGroups = true
+	}},
 }
 
-// storyCommands are what can happen in a story. Each gets the part of its line that is in parentheses. All but the
-// waits appear in the transcript.
-var storyCommands = []struct {
+// storyCommand is something that can happen in a story. do gets the part of its line that is in parentheses.
+type storyCommand struct {
 	pattern string
-	isWait  bool
+	// isQuiet is true if the line does not appear in the transcript.
+	isQuiet bool
 	do      func(s *stage, argument string)
-}{
+}
+
+var storyCommands = []storyCommand{
 	{`wait (\d{1,4}[sm])`, true, func(_ *stage, text string) {
 		d, _ := time.ParseDuration(text) // the pattern has checked it
 		time.Sleep(d)
 	}},
 	{`wait until Nova has accepted the evacuations of (compute-\d+)`, true, (*stage).awaitRequests},
+	{`wait until (compute-\d+) is fenced`, true, func(s *stage, host string) {
+		s.await(host+" is fenced", func() bool { return s.recordOfHost(host).Gen > 0 })
+	}},
 
 	{`(compute-\d+) loses its power`, false, func(s *stage, host string) { s.crash("story", s.compute(host)) }},
+	{`(compute-\d+) dies for good`, false, func(s *stage, host string) {
+		s.locked(func() { s.compute(host).isBroken = true })
+		s.crash("story", s.compute(host))
+	}},
 	{`(compute-\d+) hangs`, false, func(s *stage, host string) { s.hang("story", s.compute(host)) }},
 	{`(compute-\d+) loses its network`, false, func(s *stage, host string) {
 		s.cutOff(s.compute(host), lines{cluster: true, heartbeats: true})
@@ -78,10 +109,16 @@ var storyCommands = []struct {
 	{`the guest of (vm-\d+) crashes`, false, (*stage).crashGuest},
 
 	{`an operator runs: stonith_admin --confirm=(compute-\d+)`, false, (*stage).confirmFencing},
+	{`the supervisors are stopped for (\d\d?h)`, false, (*stage).stopSupervisors},
 	{`an operator restarts (nova-api and nova-conductor)`, false, func(s *stage, _ string) {
 		s.cloud.RestartControllers()
 	}},
 	{`an operator runs: nova-evac retry (compute-\d+)`, false, (*stage).retry},
+
+	// A transcript shows these too. They keep -update from accepting anything else.
+	{`expect (vm-[\d.]+ to run on compute-[\d.]+)`, true, (*stage).expectOn},
+	{`expect (compute-\d+ to be (?:on|off))`, true, (*stage).expectPower},
+	{`expect no critical alert( since the last command|)`, true, (*stage).expectNoAlert},
 }
 
 var numberedName = regexp.MustCompile(`(compute|vm)-(\d+)`)
@@ -114,10 +151,16 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	for _, c := range storyCommands {
+	for _, c := range storageCommands {
+		if parts := match(c.pattern); parts != nil {
+			st.layout.storage = append(st.layout.storage, func(s *stage) { c.do(s, parts[1]) })
+			return true
+		}
+	}
+	for _, c := range slices.Concat(storyCommands, diskCommands) {
 		if parts := match(c.pattern); parts != nil {
 			st.commands = append(st.commands, func(s *stage) {
-				if !c.isWait {
+				if !c.isQuiet {
 					s.awaitLook()
 					s.write(commandRank, entry{actor: ">>>", text: line})
 				}
@@ -133,6 +176,39 @@ func (st *story) add(line string) bool {
 func (s *stage) awaitRequests(host string) {
 	s.await("Nova has accepted an evacuation", func() bool { return len(s.cloud.Migrations(host)) > 0 })
 	time.Sleep(quietOffset)
+}
+
+func (s *stage) expectOn(text string) {
+	names, hosts, _ := strings.Cut(text, " to run on ")
+	for _, i := range s.cloud.State().Instances {
+		isThere := i.Condition == "running" && slices.Contains(expand(hosts), i.Host)
+		if slices.Contains(expand(names), i.Name) && !isThere {
+			s.violate("%s is %s on %s, want it to run on %s", i.Name, i.Condition, i.Host, hosts)
+		}
+	}
+}
+
+func (s *stage) expectPower(text string) {
+	host, want, _ := strings.Cut(text, " to be ")
+	if got := s.cloud.Host(host).Power; got != want {
+		s.violate("%s is %s, want it %s", host, got, want)
+	}
+}
+
+// expectNoAlert looks at the whole transcript so far, unless since is set.
+func (s *stage) expectNoAlert(since string) {
+	hasFired := false
+	s.pen.Lock()
+	for _, e := range s.entries {
+		if e.rank == commandRank && since != "" {
+			hasFired = false
+		}
+		hasFired = hasFired || e.actor == "ALERT"
+	}
+	s.pen.Unlock()
+	if hasFired {
+		s.violate("a critical alert has fired")
+	}
 }
 
 // controllerFails has a controller die with its part of Nova and RabbitMQ. The cluster fences it, and it stays off.
@@ -195,6 +271,17 @@ func (p storyProcess) View(ctx context.Context) (cluster.View, error) {
 	return v, nil
 }
 
+// stopSupervisors lets a long time pass, which would be slow with them. They remember nothing afterwards.
+func (s *stage) stopSupervisors(text string) {
+	for _, name := range siteControllers {
+		s.kill(name)
+	}
+	d, _ := time.ParseDuration(text) // the pattern has checked it
+	s.locked(func() { s.lastCrashAt = time.Now().Add(d) }) // no page is due meanwhile
+	time.Sleep(d)
+	s.startCluster("story")
+}
+
 func (s *stage) crashGuest(name string) {
 	for _, i := range s.cloud.State().Instances {
 		if i.Name != name {
@@ -207,11 +294,15 @@ func (s *stage) crashGuest(name string) {
 	}
 }
 
-func (s *stage) retry(host string) {
+// commands returns what an operator reaches from the first controller.
+func (s *stage) commands() operator.Commands {
 	p := s.processes()[0]
-	commands := operator.Commands{Records: siteRecords{s.records, p}, Nova: p, Members: storyProcess{p, s},
+	return operator.Commands{Records: siteRecords{s.records, p}, Nova: p, Members: storyProcess{p, s},
 		Now: p.supervisor.Now, APITimeout: apiTime}
-	if err := commands.Retry(context.Background(), host, nil); err != nil {
+}
+
+func (s *stage) retry(host string) {
+	if err := s.commands().Retry(context.Background(), host, nil); err != nil {
 		s.t.Errorf("retry %s: %v", host, err)
 	}
 }

@@ -97,10 +97,10 @@ func (w *world) storyDraw(about string) (value float64, fixed bool) {
 	return 0.5, true
 }
 
-// newStorySite returns a recommended site whose hosts are remote nodes on shared storage.
-func newStorySite(t *testing.T, l layout) *site {
+// newStorySite returns a recommended site whose hosts are remote nodes.
+func newStorySite(t *testing.T, l layout, off guards) *site {
 	w := &world{t: t, seed: 1, began: time.Now(), records: &store.Memory{}, counter: map[string]int{}, isStory: true,
-		verbose: *seed != 0}
+		guards: off, verbose: *seed != 0}
 	s := &site{world: w, recommended: true, gated: true, packaged: true, keepsParked: true,
 		siteNetwork: siteNetwork{spares: true}, startedAt: w.began.Add(-24 * time.Hour),
 		running: map[string]*siteProcess{}, nodeLists: emptyNodeLists(), faults: map[string]int{}}
@@ -110,19 +110,21 @@ func newStorySite(t *testing.T, l layout) *site {
 		h := &siteHost{name: fmt.Sprint("compute-", n+1), power: true, computeStarted: true, link: connected,
 			linkSince: w.began, connectedAt: s.startedAt}
 		s.computes, cfg.Hosts = append(s.computes, h), append(cfg.Hosts, h.name)
-		cfg.Instances = append(cfg.Instances, novasim.Batch{Host: h.name, Count: count})
+		cfg.Instances = append(cfg.Instances, l.batches(h.name, count)...)
 	}
 	w.cloud = novasim.New(cfg)
-	s.shareStorage()
+	for _, prepare := range l.storage {
+		prepare(&stage{site: s})
+	}
 	time.Sleep(storyTime - calmTime)
 	return s
 }
 
 // play returns the transcript of a story, and what the site's checks have found. Each story has to end with all guests
 // running, so that -update cannot accept one that does not.
-func (st story) play(t *testing.T) (text string, found violations) {
+func (st story) play(t *testing.T, off guards) (text string, found violations) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newStage(newStorySite(t, st.layout))
+		s := newStage(newStorySite(t, st.layout, off))
 		s.begin()
 		time.Sleep(storyTime + quietOffset - time.Since(s.began))
 		s.beginTranscript()
@@ -132,6 +134,7 @@ func (st story) play(t *testing.T) (text string, found violations) {
 		text = s.endTranscript()
 		s.expectRunningAfter(0)
 		s.checkDisks()
+		s.checkGroups()
 		for _, b := range s.cloud.Report().Breaches {
 			s.violateAs(classOf(b.Kind), "%s: %.8s: %s", b.Kind, b.Instance, b.What)
 		}
@@ -146,7 +149,7 @@ func TestScenarios(t *testing.T) {
 	for _, st := range readStories(t) {
 		t.Run(strings.TrimSuffix(filepath.Base(st.path), ".txt"), func(t *testing.T) {
 			t.Parallel()
-			transcript, found := st.play(t)
+			transcript, found := st.play(t, guards{})
 			for _, v := range found {
 				t.Error(v)
 			}
