@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -79,6 +80,7 @@ func TestAnAdmittedHostRunsWhatItHad(t *testing.T) {
 		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{ResumeGuests: &resume}))
 		w.guard = settings.Guard{Hosts: 1}
 		w.must(w.cloud.ChangeHost("compute-2", novasim.HostChange{Power: "off"}))
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-2"] = cluster.Node{Remote: true} })
 		time.Sleep(5 * time.Minute)
 		w.start("ctl1")
 		w.must(h.fenceHost("compute-1"))

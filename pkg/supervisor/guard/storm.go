@@ -100,8 +100,9 @@ func countDown(n facts.Snapshot, alive map[string]bool, now time.Time) downCount
 			continue
 		}
 		o.all++
+		isRecentlyFenced := c.recorded[s.Host] && downInNova(s) // its nova-compute is held, and not stuck
 		switch known := c.known[s.Host]; {
-		case known && c.on[s.Host]:
+		case known && c.on[s.Host] && !isRecentlyFenced:
 			o.online = append(o.online, s.Host)
 			if downInNova(s) {
 				o.unheard = append(o.unheard, s.Host)
