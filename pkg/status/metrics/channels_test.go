@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
@@ -208,6 +209,10 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			silent: "the host is protected"},
 		"LocalDisks": {cluster: census(status.Census{LocalDisks: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,
 			silent: "the host's entry reports it"},
+		"DiskWarnings": {cluster: census(status.Census{DiskWarnings: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,
+			silent: "the host's entry reports it"},
+		"Storages": {cluster: census(status.Census{Storages: []shareddisks.Group{{Hosts: one}}}),
+			sample: `nova_evac_compute_hosts{state="all"} 3`, silent: "all is well"},
 		"Unused": {cluster: census(status.Census{Unused: one}), sample: `nova_evac_compute_hosts{state="unused"} 1`,
 			silent: "an operator has taken an empty host out of use"},
 		"Unhealthy": {cluster: census(status.Census{Unhealthy: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,

@@ -53,7 +53,7 @@ var (
 		[]string{"host", "state"}, nil)
 	disksDesc = prometheus.NewDesc("nova_evac_host_disks_replaced",
 		"Instances that were evacuated from a host, and whose local disks may have been replaced, by state: warning, "+
-			"unproven (it was believed to be shared, and an operator has to act), "+
+			"unproven (it was believed to be shared, and raises a critical alert), "+
 			"or accepted (evacuate is set, or the warning was dismissed).",
 		[]string{"host", "state"}, nil)
 	sinceDesc = prometheus.NewDesc("nova_evac_host_fenced_timestamp_seconds",
