@@ -15,8 +15,12 @@ const slowReboot = "slow reboot"
 
 // slowRebuilds has rebuilds outlast such a reboot, so that a repeated request is still in progress when the host boots.
 func (w *world) slowRebuilds(cfg *novasim.Config) {
-	if w.guards.requiredFaults() == slowReboot {
-		w.config.reboot, cfg.RebuildTime = true, bootMax
+	if w.guards.requiredFaults() != slowReboot {
+		return
+	}
+	w.config.reboot, cfg.RebuildTime, cfg.ScheduleTime = true, bootMax, 2*time.Second
+	for _, host := range w.hosts[2:] { // so that the scheduler chooses the destination that dies
+		cfg.Instances = append(cfg.Instances, novasim.Batch{Count: 4, Host: host})
 	}
 }
 

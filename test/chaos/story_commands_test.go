@@ -276,7 +276,7 @@ func (s *stage) stopSupervisors(text string) {
 	for _, name := range siteControllers {
 		s.kill(name)
 	}
-	d, _ := time.ParseDuration(text) // the pattern has checked it
+	d, _ := time.ParseDuration(text)                       // the pattern has checked it
 	s.locked(func() { s.lastCrashAt = time.Now().Add(d) }) // no page is due meanwhile
 	time.Sleep(d)
 	s.startCluster("story")
