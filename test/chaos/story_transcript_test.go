@@ -316,9 +316,9 @@ func (p storyProcess) Evacuate(ctx context.Context, id, dest string) error {
 	return p.siteProcess.Evacuate(ctx, id, dest)
 }
 
-func (p storyProcess) EvacuateWithDisk(ctx context.Context, id, dest string) error {
-	p.asksNova("check the disk and evacuate", id, dest)
-	return p.siteProcess.EvacuateWithDisk(ctx, id, dest)
+func (p storyProcess) EvacuateWithDisk(ctx context.Context, id string) error {
+	p.asksNova("check the disk and evacuate", id, "")
+	return p.siteProcess.EvacuateWithDisk(ctx, id)
 }
 
 func (p storyProcess) EvacuateStopped(ctx context.Context, id, dest string) error {

@@ -170,9 +170,9 @@ func (c client) Evacuate(_ context.Context, id, dest string) error {
 	return c.requestEvacuation(id, dest, false)
 }
 
-// EvacuateWithDisk is never refused: no API shows what a host has mounted, so the rehearsal trusts the declaration.
-func (c client) EvacuateWithDisk(_ context.Context, id, dest string) error {
-	return c.requestEvacuation(id, dest, false)
+// EvacuateWithDisk is never refused: the rehearsal trusts the monitors and the declarations.
+func (c client) EvacuateWithDisk(_ context.Context, id string) error {
+	return c.requestEvacuation(id, "", false)
 }
 
 func (c client) EvacuateStopped(_ context.Context, id, dest string) error {

@@ -289,10 +289,9 @@ func (c *Client) Evacuate(ctx context.Context, id, dest string) error {
 // directory, or keeps its own disks in Ceph (onSharedStorage; nova/virt/libvirt/driver.py, instance_on_disk). See
 // DiskMissing. An instance that has only volumes would be refused needlessly.
 //
-// Nova takes that flag only at a microversion in which dest is forced: the scheduler does not validate it, and the
-// conductor rejects an instance that has allocations on several providers (seen on Nova 26.2).
-func (c *Client) EvacuateWithDisk(ctx context.Context, id, dest string) error {
-	return c.evacuate(ctx, id, dest, sharedStorageVersion)
+// The scheduler chooses the destination. Nova takes that flag only at a microversion in which a named host is forced.
+func (c *Client) EvacuateWithDisk(ctx context.Context, id string) error {
+	return c.evacuate(ctx, id, "", sharedStorageVersion)
 }
 
 // EvacuateStopped is like Evacuate, but leaves the instance stopped. The destination starts the guest and

@@ -57,9 +57,9 @@ func (n watchedNova) Evacuate(ctx context.Context, id, dest string) error {
 	return n.Nova.Evacuate(ctx, id, dest)
 }
 
-func (n watchedNova) EvacuateWithDisk(ctx context.Context, id, dest string) error {
-	n.requests <- "checked" + dest
-	return n.Nova.EvacuateWithDisk(ctx, id, dest)
+func (n watchedNova) EvacuateWithDisk(ctx context.Context, id string) error {
+	n.requests <- "checked"
+	return n.Nova.EvacuateWithDisk(ctx, id)
 }
 
 // watchRequests returns a function that lists the kinds of requests so far.
@@ -310,7 +310,7 @@ func TestAfterARefusalAHostThatSaysYesIsNamed(t *testing.T) {
 		w.expectDisksOnPeers(8)
 		w.expectAlert("missing on d3")
 		if got := requests(); got != "checked d1 d2" {
-			w.Errorf("requests: got %q, want none that is forced or names d3", got)
+			w.Errorf("requests: got %q, want none that names d3", got)
 		}
 	})
 }

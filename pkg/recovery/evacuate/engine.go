@@ -34,7 +34,7 @@ type Nova interface {
 		ctx context.Context, host string, servers []nova.Server, died time.Time,
 	) (map[string]nova.Migration, error)
 	Evacuate(ctx context.Context, id, dest string) error
-	EvacuateWithDisk(ctx context.Context, id, dest string) error
+	EvacuateWithDisk(ctx context.Context, id string) error
 	CanEvacuateStopped(ctx context.Context) (bool, error)
 	EvacuateStopped(ctx context.Context, id, dest string) error
 	Reset(ctx context.Context, id, vmState string) error

@@ -37,9 +37,9 @@ func (n *tierRecorder) Evacuate(ctx context.Context, id, dest string) error {
 	return n.Direct.Evacuate(ctx, id, dest)
 }
 
-func (n *tierRecorder) EvacuateWithDisk(ctx context.Context, id, dest string) error {
+func (n *tierRecorder) EvacuateWithDisk(ctx context.Context, id string) error {
 	n.note(id)
-	return n.Direct.EvacuateWithDisk(ctx, id, dest)
+	return n.Direct.EvacuateWithDisk(ctx, id)
 }
 
 func (n *tierRecorder) note(id string) {

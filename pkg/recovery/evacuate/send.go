@@ -129,7 +129,7 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	ctx = nova.WithRequestID(ctx, request)
 	switch {
 	case send.HasDiskCheck():
-		return e.Nova.EvacuateWithDisk(ctx, send.ID, send.Dest)
+		return e.Nova.EvacuateWithDisk(ctx, send.ID)
 	case send.Stopped:
 		return e.Nova.EvacuateStopped(ctx, send.ID, send.Dest)
 	}

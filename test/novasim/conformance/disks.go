@@ -7,6 +7,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
+// forceWithDisk sends the request of nova.Client.EvacuateWithDisk, but to a given host.
+func (s *suite) forceWithDisk(id, host string) {
+	s.Helper()
+	body := fmt.Sprintf(`{"evacuate":{"host":%q,"onSharedStorage":true}}`, host)
+	s.is("evacuate", s.ask("POST", "/servers/"+id+"/action", "2.13", body).code, http.StatusOK)
+}
+
 // diskCheck evacuates with onSharedStorage. The first server of a boot has its root disk on its host.
 func (s *suite) diskCheck() {
 	for _, host := range []string{source, other} {
@@ -24,7 +31,7 @@ func (s *suite) diskCheck() {
 		return fmt.Sprint(hosts)
 	}
 
-	s.must(s.client.EvacuateWithDisk(s.Context(), id, dest))
+	s.forceWithDisk(id, dest)
 	s.until("the refusal", "ERROR error - "+source+", failed "+dest, func() string { return s.looks(id) + ", " + s.records(id) })
 	s.until("its event", "true "+dest, func() string {
 		e := s.traced(id)
@@ -34,7 +41,7 @@ func (s *suite) diskCheck() {
 	s.until("the allocations", fmt.Sprint([]string{source}), allocations)
 
 	s.is("disable", s.set(other, `{"status":"disabled"}`).code, http.StatusOK)
-	s.must(s.client.EvacuateWithDisk(s.Context(), id, other))
+	s.forceWithDisk(id, other)
 	s.until("a forced arrival on a disabled host", "ACTIVE active - "+other, func() string { return s.looks(id) })
 	s.is("enable", s.set(other, `{"status":"enabled"}`).code, http.StatusOK)
 	for _, id := range ids {

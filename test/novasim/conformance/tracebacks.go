@@ -42,7 +42,7 @@ func (s *suite) tracebacks() {
 			s.must(s.Knob(dest, knob, "yes"))
 		}
 		if step.withDisk {
-			s.must(s.client.EvacuateWithDisk(s.Context(), id, dest))
+			s.forceWithDisk(id, dest)
 		} else {
 			s.evacuate(id, dest)
 		}
