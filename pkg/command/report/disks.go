@@ -42,7 +42,7 @@ func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI
 		f.ReplacedDisks[s.ID] = disks[n] != verify.DiskKept // unknown is not safe
 	}
 	if err != nil {
-		f.Gaps = append(f.Gaps, fmt.Sprintf("which instances have a disk that is not declared as shared: %v", err))
+		f.Gaps = append(f.Gaps, fmt.Sprintf("which instances have a local disk: %v", err))
 	}
 }
 

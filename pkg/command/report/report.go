@@ -129,7 +129,7 @@ type Instance struct {
 	Downtime Seconds `json:"downtime_seconds"`
 	// Stopped is true if the instance does not run because it was stopped when the host died.
 	Stopped bool `json:"stopped,omitempty"`
-	// DiskMayBeReplaced is true if it was evacuated with a local disk that is not declared as shared, or was given up.
+	// DiskMayBeReplaced is true if it was evacuated with a disk that is neither proven nor declared, or was given up.
 	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
 	// Why explains why the instance was not evacuated.
 	Why      string    `json:"why,omitempty"`

@@ -15,19 +15,23 @@ func WaitsUnchosen(server nova.Server, facts rules.HostFacts, p settings.Policy)
 	return server.Running() && SkipReason(server, facts, p) == LocalDisk && p.Rules.Of(server, facts).NotChosen
 }
 
-// WaysOut returns the two steps of which either lets such instances move: the harmless one first.
-func WaysOut(host string) string {
-	return record.Steps("On Ceph or NFS, declare the disks as shared: "+rules.DeclareShared,
-		"If the host is lost, give up their data: "+giveUpDisksCommand(host))
+// WaysOut returns the two steps of which either lets such instances move: the harmless one first. hasMarked is as in
+// rules.Looks.
+func WaysOut(host string, hasMarked bool) string {
+	share := "On Ceph or NFS, declare the disks as shared: " + rules.DeclareShared
+	if hasMarked { // the monitors outrank a declaration
+		share = "On Ceph or NFS, see why no host finds the disks: " + record.InstancesCommand(host)
+	}
+	return record.Steps(share, "If the host is lost, give up their data: "+giveUpDisksCommand(host))
 }
 
 func giveUpDisksCommand(host string) string { return "nova-evac resume --give-up-disks " + host }
 
-// withWaysOut adds both ways to the message about one instance.
+// withWaysOut adds both ways to the message about one instance, whose host has written no mark.
 func withWaysOut(m record.Message, host string) record.Message {
 	if m.NeedsOperator() {
 		m.Next = "It waits for its host."
-		return m.Requiring(record.Steps(m.Action, WaysOut(host)))
+		return m.Requiring(record.Steps(m.Action, WaysOut(host, false)))
 	}
 	return m.WithCommand("evacuate it instead, declare its storage as shared, or give up its data", giveUpDisksCommand(host))
 }

@@ -42,7 +42,7 @@ func waitForDisks(r record.Record, n int) blocker {
 		Reason:  record.ReasonInstancesSkipped,
 		Problem: fmt.Sprintf("%s for %s.", screen.Plural(n, "instance waits", "instances wait"), r.Host),
 		Next:    "nova-evac evacuates no disk that may be local.",
-		Action:  evacuate.WaysOut(r.Host),
+		Action:  evacuate.WaysOut(r.Host, r.Storage.HasMarked()),
 	}
 	if r.Power != record.PowerOff { // only another fencing proves that no guest runs there
 		b.Action = record.Steps("Check its console, and wait if it is booting.", b.Action,
