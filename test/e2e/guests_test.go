@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/support/promise"
 )
@@ -118,7 +117,7 @@ func (c *cluster) cutPower(host string) {
 	c.must(c.Kill(c.Context(), host, "power"))
 	c.must(lab.Wait(c.Context(), 2*time.Minute, "a record of "+host, func(context.Context) error {
 		h, err := c.record(host)
-		if err == nil && h.Phase == status.Asked {
+		if err == nil && !h.HasRecord() {
 			err = errors.New(h.WaitingFor)
 		}
 		return err
