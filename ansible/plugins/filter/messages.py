@@ -11,6 +11,13 @@ from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Probl
 TOLERATED_TOPICS = ("watchdog", "pacemaker")
 # In check's findings and in status: instances would wait for their host, because nobody has chosen local_disks.
 DISKS_NOT_CHOSEN = "local_disks_not_chosen"
+# The causes in status that its --wait-protected ignores, although instances would stay down or lose their storage.
+DISK_CAUSES = {
+    DISKS_NOT_CHOSEN: "instances whose disks no other host has would wait for it",
+    "disks_unreachable": "no other host is known to have its instances' disks",
+    "disks_not_shared": "the monitors contradict its declaration of shared disks",
+    "storage_lost": "it has lost its shared storage",
+}
 NFS_DANGERS = {
     r"\S+ \S+ nfs4? (\S*,)?(nolock|local_lock=(all|posix))[, ]":
         "nothing keeps two guests from writing to one disk. Mount it without nolock and local_lock.",
@@ -70,8 +77,8 @@ def check_verdict(findings: list[Any]) -> dict[str, list[str]]:
 def status_warnings(hosts: list[Any]) -> list[str]:
     """Returns what `nova-evac status` lists, and its --wait-protected ignores."""
     return [f"WARNING: {line}" for line in merged([
-        f"{host['host']}: not protected, because instances whose disks no other host has would wait for it. "
-        "To see the choices: nova-evac check" for host in hosts if host.get("cause") == DISKS_NOT_CHOSEN])]
+        f"{host['host']}: not protected, because {DISK_CAUSES[host['cause']]}. For the remedy: nova-evac check"
+        for host in hosts if host.get("cause") in DISK_CAUSES])]
 
 
 def awaited_nodes(cluster: Any, wanted: list[str]) -> list[str]:

@@ -188,6 +188,7 @@ class Messages(unittest.TestCase):
         hosts = [{"host": "a", "cause": "local_disks_not_chosen"}, {"host": "b", "cause": "unhealthy"}, {"host": "c"}]
         only, = messages.status_warnings(hosts)
         self.assertRegex(only, "^WARNING: a: not protected")
+        self.assertEqual(len(messages.status_warnings([*hosts, {"host": "d", "cause": "storage_lost"}])), 2)
 
     def test_a_wait_names_what_is_missing(self):
         cluster = {"nodes": ["a", "b", "c"], "members": ["a", "b"], "fencing": True}
