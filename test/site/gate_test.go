@@ -22,9 +22,7 @@ func installGate(s *site) {
 	// A power cut right after this message hangs Pacemaker 3.0.0's controller. That is a known problem until the
 	// supervisors have read the announcement, which they do at their start, and then every five minutes.
 	s.runOnAll(computes, "systemctl start nova-evac-announce-gate.service")
-	s.applySetup("--set instance_monitor=") // which restarts them
-	s.awaitIdle(computes...)
-	s.run("ctl1", "nova-evac status --wait-protected 5m")
+	s.run("ctl1", "crm_resource --restart --resource nova-evacuate-clone; nova-evac status --wait-protected 5m")
 	s.expectMonitorsOn()
 	s.follow(s.manual.verify)
 }

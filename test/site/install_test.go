@@ -65,14 +65,9 @@ func setUp(s *site) {
 	s.follow(s.manual.propose)
 	s.run("ctl1", printConfiguration+" | diff /root/before-setup -")
 
-	s.setUpWithoutMonitors()
+	s.follow(s.manual.quickStart)
+	s.follow(s.manual.verify)
 	s.expectNothingToSetUp()
-}
-
-// setUpWithoutMonitors is the README's setup for hosts without the compute package. Its check would warn of them.
-func (s *site) setUpWithoutMonitors() {
-	s.Helper()
-	s.follow(strings.Replace(s.manual.quickStart, "--apply", "--apply --set instance_monitor=no", 1))
 }
 
 func (s *site) expectNothingToSetUp() {

@@ -44,7 +44,7 @@ func buildSite(s *site) {
 	s.addInstances(novasim.Batch{Host: hyperconverged, Count: 4})
 	buildCluster(s)
 	install(s)
-	s.setUpWithoutMonitors()
+	s.follow(strings.Replace(s.manual.quickStart, "--apply", "--apply --set instance_monitor=no", 1))
 	s.run("compute-1", noHang+"apt install "+gatePackages)
 	s.run("ctl1", "crm_resource --resource nova-evacuate --set-parameter metrics --parameter-value 127.0.0.1:"+metricsPort)
 	s.awaitService(allHosts...)

@@ -20,7 +20,7 @@ func (s *site) undoFiles() []string {
 	return strings.Fields(s.run("ctl1", "ls --reverse /var/lib/nova-evac/undo-setup-*.xml"))
 }
 
-// undo reverts all runs of setup: the first, and those for the monitors, and for the host that was added and removed.
+// undo reverts three runs of setup: the first, and those for the host that was added and removed.
 func undo(s *site) {
 	for _, file := range s.undoFiles() {
 		s.follow(strings.Replace(s.manual.undo, "/var/lib/nova-evac/undo-setup-….xml", file, 1))
