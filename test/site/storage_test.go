@@ -50,9 +50,9 @@ func (s *site) keepDisksLocal(host string) {
 // awaitNewMark waits until a host's monitor has written its mark once more, as Nova's user, to the shared storage.
 func (s *site) awaitNewMark(host string) {
 	s.Helper()
-	s.run(deployer, "touch /run/now")
+	s.run(deployer, "touch /run/now") // a mark is renamed, which changes only its ctime
 	s.awaitScript(host+" to write its mark", deployer,
-		"find "+instancesPath+"/.nova-evac-marks -name '"+host+"@*' -user nova -newer /run/now | grep .")
+		"find "+instancesPath+"/.nova-evac-marks -name '"+host+"@*' -user nova -cnewer /run/now | grep .")
 }
 
 // declareSharedDisks: the variable writes the aggregate, and a second run finds it complete.
