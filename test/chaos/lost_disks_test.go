@@ -145,7 +145,12 @@ func (w *world) followDiskAlerts() {
 			w.saveOldDisk(id)
 		}
 		host := w.novaName(name)
-		if r, _ := w.recordOf(host); r.Status.Reason == record.ReasonDiskUnproven {
+		r, _ := w.recordOf(host)
+		records, _ := w.records.Query(context.Background())
+		if n := slices.IndexFunc(records, func(r record.Stored) bool { return r.Host == name }); n >= 0 {
+			r = records[n] // a host may have two
+		}
+		if r.Status.Reason == record.ReasonDiskUnproven {
 			w.admitAsAsked(r, host, nil)
 		} else if !r.HoldsGate() {
 			_, err := operator.Commands{}.Dismiss(context.Background(), w.records, name)
