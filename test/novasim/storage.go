@@ -193,12 +193,21 @@ func (c *Cloud) DeletedDisks() []Breach {
 	return slices.Clone(c.deletedDisks)
 }
 
-// RestoreDisk is an operator's copy of an instance's old disk over the blank or stale one on its host.
+// RestoreDisk is what the alert about an instance's blank or stale disk advises. If its host has lost the mount with the
+// old disk, the operator mounts that again, and restarts the guests beneath it. Otherwise the old disk is copied.
 func (c *Cloud) RestoreDisk(id string) error {
 	return c.ask(id, "", "", func(i *instance) error {
 		h := c.host(i.host)
 		if h == nil || i.data == nil || i.data.in == nil {
 			return fmt.Errorf("instance %s has no host, or no copy of its data", id)
+		}
+		if h.storage.isUnmounted && h.storage.named == i.data.in {
+			h.storage.isUnmounted = false
+			for other, d := range h.storage.used {
+				if d.in == h.storage.own && h.storage.named.disks[other] != nil {
+					h.storage.used[other] = h.storage.named.disks[other]
+				}
+			}
 		}
 		if to := h.storage.visible(); to != i.data.in {
 			i.data.content, i.data = staleData, &disk{}
