@@ -181,7 +181,7 @@ func (r Result) SaveOldDisk(source string) string {
 	copyDisk := "copy its old disk from the instance storage of " + source + "."
 	if r.Proof == ProofMissing {
 		// A copy beneath a missing mount would be hidden when that returns, with all that the guest has written since.
-		return "Stop the instance. If its host has lost the mount, repair that. Otherwise " + copyDisk
+		return "Stop the instance, and do not migrate it. If its host has lost the mount, repair that. Otherwise " + copyDisk
 	}
 	return "Start that monitor, or check the instance's data. If that is lost, " + copyDisk
 }
