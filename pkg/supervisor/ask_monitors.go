@@ -16,6 +16,11 @@ type AskDisks = func(
 	context.Context, hostmonitor.HostState, instancemonitor.DiskQuestion,
 ) (instancemonitor.DiskAnswer, error)
 
+// AskGuests sends a request to a host's instance monitor. The host is as in AskDisks.
+type AskGuests = func(
+	context.Context, hostmonitor.HostState, instancemonitor.GuestRequest,
+) (map[string]instancemonitor.Guest, error)
+
 // DiskAsker returns the way to ask a host for disks by its name in Nova. It accepts only that host's own answer.
 func DiskAsker(ask AskDisks, stateOf func(host string) hostmonitor.HostState) instancemonitor.AskDisks {
 	return func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {

@@ -1,0 +1,59 @@
+package instancemonitor
+
+import (
+	"context"
+	"time"
+)
+
+// This file has the request with which an evacuation finds and removes its leftover guests. Nova writes the time into each
+// domain that it defines, so that time names one guest of an instance. A removal that is late, repeated or misdirected
+// therefore ends no other. The JSON is the protocol: keys may be added, but never renamed.
+
+const (
+	// MaxGuestAge is the age, by its host's clock, from which a monitor refuses to remove a guest.
+	MaxGuestAge = 30 * time.Minute
+	// ShutdownTimeout is how long a guest has to obey its power button before it is destroyed. It is Nova's default.
+	ShutdownTimeout = time.Minute
+)
+
+// GuestRequest asks a host for some of its guests, and may have some of them removed.
+type GuestRequest struct {
+	// Host is Nova's name of the host that is meant. Any other refuses the whole request.
+	Host string `json:"host"`
+	// Instances are IDs.
+	Instances []string `json:"instances"`
+	// Remove has, for some of them, the Created of a guest that is to be shut down and undefined. That begins unless the
+	// instance has another guest by now, or the Guest has a Refusal. It outlasts the connection, and deletes no disk.
+	Remove map[string]time.Time `json:"remove,omitempty"`
+}
+
+// Guest is the domain of one instance, as libvirt had it after the monitor got a GuestRequest.
+type Guest struct {
+	// Created is when Nova defined the domain, in whole seconds by its host's clock.
+	Created time.Time `json:"created,omitzero"`
+	State   State     `json:"state"`
+	// IsBeingRemoved is true from the answer that accepts its removal until the domain is gone, or that has failed.
+	IsBeingRemoved bool `json:"being_removed,omitempty"`
+	// Refusal is why the monitor would not remove it, whether or not that was requested. It is empty if it would.
+	Refusal Refusal `json:"refusal,omitempty"`
+}
+
+// Refusal is why a monitor keeps a guest. A later monitor may have more values.
+type Refusal string
+
+// The refusals.
+const (
+	// KeepsGuests means that the monitor runs with --keep-leftover-guests.
+	KeepsGuests Refusal = "keeps_guests"
+	// TooOld means that the guest is older than MaxGuestAge, or that its age is unknown.
+	TooOld Refusal = "too_old"
+	// NoAccess means that the monitor cannot use the socket of libvirt that changes domains.
+	NoAccess Refusal = "no_access"
+	// RemovalFailed means that libvirt has failed to remove this very guest. The monitor's log says why.
+	RemovalFailed Refusal = "failed"
+)
+
+// AskGuests sends a request to the monitor of its Host, and returns within ten seconds. The result has, by instance, those
+// that have a domain there. An error means that nothing is known, not even whether a removal has begun. Its text can follow
+// the host's name.
+type AskGuests func(ctx context.Context, r GuestRequest) (map[string]Guest, error)
