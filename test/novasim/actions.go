@@ -26,6 +26,8 @@ type action struct {
 	events []*nova.ActionEvent
 	// fault is the last failure of a rebuild, as the instance's fault shows it.
 	fault fault
+	// lostAt is the step whose write was lost, if that has failed the rebuild.
+	lostAt Step
 }
 
 // seconds cuts off the fraction of the second, which Nova's database does not keep.

@@ -139,6 +139,9 @@ func (c *Cloud) raise(a *action, step, e *nova.ActionEvent, failure string) {
 		first = ClaimFailure
 	}
 	last, message := exceptionOf(first), h.translate(first)
+	if first == lostWrite && a.lostAt != 0 {
+		last = a.lostAt.exception()
+	}
 	chain := last.chained(message)
 	if h.cleanupFails {
 		last = exception{class: "nova.exception.ResourceProviderAllocationRetrievalFailed", frames: inCleanup}

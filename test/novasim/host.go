@@ -32,8 +32,9 @@ type host struct {
 	reason          string
 	updated         time.Time
 
-	guests, disks map[string]bool  // running guests, and the domains that can be started
-	startedBy     map[string]Cause // of each guest
+	guests, disks map[string]bool      // running guests, and the domains that can be started
+	startedBy     map[string]Cause     // of each guest
+	defined       map[string]time.Time // when Nova last wrote each domain
 	// crashed are the domains that libvirt has as shut off by a crash, and stuck those paused for an I/O error.
 	crashed, stuck map[string]bool
 	allocated      map[string]bool // placement's allocations, by instance
@@ -69,6 +70,7 @@ type host struct {
 
 	storage storage
 	monitor MonitorState
+	refusal instancemonitor.Refusal
 	marks   instancemonitor.Marks // what its monitor reports
 }
 
@@ -135,7 +137,7 @@ func (c *Cloud) addHost(name string) {
 		power: true, poweredOn: c.now.Add(-firstUptime), compute: true, enabled: true, resume: c.cfg.ResumeGuests,
 		lastBeat: c.now, firstBeat: c.now, updated: c.now,
 		guests: map[string]bool{}, disks: map[string]bool{}, allocated: map[string]bool{},
-		unclaimed: map[string]bool{}, startedBy: map[string]Cause{}, cloud: c,
+		unclaimed: map[string]bool{}, startedBy: map[string]Cause{}, defined: map[string]time.Time{}, cloud: c,
 		storage: storage{own: newStore(), used: map[string]*disk{}}, monitor: MonitorRuns,
 	})
 	slices.SortFunc(c.hosts, func(a, b *host) int { return strings.Compare(a.name, b.name) })
@@ -193,6 +195,8 @@ type HostChange struct {
 	StorageHangs *bool `json:"storage_hangs,omitempty"`
 	// Monitor is the state of the host's instance monitor.
 	Monitor MonitorState `json:"monitor,omitempty"`
+	// Refusal makes the monitor keep guests: KeepsGuests, NoAccess or RemovalFailed. An empty one ends that.
+	Refusal *instancemonitor.Refusal `json:"refusal,omitempty"`
 	// Address is my_ip of the host's nova.conf. By default it is a loopback address, at which nothing is probed.
 	Address string `json:"address,omitempty"`
 	// Queue is purge: the broker drops what waits for nova-compute, as rabbitmqctl purge_queue does.
@@ -227,6 +231,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	h.address = cmp.Or(change.Address, h.address)
 	if change.Monitor != "" {
 		c.setMonitor(h, change.Monitor)
+	}
+	if change.Refusal != nil {
+		h.refusal = *change.Refusal
 	}
 	c.changeStorage(h, change)
 	if change.Fail != nil {
@@ -494,7 +501,7 @@ func (c *Cloud) isOff(i *instance, h *host) bool {
 
 // run boots a guest of an instance on a host.
 func (c *Cloud) run(i *instance, h *host) {
-	h.disks[i.id] = true
+	h.define(i)
 	i.up, i.counters, i.arrivedOff, i.stoppedOff = c.now, Counters{}, false, false
 	i.ranOn = append(i.ranOn, h.name)
 	c.addGuest(i, h)

@@ -57,6 +57,9 @@ type instance struct {
 	copyBegan time.Time
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
+	// writeFaults are those of FailWrites that no rebuild has had yet.
+	writeFaults  []WriteFault
+	shutdownTime time.Duration
 }
 
 // vmStates are the states that Nova's database can hold (nova/compute/vm_states.py).
@@ -96,7 +99,8 @@ func (c *Cloud) addInstances(batch Batch) []string {
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""
 		} else {
-			h.guests[i.id], h.disks[i.id], h.allocated[i.id] = true, true, true
+			h.guests[i.id], h.allocated[i.id] = true, true
+			h.define(i)
 			i.ranOn = []string{h.name}
 			h.createDisk(i)
 		}

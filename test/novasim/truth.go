@@ -27,6 +27,8 @@ const (
 	DeletedEarly = "deleted_early"
 	// DataDeleted: a returning host has deleted the last copy of a root or ephemeral disk.
 	DataDeleted = "data_deleted"
+	// AdoptedGuestEnded: a monitor has ended a guest on the host on which Nova has its instance.
+	AdoptedGuestEnded = "adopted_guest_ended"
 	// LiveQueuePurged: the queue of a running nova-compute was purged, which may drop its users' requests.
 	LiveQueuePurged = "live_queue_purged"
 )
