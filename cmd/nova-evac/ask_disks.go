@@ -18,22 +18,22 @@ func (conn connections) diskAsker() instancemonitor.AskDisks {
 	if conn.power == nil || !conn.cfg.Supervisor.InstanceMonitor {
 		return nil
 	}
-	return supervisor.DiskAsker(conn.monitorAsker().withNodes(), func(host string) hostmonitor.HostState {
+	return supervisor.DiskAsker(conn.monitorAsker().withNodes().askDisks, func(host string) hostmonitor.HostState {
 		return hostmonitor.HostState{Service: nova.Service{Host: host}}
 	})
 }
 
-// withNodes returns askDisks for a command, which keeps no account of the hosts. It finds their nodes in the CIB, once,
+// withNodes returns the asker of a command, which keeps no account of the hosts. It finds their nodes in the CIB, once,
 // so that it asks at the same addresses as the daemons. If that fails, Nova's addresses remain.
-func (m monitorAsker) withNodes() supervisor.AskDisks {
+func (m monitorAsker) withNodes() monitorAsker {
 	config := sync.OnceValue(func() cib.Config {
 		c, _ := cluster.ReadConfig(context.Background())
 		return c
 	})
-	return func(ctx context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
-	) (instancemonitor.DiskAnswer, error) {
+	m.locate = func(h hostmonitor.HostState) hostmonitor.HostState {
 		h.Node = hostname.NodeIn(config(), h.Service.Host)
 		h.Address = cluster.CoverageOf(config()).Nodes[h.Node].Address
-		return m.askDisks(ctx, h, q)
+		return h
 	}
+	return m
 }

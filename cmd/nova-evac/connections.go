@@ -85,7 +85,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	if conn.power != nil {
 		options.Cluster = cluster.Controller{Power: conn.power, Recovery: cluster.Recovery{Node: owner},
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
-		options.AskDisks = monitors.askDisks
+		options.AskDisks, options.AskGuests = monitors.askDisks, monitors.askGuests
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

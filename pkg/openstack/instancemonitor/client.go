@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// Client asks instance monitors for their reports, and for disks. It is safe for concurrent use.
+// Client asks instance monitors for their reports, for disks and for guests. It is safe for concurrent use.
 type Client struct {
 	// KeyFile has Pacemaker's key. It is read for each request, so a new key needs no restart.
 	KeyFile string
@@ -19,8 +19,8 @@ type Client struct {
 	keys keyCache
 }
 
-// The errors of a Client, besides ErrOtherKey and ErrTooOld. No error names an address, so that hosts with one fault
-// share one message.
+// The errors of a Client, besides ErrOtherKey, ErrTooOld and ErrTooOldForGuests. No error names an address, so that
+// hosts with one fault share one message.
 var (
 	// ErrRefused means that the machine is on, and its monitor does not run or a firewall rejects the connection.
 	ErrRefused = errors.New("the connection is refused")
@@ -55,6 +55,25 @@ func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (
 		return err
 	})
 	return answer, err
+}
+
+// AskGuests sends a request to the monitor at an address, within the limits of Ask. The results are those of the type
+// AskGuests. The monitor of another host than the request's fails.
+func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) (guests map[string]Guest, err error) {
+	if err := r.check(); err != nil {
+		return nil, err
+	}
+	err = c.exchange(ctx, address, []string{guestsProtocol}, func(conn *tls.Conn) (err error) {
+		if conn.ConnectionState().NegotiatedProtocol != guestsProtocol {
+			return ErrTooOldForGuests
+		}
+		if err := json.NewEncoder(conn).Encode(r); err != nil {
+			return err
+		}
+		guests, err = readGuests(conn, r)
+		return err
+	})
+	return guests, err
 }
 
 // exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake.

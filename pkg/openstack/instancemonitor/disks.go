@@ -70,8 +70,8 @@ type DiskAnswer struct {
 	Unknown []string `json:"unknown,omitempty"`
 }
 
-// AskDisksTimeout limits a question to a host, with the search for its address.
-const AskDisksTimeout = 10 * time.Second
+// AskTimeout limits a DiskQuestion or a GuestRequest to a host, with the search for its address.
+const AskTimeout = 10 * time.Second
 
 // AskDisks puts a question to the monitor of a host, by its name in Nova, and returns within ten seconds. An answer is
 // that of the host's own nova-compute. An error means that nothing is known, and its text can follow the host's name.

@@ -2,12 +2,14 @@ package instancemonitor
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 )
 
-// This file has the request with which an evacuation finds and removes its leftover guests. Nova writes the time into each
-// domain that it defines, so that time names one guest of an instance. A removal that is late, repeated or misdirected
-// therefore ends no other. The JSON is the protocol: keys may be added, but never renamed.
+// This file has the request with which an evacuation finds and removes its leftover guests. Nova writes the time into
+// each domain that it defines, so that time names one guest of an instance. A removal that is late, repeated or
+// misdirected therefore ends no other. The JSON is the protocol: keys may be added, but never renamed.
 
 const (
 	// MaxGuestAge is the age, by its host's clock, from which a monitor refuses to remove a guest.
@@ -24,12 +26,13 @@ type GuestRequest struct {
 	Instances []string `json:"instances"`
 	// Remove has, for some of them, the Created of a guest that is to be shut down and undefined. That begins unless the
 	// instance has another guest by now, or the Guest has a Refusal. It outlasts the connection, and deletes no disk.
+	// It does not outlast the monitor: a Guest that is no longer being removed, without a Refusal, needs it again.
 	Remove map[string]time.Time `json:"remove,omitempty"`
 }
 
 // Guest is the domain of one instance, as libvirt had it after the monitor got a GuestRequest.
 type Guest struct {
-	// Created is when Nova defined the domain, in whole seconds by its host's clock.
+	// Created is when Nova defined the domain, in whole seconds by its host's clock. It is zero if unknown.
 	Created time.Time `json:"created,omitzero"`
 	State   State     `json:"state"`
 	// IsBeingRemoved is true from the answer that accepts its removal until the domain is gone, or that has failed.
@@ -47,13 +50,37 @@ const (
 	KeepsGuests Refusal = "keeps_guests"
 	// TooOld means that the guest is older than MaxGuestAge, or that its age is unknown.
 	TooOld Refusal = "too_old"
-	// NoAccess means that the monitor cannot use the socket of libvirt that changes domains.
+	// NoAccess means that the monitor cannot use the socket of libvirt that changes domains. Only a request to
+	// remove the guest finds that out, and each such request tries again.
 	NoAccess Refusal = "no_access"
 	// RemovalFailed means that libvirt has failed to remove this very guest. The monitor's log says why.
 	RemovalFailed Refusal = "failed"
+	// Busy means that the guest migrates, or that libvirt or QEMU does not answer for it. Unlike the others, it may
+	// pass by itself.
+	Busy Refusal = "busy"
 )
 
-// AskGuests sends a request to the monitor of its Host, and returns within ten seconds. The result has, by instance, those
-// that have a domain there. An error means that nothing is known, not even whether a removal has begun. Its text can follow
-// the host's name.
+// Explain returns the refusal as a clause about the guest.
+func (r Refusal) Explain() string {
+	switch r {
+	case KeepsGuests:
+		return "the monitor runs with --keep-leftover-guests"
+	case TooOld:
+		return fmt.Sprintf("it is older than %.0f minutes, or its age is unknown", MaxGuestAge.Minutes())
+	case NoAccess:
+		return "the monitor cannot use libvirt's writable socket"
+	case RemovalFailed:
+		return "libvirt has failed to remove it"
+	case Busy:
+		return "it migrates, or libvirt does not answer for it"
+	}
+	return fmt.Sprintf("the monitor refuses with %q", string(r))
+}
+
+// ErrTooOldForGuests means that the monitor is that of 0.8.0, which takes no GuestRequest. It has removed nothing.
+var ErrTooOldForGuests = errors.New("its instance monitor is too old to remove guests")
+
+// AskGuests sends a request to the monitor of its Host, and returns within ten seconds. The result has, by instance,
+// those that have a domain there. An error means that nothing is known, not even whether a removal has begun. Its text
+// can follow the host's name.
 type AskGuests func(ctx context.Context, r GuestRequest) (map[string]Guest, error)

@@ -14,10 +14,11 @@ import (
 // readOnlySockets are those of libvirtd, and of the daemon that replaces it where libvirt is split into modules.
 var readOnlySockets = []string{"/run/libvirt/libvirt-sock-ro", "/run/libvirt/virtqemud-sock-ro"}
 
-// Libvirt lists the domains of this machine. It connects anew for each list, so a restart of libvirtd needs no
+// Libvirt is the Hypervisor of this machine. It connects anew for each call, so a restart of libvirtd needs no
 // handling.
 type Libvirt struct {
 	// Socket is the path of libvirt's read-only socket. If it is empty, the first usual one that exists is taken.
+	// The writable socket has the same path without "-ro".
 	Socket string
 }
 
@@ -33,27 +34,38 @@ func (l Libvirt) socket() string {
 	return readOnlySockets[0]
 }
 
-// Domains lists all domains, running or not. If ctx ends first, the error is its cause.
-func (l Libvirt) Domains(ctx context.Context) ([]Domain, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", l.socket())
+// call connects to one of libvirt's sockets for as long as use runs. If ctx ends first, the error is its cause.
+func call(ctx context.Context, socket string, use func(*libvirt.Libvirt) error) (err error) {
+	defer func() {
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		}
+	}()
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", socket)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer conn.Close()
 	// A deadline would not do: go-libvirt takes its error for a temporary one, and reads again in a tight loop.
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	domains, err := listDomains(libvirt.NewWithDialer(dialers.NewAlreadyConnected(conn)))
-	if err != nil && ctx.Err() != nil {
-		return nil, context.Cause(ctx)
+	daemon := libvirt.NewWithDialer(dialers.NewAlreadyConnected(conn))
+	if err := daemon.ConnectToURI(libvirt.QEMUSystem); err != nil {
+		return fmt.Errorf("open %s: %w", libvirt.QEMUSystem, err)
 	}
+	defer daemon.Disconnect() // otherwise libvirtd logs an error for each connection
+	return use(daemon)
+}
+
+// Domains lists all domains, running or not. If ctx ends first, the error is its cause.
+func (l Libvirt) Domains(ctx context.Context) (domains []Domain, err error) {
+	err = call(ctx, l.socket(), func(daemon *libvirt.Libvirt) (err error) {
+		domains, err = listDomains(daemon)
+		return err
+	})
 	return domains, err
 }
 
 func listDomains(daemon *libvirt.Libvirt) ([]Domain, error) {
-	if err := daemon.ConnectToURI(libvirt.QEMUSystem); err != nil {
-		return nil, fmt.Errorf("open %s: %w", libvirt.QEMUSystem, err)
-	}
-	defer daemon.Disconnect() // otherwise libvirtd logs an error for each connection
 	// Without the flag, one domain whose QEMU hangs would block the whole list.
 	records, err := daemon.ConnectGetAllDomainStats(nil, uint32(libvirt.DomainStatsState),
 		uint32(libvirt.ConnectGetAllDomainsStatsNowait))

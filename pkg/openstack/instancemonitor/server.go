@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,13 +25,14 @@ const (
 	maxQuestions = 512
 	// handshakeTimeout is how long a client without the key can occupy one of those places.
 	handshakeTimeout = 2 * time.Second
-	// libvirtTimeout is how long libvirt may take to list its domains.
+	// libvirtTimeout is how long libvirt may take to list or inspect its domains.
 	libvirtTimeout = 5 * time.Second
 	// exchangeTimeout limits a whole connection, at both ends.
 	exchangeTimeout = handshakeTimeout + libvirtTimeout + time.Second
 )
 
-// Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion.
+// Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion or
+// GuestRequest.
 type Server struct {
 	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
 	KeyFile string
@@ -40,6 +42,8 @@ type Server struct {
 	// Without these two, the server is like that of 0.8.0.
 	Marks  func() Marks
 	Answer func(context.Context, DiskQuestion) (DiskAnswer, error)
+	// Guests is Remover.Answer, which checks the request itself. Without it, the server takes none, like that of 0.8.0.
+	Guests AskGuests
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 }
@@ -66,11 +70,14 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 			leave := sync.OnceFunc(func() { <-places })
 			defer leave()
 			err := s.exchange(ctx, conn, &keys, func(ctx context.Context, conn *tls.Conn) any {
-				if conn.ConnectionState().NegotiatedProtocol != disksProtocol {
-					return s.report(ctx)
+				switch conn.ConnectionState().NegotiatedProtocol {
+				case disksProtocol:
+					leave()
+					return s.replyWithDisks(ctx, conn, questions)
+				case guestsProtocol:
+					return s.replyWithGuests(ctx, conn)
 				}
-				leave()
-				return s.reply(ctx, conn, questions)
+				return s.report(ctx)
 			})
 			if err != nil {
 				s.Log.Debugf("answer %s: %v", conn.RemoteAddr(), err)
@@ -87,10 +94,11 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
 		s.Log.Warn(err) // the client sees only a closed connection
 		return plain.Close()
 	}
-	if s.Answer != nil {
-		config.NextProtos = []string{disksProtocol}
-	}
-	conn := tls.Server(plain, config)
+	// A list without the client's protocol would fail the handshake. An empty one tells it that the monitor is too old.
+	conn := tls.Server(plain, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		config.NextProtos = slices.DeleteFunc(slices.Clone(hello.SupportedProtos), s.lacks)
+		return config, nil
+	}})
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
@@ -103,7 +111,29 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
 	return json.NewEncoder(conn).Encode(message(ctx, conn))
 }
 
-func (s Server) reply(ctx context.Context, from io.Reader, places chan struct{}) diskReply {
+func (s Server) lacks(protocol string) bool {
+	switch protocol {
+	case disksProtocol:
+		return s.Answer == nil
+	case guestsProtocol:
+		return s.Guests == nil
+	}
+	return true
+}
+
+func (s Server) replyWithGuests(ctx context.Context, from io.Reader) guestReply {
+	var r GuestRequest
+	if err := decode(from, "the request", &r); err != nil {
+		return guestReply{Error: err.Error()}
+	}
+	guests, err := s.Guests(ctx, r)
+	if err != nil {
+		return guestReply{Error: err.Error()}
+	}
+	return guestReply{Host: r.Host, Guests: guests}
+}
+
+func (s Server) replyWithDisks(ctx context.Context, from io.Reader, places chan struct{}) diskReply {
 	select {
 	case places <- struct{}{}:
 		defer func() { <-places }()
@@ -121,8 +151,12 @@ func (s Server) reply(ctx context.Context, from io.Reader, places chan struct{})
 	return diskReply{DiskAnswer: answer}
 }
 
+func withLibvirtTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, libvirtTimeout, fmt.Errorf("no answer within %v", libvirtTimeout))
+}
+
 func (s Server) report(ctx context.Context) Report {
-	ctx, cancel := context.WithTimeoutCause(ctx, libvirtTimeout, fmt.Errorf("no answer within %v", libvirtTimeout))
+	ctx, cancel := withLibvirtTimeout(ctx)
 	defer cancel()
 	domains, err := s.Domains(ctx)
 	report := Report{Domains: domains}

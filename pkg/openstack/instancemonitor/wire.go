@@ -16,9 +16,13 @@ import (
 // This file reads what another process has sent. IDs and names end up in paths, in requests to Nova and in commands for
 // operators, so nothing passes unchecked.
 
-// disksProtocol is the TLS application protocol of a connection that begins with a DiskQuestion, and ends with a
-// diskReply. Without one, the monitor sends a Report. A monitor of 0.8.0 agrees to none.
-const disksProtocol = "nova-evac-disks/1"
+// The TLS application protocols. Without one, the monitor sends a Report. A monitor of 0.8.0 agrees to none.
+const (
+	// disksProtocol begins with a DiskQuestion, and ends with a diskReply.
+	disksProtocol = "nova-evac-disks/1"
+	// guestsProtocol begins with a GuestRequest, and ends with a guestReply.
+	guestsProtocol = "nova-evac-guests/1"
+)
 
 const (
 	// maxMessageSize is enough for more than ten thousand domains, instances or marks.
@@ -39,6 +43,25 @@ func isHostName(name string) bool { return len(name) <= maxTextLength && hostNam
 type diskReply struct {
 	DiskAnswer
 	Error string `json:"error,omitempty"`
+}
+
+// guestReply is the answer to a GuestRequest, or why there is none.
+type guestReply struct {
+	Host   string           `json:"host,omitempty"`
+	Guests map[string]Guest `json:"guests,omitempty"`
+	Error  string           `json:"error,omitempty"`
+}
+
+// CheckHost fails unless a monitor is that of the host that is meant. Both are names in Nova. The error's text can
+// follow the name of that host.
+func CheckHost(meant, monitors string) error {
+	switch monitors {
+	case "":
+		return errors.New("the monitor at its address does not know the name of its nova-compute")
+	case meant:
+		return nil
+	}
+	return fmt.Errorf("the monitor of %s answers at its address", printable(monitors))
 }
 
 // decode reads one message. what names it in an error.
@@ -134,6 +157,50 @@ func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
 		return DiskAnswer{}, errors.New("its answer has an instance that the question lacks")
 	}
 	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found, Unknown: reply.Unknown}, nil
+}
+
+func (r GuestRequest) check() error {
+	if !isHostName(r.Host) {
+		return fmt.Errorf("the request has %q, which is no host name", printable(r.Host))
+	}
+	if slices.ContainsFunc(r.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+		return errors.New("the request has an ID that is no UUID")
+	}
+	isAsked := setOf(r.Instances)
+	for id, created := range r.Remove {
+		if !isAsked[id] {
+			return errors.New("the request removes a guest of an instance that it does not ask for")
+		}
+		if created.IsZero() {
+			return errors.New("the request removes a guest without naming its time")
+		}
+	}
+	return nil
+}
+
+func readGuests(from io.Reader, r GuestRequest) (map[string]Guest, error) {
+	var reply guestReply
+	if err := decode(from, "its answer", &reply); err != nil {
+		return nil, err
+	}
+	if reply.Error != "" {
+		return nil, errors.New(printable(reply.Error))
+	}
+	if err := CheckHost(r.Host, reply.Host); err != nil {
+		return nil, err
+	}
+	isAsked := setOf(r.Instances)
+	for id, guest := range reply.Guests {
+		if !isAsked[id] {
+			return nil, errors.New("its answer has an instance that the request lacks")
+		}
+		if guest.Created.IsZero() && guest.Refusal == "" {
+			return nil, errors.New("its answer has a guest with neither a time nor a refusal")
+		}
+		guest.Refusal = Refusal(printable(string(guest.Refusal)))
+		reply.Guests[id] = guest
+	}
+	return reply.Guests, nil
 }
 
 func setOf(values []string) map[string]bool {

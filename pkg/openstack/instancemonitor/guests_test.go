@@ -1,0 +1,106 @@
+package instancemonitor
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+)
+
+var defined = time.Date(2027, 1, 5, 14, 0, 7, 0, time.UTC)
+
+func TestAMonitorTakesRequestsForGuests(t *testing.T) {
+	want := map[string]Guest{leftover: {Created: defined, State: Running, IsBeingRemoved: true}}
+	address := run(t, Server{KeyFile: clusterKey(t), Domains: noDomains,
+		Guests: func(_ context.Context, r GuestRequest) (map[string]Guest, error) {
+			if !reflect.DeepEqual(r, removalOf(defined)) {
+				return nil, errors.New("it\x1b fails")
+			}
+			return want, nil
+		}})
+	client := &Client{KeyFile: clusterKey(t)}
+	if got, err := client.AskGuests(t.Context(), address, removalOf(defined)); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	_, err := client.AskGuests(t.Context(), address, GuestRequest{Host: "compute-3"})
+	expectError(t, err, "it? fails")
+	_, err = (&Client{KeyFile: keyFile(t, strings.Repeat("x", 64))}).AskGuests(t.Context(), address, removalOf(defined))
+	if !errors.Is(err, ErrOtherKey) {
+		t.Errorf("a client of another cluster: %v", err)
+	}
+	if _, err := client.AskDisks(t.Context(), address, DiskQuestion{}); err != ErrTooOld {
+		t.Errorf("a protocol that the monitor lacks: got %v, want %v", err, ErrTooOld)
+	}
+}
+
+func TestAMonitorThatTakesNoRequestForGuestsIsTooOld(t *testing.T) {
+	_, err := (&Client{KeyFile: clusterKey(t)}).AskGuests(t.Context(), serve(t, noDomains), removalOf(defined))
+	if err != ErrTooOldForGuests {
+		t.Errorf("got %v, want %v", err, ErrTooOldForGuests)
+	}
+}
+
+func TestWhichRequestsForGuestsAreRefused(t *testing.T) {
+	for want, request := range map[string]GuestRequest{
+		"no host name":            {},
+		"no UUID":                 {Host: "compute-2", Instances: []string{"instance-00000001"}},
+		"does not ask for":        {Host: "compute-2", Remove: removalOf(defined).Remove},
+		"without naming its time": removalOf(time.Time{}),
+	} {
+		onHost(t, func(t *testing.T, h *fakeHost) {
+			_, err := h.remover.Answer(t.Context(), request)
+			expectError(t, err, want)
+		})
+	}
+}
+
+func TestWhichAnswersAboutGuestsAreAccepted(t *testing.T) {
+	const created = `{"created":"2027-01-05T14:00:07Z","later":1}`
+	answer := func(id, guest string) string { return `{"host":"compute-2","guests":{"` + id + `":` + guest + `}}` }
+	for text, want := range map[string]string{
+		answer(leftover, created):               "",
+		answer(leftover, `{"refusal":"later"}`): "",
+		answer(leftover, `{"state":1}`):         "neither a time nor a refusal",
+		answer(neighbour, created):              "request lacks",
+		`{"host":"compute-2"}`:                  "",
+		`{"host":"compute\n3"}`:                 "the monitor of compute?3 answers",
+		`{}`:                                    "does not know",
+	} {
+		_, err := readGuests(strings.NewReader(text), removalOf(defined))
+		expectError(t, err, want)
+	}
+	guests, err := readGuests(strings.NewReader(answer(leftover, `{"refusal":"a\nb"}`)), removalOf(defined))
+	must(t, err)
+	expectGuest(t, guests[leftover], Guest{Refusal: "a?b"})
+}
+
+func TestOnlyNovasMetadataDatesAGuest(t *testing.T) {
+	element := func(namespace, created string) string {
+		return `<n:instance xmlns:n="` + namespace + `"><n:name>web</n:name><n:creationTime>` + created +
+			`</n:creationTime></n:instance>`
+	}
+	const at = "2027-01-05 14:00:07"
+	ofNova, other := element(novaNamespace+"1.1", at), element("http://example.org/1.1", at)
+	for metadata, want := range map[string]time.Time{
+		element(novaNamespace+"1.0", at): defined,
+		element(novaNamespace+"2.0", at): defined,
+		other + ofNova:                   defined,
+
+		"":    {},
+		other: {},
+		"<":   {},
+		ofNova + element(novaNamespace+"1.0", at): {},
+		element(novaNamespace+"1.1", "yesterday"): {},
+	} {
+		if got := creationTime("<domain><metadata>" + metadata + "</metadata></domain>"); !got.Equal(want) {
+			t.Errorf("%s: got %v, want %v", metadata, got, want)
+		}
+	}
+}
+
+func TestASocketWithoutAWritableTwinGivesNoAccess(t *testing.T) {
+	expectError(t, Libvirt{Socket: t.TempDir() + "/sock"}.CheckAccess(t.Context()), "does not end in -ro")
+	expectError(t, Libvirt{Socket: t.TempDir() + "/sock-ro"}.CheckAccess(t.Context()), "/sock: connect: no such file")
+}
