@@ -136,7 +136,7 @@ func runCLI(ctx context.Context, args []string) int {
 		err = &exitError{exitNotYet, err} // it failed because it was interrupted
 	}
 	if err != nil && err.Error() != "" {
-		fmt.Fprintf(app.ErrWriter, "nova-evac: %v\n", err)
+		fmt.Fprintf(app.ErrWriter, "nova-evac: %s\n", nova.Explain(err))
 	}
 	if tools.Away(err) {
 		fmt.Fprintln(app.ErrWriter, "nova-evac: Pacemaker is unreachable from here: run this as root on a controller")

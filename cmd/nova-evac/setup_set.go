@@ -11,7 +11,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/agent/resource"
-	"github.com/nova-evac/nova-evac/pkg/command/check"
 	"github.com/nova-evac/nova-evac/pkg/command/setup"
 	"github.com/nova-evac/nova-evac/pkg/config"
 )
@@ -88,7 +87,7 @@ func (s *clusterSetup) tryLogin(resource config.Resource) error {
 		return err
 	}
 	if _, err := client.Services(s.ctx); err != nil {
-		return fmt.Errorf("setup: --set: the supervisors could not log in: %w -> %s", err, check.Advice(err))
+		return fmt.Errorf("setup: --set: the supervisors could not log in: %w", err)
 	}
 	return nil
 }

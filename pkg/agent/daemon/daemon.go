@@ -211,7 +211,8 @@ func reloadCredentials(ctx context.Context, client *nova.Client, log *logrus.Ent
 // cannot be reached, it logs that at once.
 func warmUp(ctx context.Context, client *nova.Client, log *logrus.Entry) {
 	if _, err := client.Services(ctx); err != nil && ctx.Err() == nil {
-		log.Warnf("the cloud is unreachable: %v; fenced hosts are recorded, and evacuated as soon as it is reachable", err)
+		log.Warnf("the cloud is unreachable: %s; fenced hosts are recorded, and evacuated as soon as it is reachable",
+			nova.Explain(err))
 	}
 }
 

@@ -27,6 +27,7 @@ type cloud struct {
 	services []nova.Service
 	err      error
 	hang     bool
+	waits    bool // until its context ends, and then returns err
 	panics   bool
 	forced   []string // the host and the reason of each ForceDown
 }
@@ -39,6 +40,8 @@ func (n *cloud) Services(ctx context.Context) ([]nova.Service, error) {
 		panic("nova is on fire")
 	case n.hang:
 		select {} // this hang ignores ctx, too
+	case n.waits:
+		<-ctx.Done()
 	}
 	return n.services, n.err
 }
@@ -285,6 +288,19 @@ func TestNovaNeverMakesOffFail(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestTimeoutOfNovaKeepsTheStepThatHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &cloud{waits: true, err: &nova.Error{Kind: nova.ErrNotSent, Step: nova.StepLookup}}
+		err := (&call{novaTimeout: 5 * time.Second}).withNovaTimeout(t.Context(), func(ctx context.Context) error {
+			_, err := n.Services(ctx)
+			return err
+		})
+		if err != n.err {
+			t.Errorf("got %v, want the query's own error", err)
+		}
+	})
 }
 
 func TestOffFailsWhenNothingIsRecorded(t *testing.T) {

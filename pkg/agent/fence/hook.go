@@ -230,8 +230,8 @@ func (c *call) off(ctx context.Context) int {
 	}
 	forceDown := func(ctx context.Context) error { return c.forceDown(ctx, stored) }
 	if err := c.withNovaTimeout(ctx, forceDown); err != nil {
-		c.warn("host %s is recorded, but not yet marked as down in Nova: %v; the supervisor will retry",
-			c.host, err)
+		c.warn("host %s is recorded, but not yet marked as down in Nova: %s; the supervisor will retry",
+			c.host, nova.Explain(err))
 	}
 	return exitOK
 }
@@ -266,6 +266,9 @@ func (c *call) withNovaTimeout(ctx context.Context, query func(context.Context) 
 	parent := ctx
 	ctx, cancel := context.WithTimeout(ctx, c.novaTimeout)
 	defer cancel()
+	// The query gives up a moment earlier, so that its error can say which step hangs.
+	queryCtx, cancelQuery := context.WithTimeout(ctx, c.novaTimeout-c.novaTimeout/50)
+	defer cancelQuery()
 	result := make(chan error, 1)
 	go func() {
 		defer func() {
@@ -273,7 +276,7 @@ func (c *call) withNovaTimeout(ctx context.Context, query func(context.Context) 
 				result <- fmt.Errorf("internal error: %v", p)
 			}
 		}()
-		result <- query(ctx)
+		result <- query(queryCtx)
 	}()
 	select {
 	case err := <-result:

@@ -47,7 +47,8 @@ type Topic string
 
 // The topics.
 const (
-	// Login: a failed login with the credentials of a resource or of the command; a catalogue without a Nova
+	// Login: a failed login with the credentials of a resource or of the command, with
+	// [the step that has failed](api-access.md#when-an-api-is-unusable); a catalogue without a Nova
 	// endpoint of this type and region; a password or application credential that expires, as a warning from 30 days
 	// before.
 	Login Topic = "login"
@@ -197,6 +198,8 @@ type Finding struct {
 	Hosts []string `json:"hosts,omitempty"`
 	// Cause is set for a finding that a script may have to tell from the others of its topic.
 	Cause status.Cause `json:"cause,omitempty"`
+	// Step is the step that has failed, in a finding about an API that is unusable.
+	Step nova.Step `json:"step,omitempty"`
 }
 
 // Facts are the input from which findings are derived.

@@ -2,7 +2,6 @@ package check
 
 import (
 	"cmp"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
@@ -71,7 +70,7 @@ func (ck *checker) checkAccounts(c *Cloud) {
 				"os_compute_api:servers:show")
 		}
 		ck.checkEvacuationPolicy(a)
-		switch {
+		switch d, isUnusable := nova.Diagnose(a.Err); {
 		case errors.Is(a.OtherProjectsErr, nova.ErrNotFound):
 			ck.add(Broken, Policy, subject,
 				"The user cannot evacuate instances of other projects: Nova lists them, but finds them by id only for "+
@@ -83,10 +82,12 @@ func (ck *checker) checkAccounts(c *Cloud) {
 					cmp.Or(strings.Join(a.Roles, ", "), "none")),
 				grantAdmin)
 		case a.Err == nil:
-		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden && e.Proxy == "":
+		case isUnusable:
+			ck.addDiagnosis(Broken, Login, subject, d.Problem, d)
+		case errors.As(a.Err, &e) && e.Code == http.StatusForbidden:
 			ck.addQueryError(a.Err, Broken, "Nova refuses the user of "+subject, "os_compute_api:os-services:list")
 		default:
-			ck.add(Broken, Login, subject, loginFailure(a.Err), Advice(a.Err))
+			ck.add(Broken, Login, subject, loginFailure(a.Err), loginAdvice(a.Err))
 		}
 	}
 }
@@ -98,7 +99,7 @@ func loginFailure(err error) string {
 		return "There are no credentials, because Pacemaker is unreachable from here"
 	}
 	if errors.As(err, new(*nova.Error)) {
-		return "Authentication fails (" + oneLine(err) + ")"
+		return "Nova refuses the first request (" + oneLine(err) + ")"
 	}
 	lines := strings.Split(strings.TrimSpace(err.Error()), "\n")
 	if len(lines) == 1 {
@@ -114,59 +115,37 @@ const (
 	allowPolicy = "give the user the role admin, and allow this policy for that role"
 )
 
-// Advice returns the remedy for a failed login, or for a failure of the first query after it.
-func Advice(err error) string {
-	e := &nova.Error{}
-	switch isNovaErr := errors.As(err, &e); {
+// loginAdvice returns the remedy for a failed login, or for a failure of the first query after it.
+func loginAdvice(err error) string {
+	switch {
 	case errors.Is(err, cluster.ErrUnavailable):
 		return "run this as root on a controller, or pass credentials"
-	case nova.CertificateError(err) != nil:
-		return certificateAdvice(nova.CertificateError(err))
-	case isNovaErr && e.Proxy != "":
-		return bypassProxy(e.Proxy)
-	case isNovaErr && e.Code == http.StatusUnauthorized:
-		return "check the user, its password, its project and their domains"
-	case isNovaErr && e.Code == http.StatusForbidden:
-		return grantAdmin
-	case isNovaErr && e.Code != 0, isNovaErr && errors.Is(err, nova.ErrUnknownOutcome):
-		return "check Keystone's log, then run nova-evac check again"
-	case isNovaErr && errors.Is(err, nova.ErrNotSent):
-		return "check that Keystone and Nova are running, and verify auth_url, region_name and endpoint_type"
+	case errors.As(err, new(*nova.Error)):
+		return "check Nova's endpoint in the catalogue, and nova-api's log"
 	}
 	return "correct the authentication parameters"
-}
-
-// certificateAdvice returns the remedy for an error of crypto/x509.
-func certificateAdvice(err error) string {
-	if wrong, ok := errors.AsType[x509.HostnameError](err); ok {
-		return "use a name that the certificate has, in auth_url and in the catalogue, or have it issued for " + wrong.Host
-	}
-	if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
-		return "check this machine's clock, and renew the API's certificate or the one in cacert"
-	}
-	return "set cacert to a file with the certificate of the API's CA, and keep that file on every controller"
-}
-
-func bypassProxy(proxy string) string {
-	return "add the hosts of the cloud's APIs to no_proxy, or check the proxy " + proxy + " (http_proxy, https_proxy)"
 }
 
 // addQueryError adds the finding for a failed query to Nova. It names a policy only if Nova denied the query.
 func (ck *checker) addQueryError(err error, s Severity, what, policy string) {
 	e := &nova.Error{}
 	_ = errors.As(err, &e) // all errors of package nova are of this type
-	switch {
-	case nova.CertificateError(err) != nil:
-		ck.add(s, NovaAPI, "", what+": "+oneLine(err), Advice(err))
-	case e.Proxy != "":
-		ck.add(s, NovaAPI, "", what+": "+oneLine(err), bypassProxy(e.Proxy))
+	switch d, isUnusable := nova.Diagnose(err); {
+	case isUnusable:
+		ck.addDiagnosis(s, NovaAPI, "", what+": "+oneLine(err), d)
 	case e.Policy != "":
 		ck.add(s, Policy, e.Policy, "The user's role lacks this policy ("+oneLine(err)+")", allowPolicy)
 	case e.Code == http.StatusForbidden:
 		ck.add(s, Policy, policy, what+": "+oneLine(err), allowPolicy)
 	default:
-		ck.add(s, NovaAPI, "", what+": "+oneLine(err), "check nova-api's log, then run nova-evac check again")
+		ck.add(s, NovaAPI, "", what+": "+oneLine(err), "check that service's log, then run nova-evac check again")
 	}
+}
+
+// addDiagnosis adds a finding about an API that is unusable.
+func (ck *checker) addDiagnosis(s Severity, t Topic, about, found string, d nova.Diagnosis) {
+	ck.findings = append(ck.findings,
+		Finding{Severity: s, Topic: t, About: about, Found: found, Remedy: d.Advice, Step: d.Step})
 }
 
 // Clocks that differ by up to skewTolerance count as equal, because the Date header has whole seconds, and a response

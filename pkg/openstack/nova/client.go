@@ -36,6 +36,8 @@ type Client struct {
 	skew     skewTracker
 	faults   Faults
 
+	loginProgress atomic.Pointer[progress] // of the latest login
+
 	forbidden atomic.Pointer[session] // the last one with which Nova's policy has refused an evacuation
 
 	hypervisors sync.Map // cache of Hypervisor by host

@@ -1,6 +1,7 @@
 package nova
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -17,6 +18,7 @@ import (
 type DependencyFailure struct {
 	// Service is empty if no such failure is known.
 	Service Dependency
+	Step    Step
 	Message string
 }
 
@@ -79,7 +81,7 @@ func (c *Client) probe(ctx context.Context, service Dependency) (DependencyFailu
 	case e.DependencyFailure.Service != "": // the token has expired, and the login has failed
 		return e.DependencyFailure, ctx.Err()
 	case isAway(err):
-		return DependencyFailure{service, e.Message}, ctx.Err()
+		return DependencyFailure{service, e.Step, e.Message}, ctx.Err()
 	}
 	return DependencyFailure{}, nil
 }
@@ -89,10 +91,11 @@ func isAway(err error) bool {
 	return IsServerError(err) || isUnanswered(err) && !LacksService(err) && !isDistrust(err)
 }
 
-// ofKeystone marks the error of a login as a failure of Keystone, if it is one.
+// ofKeystone completes the error of a login. It marks it as a failure of Keystone, if it is one.
 func (e *Error) ofKeystone() *Error {
+	e.service, e.Step = keystone, cmp.Or(e.Step, StepLogin)
 	if isAway(e) {
-		e.DependencyFailure = DependencyFailure{Keystone, e.Message}
+		e.DependencyFailure = DependencyFailure{Keystone, e.Step, e.Message}
 	}
 	return e
 }

@@ -42,6 +42,8 @@ type Error struct {
 	Op string
 	// Kind is one of the errors above.
 	Kind error
+	// Step is the step that has failed. It is empty if the request was never begun, or its response was decoded.
+	Step Step
 	// Code is the HTTP status: 0 if there was no response, and Keystone's status if the login failed.
 	Code int
 	// Message is the server's error message, or why there was no response.
@@ -55,7 +57,8 @@ type Error struct {
 	// needs is away.
 	DependencyFailure DependencyFailure
 
-	cause error // the transport error; nil if there was a response
+	service string // the type of the service at which Step has failed; empty: compute
+	cause   error  // the transport error; nil if there was a response
 }
 
 // Error returns the operation and its result on one line.
@@ -97,8 +100,8 @@ func IsUnreachable(err error) bool {
 	return errors.Is(err, ErrNotSent) || errors.Is(err, ErrUnknownOutcome)
 }
 
-// CertificateError returns the error of crypto/x509 if a request has failed for the server's certificate, or else nil.
-func CertificateError(err error) error {
+// certificateError returns the error of crypto/x509 if a request has failed for the server's certificate, or else nil.
+func certificateError(err error) error {
 	if unverified, ok := errors.AsType[*tls.CertificateVerificationError](details(err).cause); ok {
 		return unverified.Err
 	}
@@ -107,6 +110,9 @@ func CertificateError(err error) error {
 
 // errNoEndpoint is the cause of a request to a service that the catalogue lacks.
 var errNoEndpoint = errors.New("no endpoint")
+
+// errNoCompute is the cause of a login whose catalogue has no endpoint of Nova's that can be selected.
+var errNoCompute = errors.New("no compute endpoint")
 
 // LacksService reports whether a request has failed because the catalogue has no such service.
 func LacksService(err error) bool { return details(err).cause == errNoEndpoint }
@@ -133,8 +139,8 @@ func notSent(op string, err error) *Error {
 	if e.Op != op {
 		message = e.Op + ": " + message
 	}
-	return &Error{Op: op, Kind: ErrNotSent, Code: e.Code, Message: message, Proxy: e.Proxy,
-		DependencyFailure: e.DependencyFailure, cause: e.cause}
+	return &Error{Op: op, Kind: ErrNotSent, Step: e.Step, Code: e.Code, Message: message, Proxy: e.Proxy,
+		DependencyFailure: e.DependencyFailure, service: e.service, cause: e.cause}
 }
 
 // badResponse returns the error for a response that lacks the requested data.

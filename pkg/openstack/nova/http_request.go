@@ -3,16 +3,12 @@ package nova
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/gophercloud/gophercloud/v2"
@@ -75,7 +71,7 @@ func (c *Client) doOther(ctx context.Context, r request) ([]byte, error) {
 	}
 	root, version := s.endpoints[r.service], r.serviceVersion
 	if root == "" {
-		return nil, &Error{Op: r.op, Kind: ErrNotSent, cause: errNoEndpoint,
+		return nil, &Error{Op: r.op, Kind: ErrNotSent, service: r.service, cause: errNoEndpoint,
 			Message: "the catalogue has no " + r.service + " endpoint of this type and region"}
 	}
 	if r.service == placement {
@@ -163,7 +159,11 @@ func (c *Client) exchange(ctx context.Context, s *session, root, version string,
 		failed.cause = nil // Keystone's transport error must not look like a change of Nova's endpoint
 		return nil, failed
 	}
-	return c.send(ctx, s, root, version, r)
+	respBody, err = c.send(ctx, s, root, version, r)
+	if refused := details(err); isRefused(err) {
+		refused.Step, refused.Message = StepToken, "a token that Keystone has just issued is refused: "+refused.Message
+	}
+	return respBody, err
 }
 
 // send makes one attempt at a mutating request, and hedges a GET.
@@ -199,22 +199,17 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 	*requestID = ""
 	op, service := r.op+" at "+shownAddress(root), s.endpoints[cmp.Or(r.service, compute)]
 	if err := c.throttle.check(op, service, began); err != nil {
+		err.Step, err.service = StepRequest, r.service
 		return nil, err
 	}
 	address := root + r.path
 	if len(r.query) > 0 {
 		address += "?" + r.query.Encode()
 	}
-	// Before GotConn, net/http looks up the address, connects, and talks to the proxy and to TLS. No byte of the
-	// request has left this machine. From GotConn on, the request counts as sent. If net/http changes to another
-	// connection, it calls GetConn again. Then it has written no byte of a PUT or a POST.
-	var mayBeSent atomic.Bool
 	limited, cancel := context.WithTimeout(ctx, c.options.Timeout)
 	defer cancel()
-	limited = httptrace.WithClientTrace(limited, &httptrace.ClientTrace{
-		GetConn: func(string) { mayBeSent.Store(false) },
-		GotConn: func(httptrace.GotConnInfo) { mayBeSent.Store(true) },
-	})
+	progress := &progress{last: StepRequest}
+	limited = progress.trace(limited)
 	client := gophercloud.ServiceClient{
 		ProviderClient: s.provider, Type: cmp.Or(r.service, compute), Microversion: version,
 	}
@@ -225,13 +220,13 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 	log := c.log.WithField("op", r.op).WithField("took", time.Since(began).Round(time.Millisecond).String())
 	var refused gophercloud.ErrUnexpectedResponseCode
 	if err != nil && !errors.As(err, &refused) {
-		kind := ErrNotSent
-		if mayBeSent.Load() {
-			kind = ErrUnknownOutcome
+		failed := c.noResponse(ctx, op, root, progress, err)
+		failed.service = r.service
+		if progress.mayBeSent.Load() {
+			failed.Kind = ErrUnknownOutcome
 		}
-		message := c.transportMessage(ctx, err)
-		log.Debug("nova: no answer: " + message)
-		return nil, (&Error{Op: op, Kind: kind, Message: message, cause: err}).via(root, nil)
+		log.Debug("nova: no answer: " + failed.Message)
+		return nil, failed
 	}
 	header := refused.ResponseHeader
 	if err == nil {
@@ -246,7 +241,8 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 		message, kind := classify(refused.Actual, header, refused.Body)
 		message = c.recordRetryAfter(service, refused.Actual, header, c.clean(message, s.provider.Token()))
 		log.WithField("code", refused.Actual).Debug("nova: " + message)
-		return nil, (&Error{Op: op, Kind: kind, Code: refused.Actual, Message: message}).via(root, refused.Body)
+		failed := &Error{Op: op, Kind: kind, Step: StepRequest, Code: refused.Actual, Message: message, service: r.service}
+		return nil, failed.via(root, refused.Body)
 	}
 	defer resp.Body.Close()
 	respBody, err := io.ReadAll(resp.Body)
@@ -259,8 +255,8 @@ func (c *Client) attempt(ctx context.Context, s *session, root, version string, 
 		failed.cause = err
 		return nil, failed
 	}
-	message := "the response was truncated: " + c.transportMessage(ctx, err)
-	return nil, &Error{Op: op, Kind: ErrUnknownOutcome, Message: message}
+	message := "the response was truncated: " + c.transportMessage(ctx, StepRequest, err)
+	return nil, &Error{Op: op, Kind: ErrUnknownOutcome, Step: StepRequest, Message: message, service: r.service}
 }
 
 // shownAddress returns an API's address for error messages, with any password redacted.
@@ -286,29 +282,4 @@ func requestIDOf(ctx context.Context) *string {
 		return id
 	}
 	return new(string)
-}
-
-// transportMessage describes for an operator why there was no response.
-func (c *Client) transportMessage(ctx context.Context, err error) string {
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
-		err = wrapped.Err // without the address, which Op has
-	}
-	var netErr net.Error
-	var unverified *tls.CertificateVerificationError
-	switch {
-	case errors.Is(context.Cause(ctx), context.DeadlineExceeded):
-		return "no answer before the deadline"
-	case ctx.Err() != nil:
-		return "interrupted: " + context.Cause(ctx).Error()
-	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &netErr) && netErr.Timeout():
-		return fmt.Sprintf("no answer within %s", c.options.Timeout)
-	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return "the connection was closed before the response"
-	case errors.As(err, &unverified) && c.access.Load().trust.cacert == "":
-		return "the certificate fails verification, and cacert is not set: " + c.clean(unverified.Err.Error())
-	case errors.As(err, &unverified):
-		return "the certificate fails verification with cacert: " + c.clean(unverified.Err.Error())
-	}
-	return c.clean(err.Error())
 }

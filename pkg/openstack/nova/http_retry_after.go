@@ -61,7 +61,7 @@ func (c *Client) recordRetryAfter(service string, code int, header http.Header, 
 
 // check returns an error while a service's delay is in effect. It does not block: after waiting, the caller would
 // have to verify again that it may send the request.
-func (q *throttle) check(op, service string, now time.Time) error {
+func (q *throttle) check(op, service string, now time.Time) *Error {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	a := q.until[service]

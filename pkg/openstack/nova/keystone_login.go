@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"sync"
 	"time"
@@ -117,10 +116,10 @@ func (c *Client) recordLogin(creds *access, err error) {
 	}
 	c.refusal.Store(next)
 	if isRefused(err) {
-		c.log.Warnf("%v; %d refused in a row; these credentials are not retried before %s",
-			err, next.count, next.until.Format(time.TimeOnly))
+		c.log.Warnf("%s; %d refused in a row; these credentials are not retried before %s",
+			Explain(err), next.count, next.until.Format(time.TimeOnly))
 	} else if before == nil || before.last.Error() != err.Error() {
-		c.log.Warn(err)
+		c.log.Warn(Explain(err))
 	}
 }
 
@@ -212,25 +211,32 @@ func (c *Client) read() (*access, error) {
 // share runs work once for all concurrent callers with the same key what. work runs under no caller's context, so it
 // needs its own timeout.
 func share[T any](ctx context.Context, c *Client, what string, work func() (T, error)) (result T, err error) {
-	if ctx.Err() == nil {
+	hasWaited := ctx.Err() == nil
+	if hasWaited {
 		select {
 		case r := <-c.shared.DoChan(what, func() (any, error) { return work() }):
 			return r.Val.(T), r.Err
 		case <-ctx.Done():
 		}
 	}
-	return result, &Error{Op: what, Kind: ErrNotSent, Message: c.transportMessage(ctx, ctx.Err())}
+	e := &Error{Op: what, Kind: ErrNotSent, Message: c.transportMessage(ctx, "", ctx.Err())}
+	if what == loginKey && hasWaited && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		e.service, e.Step = keystone, c.loginProgress.Load().failedStep(nil)
+		e.Message = stepFailure(e.Step, c.identity, nil) + e.Message
+	}
+	return result, e
 }
 
 // isRefused reports whether the server has refused the credentials or the token.
 func isRefused(err error) bool { return details(err).Code == http.StatusUnauthorized }
 
 // isUnanswered reports whether a request failed without a response.
-func isUnanswered(err error) bool { return details(err).Code == 0 && details(err).cause != nil }
+func isUnanswered(err error) bool {
+	e := details(err)
+	return e.Code == 0 && e.cause != nil && e.cause != errNoCompute
+}
 
 // isDistrust reports whether one side did not trust the other's certificate.
 func isDistrust(err error) bool {
-	cause := details(err).cause
-	var theirs *net.OpError // with this Op, crypto/tls reports an alert of the other side
-	return CertificateError(err) != nil || errors.As(cause, &theirs) && theirs.Op == "remote error"
+	return certificateError(err) != nil || isAlert(details(err).cause)
 }

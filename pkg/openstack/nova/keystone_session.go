@@ -52,7 +52,7 @@ func (c *Client) authenticateAs(ctx context.Context, a *access) (*session, error
 func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) {
 	op := "authenticate at " + c.identity
 	if err := c.throttle.check(op, c.identity, time.Now()); err != nil {
-		return nil, err
+		return nil, err.ofKeystone()
 	}
 	provider := &gophercloud.ProviderClient{
 		IdentityBase: c.identity, IdentityEndpoint: c.identity, HTTPClient: *a.logins,
@@ -64,7 +64,9 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	identity := &gophercloud.ServiceClient{ProviderClient: provider, Endpoint: c.identity, Type: keystone}
 	auth := a.auth // a copy, because tokens.Create may write to it
 	requested := time.Now()
-	token := tokens.Create(ctx, identity, &auth)
+	progress := &progress{last: StepLogin}
+	c.loginProgress.Store(progress)
+	token := tokens.Create(progress.trace(ctx), identity, &auth)
 	var refused gophercloud.ErrUnexpectedResponseCode
 	switch {
 	case errors.As(token.Err, &refused):
@@ -77,13 +79,12 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 		return nil, failure.via(c.identity, refused.Body).ofKeystone()
 	case isTooLong(token.Err):
 		message := fmt.Sprintf("Keystone's response is larger than %d MB", maxLoginResponse>>20)
-		return nil, &Error{Op: op, Kind: ErrNotSent, Message: message}
+		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message}).ofKeystone()
 	case token.Err != nil:
-		message := c.transportMessage(context.Background(), token.Err)
-		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: message, cause: token.Err}).via(c.identity, nil).ofKeystone()
+		return nil, c.noResponse(context.Background(), op, c.identity, progress, token.Err).ofKeystone()
 	}
 	fail := func(message string) (*session, error) {
-		return nil, &Error{Op: op, Kind: ErrNotSent, Message: c.clean(message)}
+		return nil, (&Error{Op: op, Kind: ErrNotSent, Message: c.clean(message)}).ofKeystone()
 	}
 	if err := provider.SetTokenAndAuthResult(token); err != nil {
 		return fail("Keystone's response contains no token: " + err.Error())
@@ -103,7 +104,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	if c.options.ComputeEndpoint != "" {
 		s.endpoints[compute] = gophercloud.NormalizeURL(c.options.ComputeEndpoint)
 	} else if s.endpoints[compute], err = computeEndpoint(catalog, c.options.EndpointType, c.options.Region); err != nil {
-		return fail(err.Error())
+		return nil, &Error{Op: op, Kind: ErrNotSent, Step: StepLogin, Message: c.clean(err.Error()), cause: errNoCompute}
 	}
 	// The other services are optional. Only infrequent queries and some rules need them.
 	find := func(service string) string {

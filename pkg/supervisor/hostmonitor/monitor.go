@@ -294,7 +294,7 @@ func (m *Monitor) Run(ctx context.Context) {
 		}
 		err := m.poll(ctx, woken || began.Sub(lastAlert) < timing.AlertSettling+minInterval)
 		if err != nil && !failing && ctx.Err() == nil {
-			m.Log.Warnf("check the hosts that have no record: %v; retrying", err)
+			m.Log.Warnf("check the hosts that have no record: %s; retrying", nova.Explain(err))
 		}
 		failing = err != nil
 		delay := m.nextDelay()
