@@ -30,6 +30,8 @@ const (
 	ComputeStart = "compute start"
 	// VirshDestroy is an operator's removal of a guest.
 	VirshDestroy = "virsh destroy"
+	// MonitorRemoval is an instance monitor's.
+	MonitorRemoval = "a monitor's removal"
 )
 
 func (c Cause) String() string {

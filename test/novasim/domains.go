@@ -75,18 +75,20 @@ func (c *Cloud) Monitor(host string) (instancemonitor.Report, error) {
 	case h == nil || !h.monitorAnswers():
 		return instancemonitor.Report{}, instancemonitor.ErrSilent
 	case h.noLibvirt:
-		const refused = "dial unix /run/libvirt/libvirt-sock-ro: connect: connection refused"
-		return instancemonitor.Report{LibvirtError: refused, Marks: h.reportedMarks()}, nil
+		return instancemonitor.Report{LibvirtError: errNoLibvirt.Error(), Marks: h.reportedMarks()}, nil
 	}
+	return instancemonitor.Report{Domains: c.domains(h), Marks: h.reportedMarks()}, nil
+}
+
+func (c *Cloud) domains(h *host) (all []instancemonitor.Domain) {
 	defined := maps.Clone(h.disks)
 	maps.Copy(defined, h.guests)
-	r := instancemonitor.Report{Marks: h.reportedMarks()}
 	for _, id := range slices.Sorted(maps.Keys(defined)) {
 		if defined[id] {
-			r.Domains = append(r.Domains, c.domain(c.byID[id], h))
+			all = append(all, c.domain(c.byID[id], h))
 		}
 	}
-	return r, nil
+	return all
 }
 
 func (c *Cloud) domain(i *instance, h *host) instancemonitor.Domain {

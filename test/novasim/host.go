@@ -72,6 +72,9 @@ type host struct {
 	monitor MonitorState
 	refusal instancemonitor.Refusal
 	marks   instancemonitor.Marks // what its monitor reports
+	// remover is nil until the monitor's present process has had a GuestRequest.
+	remover     *instancemonitor.Remover
+	stopRemover func()
 }
 
 func (c *Cloud) host(name string) *host {
@@ -195,7 +198,8 @@ type HostChange struct {
 	StorageHangs *bool `json:"storage_hangs,omitempty"`
 	// Monitor is the state of the host's instance monitor.
 	Monitor MonitorState `json:"monitor,omitempty"`
-	// Refusal makes the monitor keep guests: KeepsGuests, NoAccess or RemovalFailed. An empty one ends that.
+	// Refusal restarts the monitor, and has it keep guests: KeepsGuests, NoAccess or RemovalFailed. An empty one ends
+	// that. The last two show only after a request for a removal.
 	Refusal *instancemonitor.Refusal `json:"refusal,omitempty"`
 	// Address is my_ip of the host's nova.conf. By default it is a loopback address, at which nothing is probed.
 	Address string `json:"address,omitempty"`
@@ -234,6 +238,7 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.Refusal != nil {
 		h.refusal = *change.Refusal
+		h.endMonitor()
 	}
 	c.changeStorage(h, change)
 	if change.Fail != nil {
@@ -320,6 +325,7 @@ func (c *Cloud) changePower(h *host, change HostChange) {
 	case change.Power == "off" && h.power:
 		h.power, h.marks = false, instancemonitor.Marks{}
 		h.cuts++
+		h.endMonitor()
 		if h.compute {
 			c.keepConnection(h)
 		}

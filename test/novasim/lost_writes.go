@@ -101,8 +101,7 @@ func (c *Cloud) loseWrites(a *attempt, fault WriteFault) {
 		c.fail(a, lostWrite)
 		return
 	case fault.At == OnArrival: // the new host is still marked as changed, so it is written with the error
-		i.moveTo(h)
-		a.arrived = true
+		c.adopt(a)
 		i.arrivals++
 		c.end(a, lostWrite)
 	case fault.Loses == TwoWrites:

@@ -44,6 +44,7 @@ func (c *Cloud) setMonitor(h *host, state MonitorState) {
 		return
 	}
 	h.marks = instancemonitor.Marks{}
+	h.endMonitor()
 	if state != MonitorStopped {
 		c.eraseMarks(h)
 	}

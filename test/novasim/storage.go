@@ -59,6 +59,7 @@ type storage struct {
 	name        string
 	isUnmounted bool
 	hangs       bool
+	changed     time.Time // when the mount last came or went
 	// used has the disk of each of the host's domains.
 	used map[string]*disk
 }
@@ -80,7 +81,7 @@ func (c *Cloud) changeStorage(h *host, change HostChange) {
 		c.moveStorage(h, change.Storage, change.StorageKind)
 	}
 	if change.Mounted != nil {
-		h.storage.isUnmounted = !*change.Mounted
+		h.storage.isUnmounted, h.storage.changed = !*change.Mounted, c.now
 	}
 	if change.StorageHangs != nil {
 		h.storage.hangs = *change.StorageHangs
