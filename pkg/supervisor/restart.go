@@ -105,8 +105,8 @@ var errGuestRuns = errors.New("its guest runs")
 var errChanged = errors.New("it has changed")
 
 // checkUnchanged reads an instance anew. A sweep takes a while, and Nova has no reset that depends on the current state.
-func (c *claim) checkUnchanged(ctx context.Context, i remedy.Instance) error {
-	now, err := c.s.Nova.Server(ctx, i.ID)
+func (s *Supervisor) checkUnchanged(ctx context.Context, i remedy.Instance) error {
+	now, err := s.Nova.Server(ctx, i.ID)
 	if err == nil && !now.IsUnchangedSince(i.Server) {
 		return errChanged
 	}
@@ -129,7 +129,7 @@ func (c *claim) apply(i remedy.Instance) error {
 	}
 	log := c.log.WithField("instance", i.ID)
 	if i.Swept {
-		if err := c.checkUnchanged(ctx, i); err != nil {
+		if err := c.s.checkUnchanged(ctx, i); err != nil {
 			return err
 		}
 		log.Warn(i.Why.Problem + " " + i.Why.Next)

@@ -239,10 +239,23 @@ func (c *Client) Rebuilding(ctx context.Context, host string) ([]string, error) 
 // ServersChangedSince lists the instances of all hosts that Nova has modified since a time on its clock, except deleted
 // ones. It silently omits a cell that is down.
 func (c *Client) ServersChangedSince(ctx context.Context, since time.Time) ([]Server, error) {
-	query := url.Values{"changes-since": {since.UTC().Format(time.RFC3339)}, "deleted": {"false"}, "all_tenants": {"1"},
+	return c.listDetails(ctx, "list the instances that have changed", changedSince(since))
+}
+
+// ServersInError lists those of ServersChangedSince that are in error. Nova's database does the filtering.
+func (c *Client) ServersInError(ctx context.Context, since time.Time) ([]Server, error) {
+	query := changedSince(since)
+	query.Set("status", "ERROR")
+	return c.listDetails(ctx, "list the instances in error", query)
+}
+
+func changedSince(since time.Time) url.Values {
+	return url.Values{"changes-since": {since.UTC().Format(time.RFC3339)}, "deleted": {"false"}, "all_tenants": {"1"},
 		"limit": {pageSize}}
-	r := request{op: "list the instances that have changed", path: "servers/detail", query: query}
-	all, err := list[server](ctx, c, r, "servers")
+}
+
+func (c *Client) listDetails(ctx context.Context, op string, query url.Values) ([]Server, error) {
+	all, err := list[server](ctx, c, request{op: op, path: "servers/detail", query: query}, "servers")
 	var servers []Server
 	for _, s := range all {
 		servers = append(servers, s.server())

@@ -42,7 +42,7 @@ type Nova interface {
 // Inspection examines the instances of a returned host.
 type Inspection struct {
 	Nova Nova
-	// Host is its name in Nova. Its nova-compute must be running.
+	// Host is its name in Nova. For Down, its nova-compute must be running.
 	Host    string
 	Fencing history.FencingTime
 	// First is true if no down instances have been reported to an operator yet.

@@ -61,6 +61,12 @@ func resizeCutOff(i nova.Server) record.Message {
 	return repairing(problem, "nova-evac resets the task.", resetCommand(i))
 }
 
+func arrivedInError(i nova.Server) record.Message {
+	problem := fmt.Sprintf("%s runs on %s, and is in error only because Nova has lost the end of its evacuation.",
+		i.QuotedName(), i.Host)
+	return repairing(problem, "nova-evac resets it to active.", resetCommand(i))
+}
+
 func beingStopped(i nova.Server) record.Message {
 	return repairing(fmt.Sprintf("%s was stopped, and its evacuation has started it on %s.", i.QuotedName(), i.Host),
 		"nova-evac stops it again.", serverCommand(i, "stop"))

@@ -28,6 +28,12 @@ func TestTheRemedyForALeftover(t *testing.T) {
 	spawned.Exception.Guest = nova.MayHaveStartedGuest
 	stop, syncStop := op("stop", -90, step("old", -90, ok)), op("stop", -90, step("earlier", -90, ok))
 	syncStop.ByNova = true
+	lostOn := func(host string) nova.Operation {
+		rebuild := step(host, 2, failed)
+		rebuild.Exception = nova.ReadException("MessagingTimeout", "")
+		return op("evacuate", 1, rebuild)
+	}
+	lostTwice := op("evacuate", 1, lostOn("new").Steps[0], step("third", 2, running))
 	type ops = []nova.Operation
 	for _, c := range []struct {
 		name, state, task string
@@ -58,6 +64,18 @@ func TestTheRemedyForALeftover(t *testing.T) {
 			ops{op("rebuild", 5, step("new", 5, running)), arrival, replay}, ByWaiting, ""},
 		{"a stale stop has undone a reboot", "stopped", "", false,
 			ops{op("reboot", 5, step("new", 5, ok)), arrival, op("stop", 0, step("old", 15, ok))}, ByReboot, ""},
+		{"its arrival has lost a write", "error", "", true, ops{lostOn("new")}, ByReset, "lost the end"},
+		{"and it was locked since", "error", "", true, ops{op("lock", 5), lostOn("new")}, ByReset, "lost the end"},
+		{"and its guest is off", "error", "", false, ops{lostOn("new")}, ByOperator, ""},
+		{"and it was stopped", "error", "", true, ops{lostOn("new"), stop}, ByOperator, "openstack server stop"},
+		{"and it has a task", "error", "rebuilding", true, ops{lostOn("new")}, ByOperator, ""},
+		{"and an operator has set the error", "error", "", true, ops{op(resetState, 5), lostOn("new")}, ByOperator, ""},
+		{"and a reboot has failed since", "error", "", true,
+			ops{op("reboot", 5, lostOn("new").Steps...), lostOn("new")}, ByOperator, ""},
+		{"and another host has begun the request too", "error", "", true, ops{lostTwice}, ByWaiting, ""},
+		{"another host has lost a write", "error", "", true, ops{lostOn("third")}, ByOperator, ""},
+		{"its arrival has failed for another cause", "error", "", true,
+			ops{op("evacuate", 1, step("new", 2, failed))}, ByOperator, ""},
 		{"a snapshot is running", "active", "image_uploading", true,
 			ops{op("createImage", 5, step("new", 5, running)), arrival}, 0, ""},
 		{"a resize has lost a message", "active", "resize_prep", true,

@@ -61,6 +61,7 @@ func TestMessages(t *testing.T) {
 	c.Add("replayed", replayed(broken, resetCommand(broken)))
 	c.Add("rebuildLost", rebuildLost(moved, resetCommand(moved)))
 	c.Add("resizeCutOff", resizeCutOff(moved))
+	c.Add("arrivedInError", arrivedInError(broken))
 	c.Add("beingStopped", beingStopped(moved))
 	c.Add("beingStartedElsewhere", beingStartedElsewhere(moved))
 	c.Add("offThoughItRan", offThoughItRan(moved))

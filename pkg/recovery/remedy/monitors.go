@@ -2,16 +2,21 @@ package remedy
 
 import "github.com/nova-evac/nova-evac/pkg/record"
 
-// heedMonitors withdraws the start of each instance for which the instance monitors report a guest on another host. It
-// follows all other decisions, so that no way to ByReboot avoids it.
+// heedMonitors withdraws the start of each instance for which the instance monitors report a guest on another host, and
+// its reset if it has arrived in error. It follows all other decisions, so that no way to these remedies avoids it.
 func (in Inspection) heedMonitors(down []Instance) {
 	reports := in.GuestReports()
 	for n, i := range down {
 		others := reports.OtherGuests(i.ID, i.Host)
-		if i.Remedy != ByReboot || !others.Exist() {
+		isResetOfArrival := i.Remedy == ByReset && i.hasArrivedInError
+		if !others.Exist() || (i.Remedy != ByReboot && !isResetOfArrival) {
 			continue
 		}
-		why := others.Message(record.ReasonInstancesDown, i.QuotedName(), "starts it on "+i.Host)
+		withheld := "starts it on " + i.Host
+		if isResetOfArrival {
+			withheld = "resets its error"
+		}
+		why := others.Message(record.ReasonInstancesDown, i.QuotedName(), withheld)
 		down[n] = Instance{Server: i.Server, Remedy: ByWaiting, Why: why, Swept: i.Swept, IsHeldByMonitors: true}
 		if others.IsConfirmed {
 			down[n].Remedy = ByOperator

@@ -19,10 +19,11 @@ type Instance struct {
 	FailedStarts int
 	// Swept is true if the sweep has found it.
 	Swept bool
-	// IsHeldByMonitors is true if it would be started, were it not for the instance monitors' reports.
+	// IsHeldByMonitors is true if it would be started or reset, were it not for the instance monitors' reports.
 	IsHeldByMonitors bool
 
-	runs bool // the hypervisor has shown its guest, so it needs no remedy
+	runs              bool // the hypervisor has shown its guest, so it needs no remedy
+	hasArrivedInError bool // see arrival.go
 }
 
 // AfterAttempt returns i for the case that it is still down after its automatic remedy. err is Nova's response to that

@@ -141,38 +141,53 @@ func (in Inspection) examine(ctx context.Context, i *touched) Instance {
 	if err == nil {
 		one, err = in.judge(ctx, in.leftoverOf(i))
 	}
+	return swept(i.Server, one, err)
+}
+
+// swept completes the result of the queries about an instance, which have ended with err.
+func swept(i nova.Server, one Instance, err error) Instance {
 	switch {
 	case errors.Is(err, nova.ErrNotFound):
 		return Instance{}
 	case nova.IsRefusal(err):
-		one.Remedy, one.Why = ByOperator, notChecked(i.Server, err).Requiring(showCommand(i.Server))
+		one.Remedy, one.Why = ByOperator, notChecked(i, err).Requiring(showCommand(i))
 	case err != nil:
-		one.Remedy, one.Why = ByWaiting, notChecked(i.Server, err)
+		one.Remedy, one.Why = ByWaiting, notChecked(i, err)
 	}
-	one.Server, one.Swept = i.Server, true
+	one.Server, one.Swept = i, true
 	return one
 }
 
 // judge gathers the evidence about an instance, and returns its remedy.
-func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err error) {
+func (in Inspection) judge(ctx context.Context, l leftover) (Instance, error) {
 	if !l.looksWrong() {
 		return Instance{}, nil
 	}
-	if l.actions == nil {
-		if l.actions, err = in.Nova.Actions(ctx, l.ID); err != nil {
-			return Instance{}, err
-		}
-	}
-	var runs bool
-	if l.delivery, runs, err = in.delivery(ctx, l.Server); err != nil {
-		return Instance{}, err
-	}
-	operations, err := in.Nova.Operations(ctx, l.ID)
+	l, err := in.gather(ctx, l)
 	if err != nil {
 		return Instance{}, err
 	}
+	return in.conclude(ctx, l)
+}
+
+// gather returns l with its actions, its trail and the state of its request.
+func (in Inspection) gather(ctx context.Context, l leftover) (_ leftover, err error) {
+	if l.actions == nil {
+		if l.actions, err = in.Nova.Actions(ctx, l.ID); err != nil {
+			return l, err
+		}
+	}
+	if l.delivery, l.runs, err = in.delivery(ctx, l.Server); err != nil {
+		return l, err
+	}
+	operations, err := in.Nova.Operations(ctx, l.ID)
 	l.trail = readTrail(operations, l.Server, in.Host, in.Fencing)
-	if l.runs = runs; l.needsHypervisor() {
+	return l, err
+}
+
+// conclude returns the remedy for a result of gather, with the further queries that it needs.
+func (in Inspection) conclude(ctx context.Context, l leftover) (one Instance, err error) {
+	if l.needsHypervisor() {
 		if l.runs, err = in.Nova.IsGuestRunning(ctx, l.ID); err != nil {
 			return Instance{}, err
 		}
@@ -181,8 +196,10 @@ func (in Inspection) judge(ctx context.Context, l leftover) (one Instance, err e
 	if one.Remedy == 0 || one.Remedy == ByWaiting {
 		return one, nil
 	}
-	// The advice for an error ends with a reboot, too.
-	if one.Remedy == ByReboot || one.Remedy == ByOperator && l.isInUnexplainedError() {
+	one.hasArrivedInError = l.isResettableArrival()
+	advisesReboot := one.Remedy == ByOperator && l.isInUnexplainedError()
+	// A reset would hide the error of an instance that has a second guest.
+	if one.Remedy == ByReboot || advisesReboot || one.hasArrivedInError {
 		obstacle, err := in.startObstacle(ctx, l.Server, one.Remedy == ByOperator && l.isMeantToBeOff())
 		if err != nil {
 			return Instance{}, err

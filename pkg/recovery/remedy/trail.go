@@ -27,6 +27,9 @@ type trail struct {
 	ownTask bool
 	// askedOnArrival is true if the newest request was made before the arrival, so that Nova cast it to the old host.
 	askedOnArrival bool
+	// ownRebuild is the one step of the newest operation, if that is an evacuation to the instance's present host, and
+	// no stale step is part of it or still runs. Otherwise it is nil.
+	ownRebuild *nova.ActionEvent
 	// stopped is when the newest stop began that has succeeded, or zero if the newest one has not.
 	stopped time.Time
 	// usedSinceArrival is true if somebody has reset the instance since, or a nova-compute has begun a newer request.
@@ -47,6 +50,7 @@ func readTrail(operations []nova.Operation, i nova.Server, returned string, outa
 	r := trailReader{operations: operations, server: i, returned: returned, outage: outage}
 	r.findArrival()
 	r.readStaleSteps()
+	r.findOwnRebuild()
 	r.readNewest()
 	if n := slices.IndexFunc(operations, func(o nova.Operation) bool { return o.Name == "stop" }); n >= 0 {
 		if stop := operations[n]; stop.Succeeded() {
@@ -141,6 +145,17 @@ func (r *trailReader) mayHaveStartedGuest(o nova.Operation, step nova.ActionEven
 	}
 	return step.Result == "Success" || step.Exception.Guest == nova.MayHaveStartedGuest ||
 		r.server.Exception.Guest == nova.MayHaveStartedGuest
+}
+
+// findOwnRebuild must precede readNewest, after which busy no longer refers to stale steps alone.
+func (r *trailReader) findOwnRebuild() {
+	if len(r.operations) == 0 || r.busy || r.hasStaleStep(0) {
+		return
+	}
+	newest := r.operations[0]
+	if newest.Name == "evacuate" && len(newest.Steps) == 1 && newest.Steps[0].Host == r.server.Host {
+		r.ownRebuild = &newest.Steps[0]
+	}
 }
 
 func (r *trailReader) readNewest() {

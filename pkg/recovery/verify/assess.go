@@ -75,7 +75,7 @@ func (e Evidence) Covers(c Cause) bool {
 	switch {
 	case e.ServerErr != nil, e.Server.TaskState != "":
 		return false
-	case c == InError:
+	case c == InError, c == ArrivedInError:
 		return true
 	case c.isOfPort():
 		return !e.portsUnknown()

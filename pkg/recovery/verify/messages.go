@@ -51,6 +51,11 @@ func (r Result) Explain() Explanation {
 		return Explanation{"Nova has the instance in error.",
 			"An operation on " + host + " has failed since the evacuation.",
 			[]string{"To see the fault: openstack server show -c fault " + id}}
+	case ArrivedInError:
+		return Explanation{"It has arrived, but Nova has it in error.",
+			"Likely cause: Nova has lost the last writes of its evacuation. " +
+				"nova-evac resets it to active if its guest runs, unless an operator holds its old host.",
+			[]string{"To see the fault: openstack server show -c fault " + id}}
 	case SecondGuest:
 		other := cmp.Or(r.Subject, "another host")
 		return Explanation{fmt.Sprintf("DANGER: beside its guest on %s, an evacuation may have started one on %s.",

@@ -19,6 +19,7 @@ type Nova interface {
 	Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error)
 	Operations(ctx context.Context, id string) ([]nova.Operation, error)
 	ServersChangedSince(ctx context.Context, since time.Time) ([]nova.Server, error)
+	ServersInError(ctx context.Context, since time.Time) ([]nova.Server, error)
 	Servers(ctx context.Context, host string) ([]nova.Server, error)
 	Skew() nova.Skew
 }
@@ -49,7 +50,10 @@ type Tracker struct {
 	GaveUpDisks func(host string) bool
 	// HasMarked reports whether the arrivals from a followed host get a Proof, and may be nil.
 	HasMarked func(host string) bool
-	Now       func() time.Time
+	// Reset makes an instance active that has arrived from a followed host in error, if only a lost write has caused
+	// that. It is called concurrently, also with a Timeout of zero.
+	Reset func(ctx context.Context, host, instance string) ResetState
+	Now   func() time.Time
 	// OnUnverified, if not nil, receives the error for which an instance of a host has become Unverified.
 	OnUnverified func(host string, err error)
 
@@ -64,6 +68,11 @@ type trackedHost struct {
 	// retried is the last result of retriedInstances.
 	retried          map[string][]nova.Migration
 	retriedCheckedAt time.Time
+	// begun is the last result of begunEvacuations, newest first. erred are their instances that were in error on
+	// their destinations at errorsListedAt.
+	begun          []nova.Migration
+	erred          map[string]*erredArrival
+	errorsListedAt time.Time
 }
 
 // timers are the times that a Tracker has measured for one open result, on its own clock.
@@ -141,6 +150,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 		})
 	}
 	_ = group.Wait() // errs has the errors
+	t.checkErrors(ctx, hosts)
 	var yield time.Duration
 	if slices.Contains(saturated, true) {
 		yield = t.yieldTime()
@@ -154,6 +164,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 		if errs[n] != nil {
 			failed[host] = errs[n]
 		} else {
+			h.addErred(arrivals[n])
 			h.reconcile(arrivals[n], novaTime(t.Nova, t.Now()))
 		}
 		if t.Timeout == 0 {
@@ -205,7 +216,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 }
 
 // arrivals returns the instances that have left a host within Retention, by the ID of one evacuation each. It also
-// reports whether the evacuations show that Nova is saturated, and renews h.retried.
+// reports whether the evacuations show that Nova is saturated, and renews h.retried and h.begun.
 func (t *Tracker) arrivals(ctx context.Context, h *trackedHost) (arrivals map[int]string, saturated bool, err error) {
 	began, v := t.Now(), h.Verification
 	since := novaTime(t.Nova, began).Add(-Retention)
@@ -216,7 +227,7 @@ func (t *Tracker) arrivals(ctx context.Context, h *trackedHost) (arrivals map[in
 	defer cancel()
 	evacuations, err := t.Nova.Evacuations(ctx, v.Source, since)
 	if err == nil {
-		h.retried = retriedInstances(evacuations, v.Source)
+		h.retried, h.begun = retriedInstances(evacuations, v.Source), begunEvacuations(evacuations, v.Source)
 	}
 	chosen := map[string]nova.Migration{}
 	for _, m := range evacuations { // newest first
@@ -239,6 +250,8 @@ func (h *trackedHost) preference(m nova.Migration) int {
 	case r.State.Open() && h.retried[m.Instance] != nil: // whatever a late request has written into the record
 		return 3
 	case m.Status == nova.StatusDone, m.Status == nova.StatusCompleted && known:
+		return 2
+	case m.Status == nova.StatusPreMigrating && known: // the instance has arrived, and Nova has lost the last write
 		return 2
 	case m.Status == nova.StatusCompleted:
 		return 1
@@ -312,6 +325,9 @@ func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 		r.State, r.Cause, r.Subject = NeedsLook, NotRunning, ""
 		return r
 	}
+	if a.Cause == InError && r.Cause != InError && h.erred[r.Instance].awaitsReset(now) {
+		a.Cause = ArrivedInError
+	}
 	times.note(a, e, now)
 	if e.ServerErr == nil {
 		r.Name, r.Host = e.Server.Name, e.Server.Host
@@ -342,7 +358,7 @@ func believe(a Assessment, r Result, covered bool, waited, lasted, timeout time.
 	switch {
 	case r.Cause == SecondGuest: // Nova does not learn of that guest's end
 		return a.Cause == Gone
-	case a.State == Working, a.State == Exempt:
+	case a.State == Working, a.State == Exempt, a.Cause == ArrivedInError:
 		return true
 	case a.Cause.Certain():
 		return lasted >= min(ConfirmTime, timeout) || r.State == Starting && waited >= deadline

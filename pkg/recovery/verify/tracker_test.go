@@ -51,6 +51,10 @@ func (c *oneInstance) ServersChangedSince(context.Context, time.Time) ([]nova.Se
 	return nil, nil
 }
 
+func (c *oneInstance) ServersInError(context.Context, time.Time) ([]nova.Server, error) {
+	return nil, nil
+}
+
 func (c *oneInstance) Servers(context.Context, string) ([]nova.Server, error) { return nil, nil }
 
 func (c *oneInstance) Operations(context.Context, string) ([]nova.Operation, error) {

@@ -3,7 +3,7 @@
 //
 // Probe collects the Evidence, Assess interprets it, and a Tracker repeats both until each evacuated instance has a
 // Result. Restarts does so for all other starts. A Prover finds out whether an evacuated guest has its old disk. The
-// package only reads from the cloud, and only a Proof decides anything about a host.
+// package itself only reads from the cloud, and only a Proof decides anything about a host.
 package verify
 
 import (
@@ -48,7 +48,7 @@ func (s State) progress() int {
 // Cause explains a State other than Starting and Working. Its values are a public interface, and never change.
 type Cause string
 
-// The causes of NeedsLook. The first seven are certain, and the others are suspicions.
+// The causes of NeedsLook. The first seven are certain, the next is being repaired, and the others are suspicions.
 const (
 	InError         Cause = "in_error"
 	PortUnbound     Cause = "port_unbound"
@@ -57,6 +57,9 @@ const (
 	VolumeDetached  Cause = "volume_detached"
 	VolumeElsewhere Cause = "volume_elsewhere"
 	SecondGuest     Cause = "second_guest"
+
+	// ArrivedInError is InError while the instance's reset is pending or held: see errors.go.
+	ArrivedInError Cause = "arrived_in_error"
 
 	NotRunning Cause = "not_running"
 	DiskErrors Cause = "disk_errors"
@@ -85,8 +88,8 @@ const (
 	Disabled Cause = "disabled"
 )
 
-// Certain reports whether a cause is a fact in Nova, Neutron or Cinder. The other causes of NeedsLook rest on a guest's
-// counters, and a healthy guest may never write or send.
+// Certain reports whether a cause is a fault in Nova, Neutron or Cinder that needs an operator. The suspicions rest on
+// a guest's counters, and a healthy guest may never write or send.
 func (c Cause) Certain() bool {
 	return slices.Contains([]Cause{InError, PortUnbound, PortDown, SubportDown, VolumeDetached, VolumeElsewhere,
 		SecondGuest}, c)

@@ -74,6 +74,8 @@ type Options struct {
 	// Prover is the supervisor's, and StorageOf returns what it knows of the storage of a record's host.
 	Prover    *verify.Prover
 	StorageOf func(record.Record) record.Storage
+	// Reset is as in verify.Tracker. host is the name of a record.
+	Reset func(ctx context.Context, host, instance string) verify.ResetState
 	// OnResults receives all verifications every few seconds. It must not block.
 	OnResults func([]verify.Verification)
 	Now       func() time.Time
@@ -128,7 +130,7 @@ type evacuationStage struct {
 // New returns a verifier that is ready to Run.
 func New(o Options) *Verifier {
 	v := &Verifier{Options: o, hosts: map[string]*verifiedHost{}, reads: -1}
-	v.tracker = verify.Tracker{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now, Rules: o.Rules,
+	v.tracker = verify.Tracker{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now, Rules: o.Rules, Reset: o.Reset,
 		GaveUpDisks: func(host string) bool { return v.host(host).gaveUpDisks },
 		HasMarked:   func(host string) bool { return v.host(host).storage.HasMarked() },
 		OnUnverified: func(host string, err error) {
@@ -210,14 +212,15 @@ func (v *Verifier) noteRecords() {
 	}
 }
 
-// pollInterval returns how often the host is polled, or 0 if its results cannot change.
-func (h *verifiedHost) pollInterval(results verify.Verification, expectsLateRequests bool) time.Duration {
+// pollInterval returns how often the host is polled, or 0 if its results cannot change. expectsNews is true if
+// an instance may change although its result is final, or it has none.
+func (h *verifiedHost) pollInterval(results verify.Verification, expectsNews bool) time.Duration {
 	switch {
 	case h.active, h.stage != h.listed, results.Count(verify.Starting) > 0, results.HasUnjudgedDisks(),
 		results.AwaitsProofs():
 		return verify.PollInterval
 	// Even a record without an owner or counts may have rebuilds in progress: those that an earlier owner has requested.
-	case h.stage.recorded && (h.record.Unfinished() || expectsLateRequests), results.Open():
+	case h.stage.recorded && (h.record.Unfinished() || expectsNews), results.Open():
 		return verify.RecheckInterval
 	case len(results.DiskWarnings()) > 0: // they expire
 		return verify.RecheckInterval
@@ -231,7 +234,8 @@ func (v *Verifier) poll(ctx context.Context) error {
 	var due []string
 	for _, name := range slices.Sorted(maps.Keys(v.hosts)) {
 		h := v.hosts[name]
-		interval := h.pollInterval(v.tracker.Get(name), v.tracker.ExpectsLateRequests(name))
+		expectsNews := v.tracker.ExpectsLateRequests(name) || v.tracker.ExpectsErrors(name)
+		interval := h.pollInterval(v.tracker.Get(name), expectsNews)
 		// Rounds are not exactly roundInterval apart.
 		if interval > 0 && v.Now().Sub(h.polled) >= interval+delay-roundInterval/2 {
 			due, h.polled = append(due, name), v.Now()

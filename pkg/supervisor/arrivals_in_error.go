@@ -1,0 +1,83 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+)
+
+// This file resets the instances that have arrived in error while their old host is away. The verifier finds them, and
+// package remedy decides, as it does at that host's return. It needs no claim: the reset touches no guest, rests only
+// on what Nova shows, and does nothing if two supervisors send it.
+
+// resetArrival implements verify.Tracker.Reset. host is the name of the old host's record.
+func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.ResetState {
+	r, isRecorded := s.cachedRecord(host)
+	if !isRecorded { // the host was inspected at its return, or an operator has had it forgotten
+		return verify.ResetRuledOut
+	}
+	log := s.Log.WithField("host", host).WithField("instance", id)
+	i, err := s.inspectArrival(ctx, r, id)
+	switch {
+	case err != nil:
+		log.Debugf("inspect the instance, which is in error: %v", err)
+		return verify.ResetUnknown
+	case i.Remedy == remedy.ByWaiting, i.IsHeldByMonitors:
+		return verify.ResetPending
+	case i.Remedy != remedy.ByReset:
+		return verify.ResetRuledOut
+	}
+	switch err := s.resetToActive(ctx, host, i); {
+	case errors.Is(err, errHeld):
+		return verify.ResetHeld
+	case err != nil:
+		log.Warnf("the instance has arrived in error, and is not reset yet: %v", err)
+		return verify.ResetPending
+	}
+	log.Warn(i.Why.Description())
+	return verify.ResetDone
+}
+
+func (s *Supervisor) inspectArrival(ctx context.Context, r record.Record, id string) (remedy.Instance, error) {
+	service, err := s.facts.ServiceOf(ctx, r)
+	if err != nil {
+		return remedy.Instance{}, err
+	}
+	s.awaitMonitors(ctx)
+	return s.inspect(r, service.Host, s.facts.FencingTime(r, service), false).Arrival(ctx, id)
+}
+
+// resetToActive resets an instance that has arrived from a recorded host. Like the other steps of an evacuation that
+// has begun, it is stopped only by a hold. It returns errHeld then, and if the record is gone.
+func (s *Supervisor) resetToActive(ctx context.Context, host string, i remedy.Instance) error {
+	if err := s.facts.EnsureQuorum(ctx); err != nil {
+		return err
+	}
+	r, isRecorded := s.cachedRecord(host) // the inspection may have taken a while
+	if !isRecorded || lifecycle.VetoesOf(r, s.Settings, permit.None).Has(permit.Held) {
+		return errHeld
+	}
+	if err := s.checkUnchanged(ctx, i); err != nil {
+		return err
+	}
+	if err := s.facts.CheckQuorum(); err != nil {
+		return err
+	}
+	return s.Nova.Reset(ctx, i.ID, "active")
+}
+
+// cachedRecord returns the record of a host as it was last read, and whether there is a valid one.
+func (s *Supervisor) cachedRecord(host string) (record.Record, bool) {
+	all := s.facts.CachedRecords()
+	n := slices.IndexFunc(all, func(r record.Stored) bool { return r.Err == nil && r.Host == host })
+	if n < 0 {
+		return record.Record{}, false
+	}
+	return all[n].Record, true
+}
