@@ -26,6 +26,9 @@ argument_specs:
           Whether hosts keep their power in a network failure. By default, that is on for a cluster that has no hook yet,
           and any other cluster stays as it is.
         type: bool
+      nova_evac_keep_leftover_guests:
+        description: Forbids this compute host's instance monitor to remove leftover guests. Each then needs an operator.
+        type: bool
       nova_evac_masakari_monitor_stopped:
         description: States that masakari-hostmonitor is stopped on every machine. A first installation beside Masakari needs it.
         type: bool

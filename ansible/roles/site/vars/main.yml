@@ -31,6 +31,8 @@ nova_evac_retries: "{{ nova_evac_timeout | int // 5 }}"
 nova_evac_login: >-
   {{ {'auth_url': nova_evac_auth_url, 'username': nova_evac_username, 'project_name': nova_evac_project_name}
      | nova_evac.ha.login(nova_evac_parameters, nova_evac_cacert is defined) }}
+# It exists while nova_evac_keep_leftover_guests is true.
+nova_evac_keep_guests_file: /etc/systemd/system/nova-evac-instance-monitor.service.d/nova-evac-keep-guests.conf
 # Under Kolla: what the packages would have installed. Each path has the name of its template.
 nova_evac_kolla_files:
   controller:

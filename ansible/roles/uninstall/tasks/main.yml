@@ -81,6 +81,10 @@
   ansible.builtin.file: {path: /etc/nova-evac/gate-mounts, state: absent}
   when: nova_evac_is_compute
 
+- name: Remove the instance monitor's drop-in
+  ansible.builtin.file: {path: "{{ nova_evac_keep_guests_file }}", state: absent}
+  when: nova_evac_is_compute
+
 # The fence devices still need the BMCs' password.
 - name: Remove the secrets
   ansible.builtin.file: {path: "/etc/nova-evac/{{ item }}", state: absent}
