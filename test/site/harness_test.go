@@ -60,7 +60,7 @@ func boot(t *testing.T, suite string) *site {
 	return bootImage(t, lab.Options{Suite: suite})
 }
 
-// bootImage is boot for the image that Suite and Deploy choose.
+// bootImage is boot for the image that Suite and Deploy choose. Controllers and Remotes may ask for fewer machines.
 func bootImage(t *testing.T, image lab.Options) *site {
 	t.Helper()
 	lab.RequireRoot(t)
@@ -71,7 +71,8 @@ func bootImage(t *testing.T, image lab.Options) *site {
 	s.runLocally("make build")
 	var err error
 	s.Lab, err = lab.Up(t.Context(), lab.Options{
-		Systemd: true, Suite: image.Suite, Deploy: image.Deploy, IPMI: true, Remotes: len(computes) + 1, Keep: *keep,
+		Systemd: true, Suite: image.Suite, Deploy: image.Deploy, IPMI: true, Keep: *keep,
+		Controllers: image.Controllers, Remotes: cmp.Or(image.Remotes, len(computes)+1),
 	})
 	s.must(err)
 	s.cloud = api.Client{URL: s.CloudURL(), HTTP: s.HTTP()}
