@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
-
-	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file has the steps of a removal that a Remover has accepted.
@@ -44,7 +42,11 @@ func (r *removal) run(ctx context.Context) error {
 		if isGone {
 			return nil
 		}
-		if !loop.Sleep(ctx, stepInterval) {
+		select {
+		case <-time.After(stepInterval):
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
 			return cmp.Or(err, errors.New("its domain is still there"))
 		}
 	}
