@@ -6,9 +6,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
@@ -18,22 +15,29 @@ func (conn connections) diskAsker() instancemonitor.AskDisks {
 	if conn.power == nil || !conn.cfg.Supervisor.InstanceMonitor {
 		return nil
 	}
-	return supervisor.DiskAsker(conn.monitorAsker().withNodes().askDisks, func(host string) hostmonitor.HostState {
+	return supervisor.DiskAsker(conn.commandAsker().askDisks, func(host string) hostmonitor.HostState {
 		return hostmonitor.HostState{Service: nova.Service{Host: host}}
 	})
 }
 
-// withNodes returns the asker of a command, which keeps no account of the hosts. It finds their nodes in the CIB, once,
-// so that it asks at the same addresses as the daemons. If that fails, Nova's addresses remain.
-func (m monitorAsker) withNodes() monitorAsker {
-	config := sync.OnceValue(func() cib.Config {
-		c, _ := cluster.ReadConfig(context.Background())
-		return c
-	})
-	m.locate = func(h hostmonitor.HostState) hostmonitor.HostState {
-		h.Node = hostname.NodeIn(config(), h.Service.Host)
-		h.Address = cluster.CoverageOf(config()).Nodes[h.Node].Address
+// commandAsker returns the asker of a command, which knows a host only by its name in Nova. It asks at the same
+// addresses as the daemons. Until the hosts have been listed once, Nova's addresses remain.
+func (conn connections) commandAsker() monitorAsker {
+	var mu sync.Mutex
+	var hosts []hostmonitor.HostState
+	asker := conn.monitorAsker()
+	asker.locate = func(ctx context.Context, h hostmonitor.HostState) hostmonitor.HostState {
+		mu.Lock()
+		defer mu.Unlock()
+		if hosts == nil {
+			hosts, _ = conn.computeHosts(ctx)
+		}
+		for _, listed := range hosts {
+			if listed.Service.Host == h.Service.Host {
+				return listed
+			}
+		}
 		return h
 	}
-	return m
+	return asker
 }

@@ -195,7 +195,7 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 	}
 	options := conn.supervisorOptions(owner, logrus.NewEntry(log))
 	if options.AskDisks != nil {
-		monitors := conn.monitorAsker().withNodes()
+		monitors := conn.commandAsker()
 		options.AskDisks, options.AskGuests = monitors.askDisks, monitors.askGuests
 	}
 	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already

@@ -82,12 +82,12 @@ type monitorAsker struct {
 	client   *instancemonitor.Client
 	resolver *cluster.Resolver
 	// locate completes what a caller knows of a host's node.
-	locate func(hostmonitor.HostState) hostmonitor.HostState
+	locate func(context.Context, hostmonitor.HostState) hostmonitor.HostState
 }
 
 func (conn connections) monitorAsker() monitorAsker {
 	client := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}
-	asGiven := func(h hostmonitor.HostState) hostmonitor.HostState { return h }
+	asGiven := func(_ context.Context, h hostmonitor.HostState) hostmonitor.HostState { return h }
 	return monitorAsker{conn.nova, client, cluster.NewResolver(time.Now), asGiven}
 }
 
@@ -129,7 +129,7 @@ func (m monitorAsker) askGuests(ctx context.Context, h hostmonitor.HostState,
 // tryAddresses calls ask with the addresses of a host's monitor, until one call succeeds. The error is that of an
 // address that has answered, if one has: the monitor may listen at only one.
 func (m monitorAsker) tryAddresses(ctx context.Context, h hostmonitor.HostState, ask func(string) error) (err error) {
-	h = m.locate(h)
+	h = m.locate(ctx, h)
 	var hypervisor nova.Hypervisor
 	if h.Address == "" && h.Service.Host != "" {
 		hypervisor, err = m.nova.Hypervisor(ctx, h.Service.Host) // the client caches it

@@ -11,30 +11,45 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
+// computeHosts returns the cluster's nodes that are hosts in Nova, with their addresses. It is for callers that keep no
+// account of the hosts, and matches the names as the account does.
+func (conn connections) computeHosts(ctx context.Context) (hosts []hostmonitor.HostState, _ error) {
+	coverage, coverageErr := cluster.Pacemaker{}.Coverage(ctx)
+	services, servicesErr := conn.nova.Services(ctx)
+	if err := errors.Join(coverageErr, servicesErr); err != nil {
+		return nil, err
+	}
+	directory := directoryOf(conn.cfg, conn.nova)(services)
+	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
+		for node, cover := range covers {
+			if service := directory.Named(cover.Plug).Service; service.Host != "" {
+				hosts = append(hosts, hostmonitor.HostState{Node: node, Address: cover.Address, Service: service})
+			}
+		}
+	}
+	return hosts, nil
+}
+
 // monitors returns the instance monitors of the cluster's compute hosts, except those that are down. There are none
 // without instance_monitor, or without a cluster.
 func (conn connections) monitors(ctx context.Context) (shareddisks.Monitors, error) {
 	if !conn.cfg.Supervisor.InstanceMonitor || conn.power == nil {
 		return shareddisks.Monitors{}, nil
 	}
-	coverage, coverageErr := cluster.Pacemaker{}.Coverage(ctx)
+	all, hostsErr := conn.computeHosts(ctx)
 	view, viewErr := conn.members.View(ctx)
-	services, servicesErr := conn.nova.Services(ctx)
-	if err := errors.Join(coverageErr, viewErr, servicesErr); err != nil {
+	if err := errors.Join(hostsErr, viewErr); err != nil {
 		return shareddisks.Monitors{}, err
 	}
-	asker, directory := conn.monitorAsker(), directoryOf(conn.cfg, conn.nova)(services)
+	asker := conn.monitorAsker()
 	hosts, byHost := map[string]hostmonitor.HostState{}, map[string]shareddisks.Monitor{}
-	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
-		for node, cover := range covers {
-			h := hostmonitor.HostState{Node: node, Address: cover.Address, Service: directory.Named(cover.Plug).Service}
-			if h.Service.Host == "" || !h.Service.Up && !view.Nodes[node].Live() {
-				continue
-			}
-			hosts[h.Service.Host] = h
-			byHost[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) {
-				return asker.askReport(ctx, h)
-			}
+	for _, h := range all {
+		if !h.Service.Up && !view.Nodes[h.Node].Live() {
+			continue
+		}
+		hosts[h.Service.Host] = h
+		byHost[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) {
+			return asker.askReport(ctx, h)
 		}
 	}
 	ask := func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {

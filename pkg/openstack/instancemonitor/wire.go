@@ -52,16 +52,16 @@ type guestReply struct {
 	Error  string           `json:"error,omitempty"`
 }
 
-// CheckHost fails unless a monitor is that of the host that is meant. Both are names in Nova. The error's text can
-// follow the name of that host.
-func CheckHost(meant, monitors string) error {
-	switch monitors {
+// CheckHost fails unless a monitor's actual host is the one that is meant. Both are names in Nova. The error's text can
+// follow the name of the latter.
+func CheckHost(meant, actual string) error {
+	switch actual {
 	case "":
 		return errors.New("the monitor at its address does not know the name of its nova-compute")
 	case meant:
 		return nil
 	}
-	return fmt.Errorf("the monitor of %s answers at its address", printable(monitors))
+	return fmt.Errorf("the monitor of %s answers at its address", printable(actual))
 }
 
 // decode reads one message. what names it in an error.

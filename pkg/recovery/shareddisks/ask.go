@@ -182,8 +182,8 @@ func (in *inquiry) askGroup(ctx context.Context, group Group) {
 
 func (in *inquiry) askHost(ctx context.Context, host string) rules.Look {
 	answer, err := in.ask(ctx, host, in.question)
-	if err == nil && answer.Host != host {
-		err = otherHost(answer.Host)
+	if err == nil {
+		err = instancemonitor.CheckHost(host, answer.Host)
 	}
 	look := rules.LookOf(in.question, answer, err)
 	for id, isFound := range look.Found {

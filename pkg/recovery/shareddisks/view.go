@@ -10,7 +10,6 @@ package shareddisks
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -45,7 +44,7 @@ func ReportOf(host string, report instancemonitor.Report, err error) Report {
 	case marks == nil:
 		return Report{Answers: true, Err: instancemonitor.ErrTooOld}
 	case marks.Host != "" && marks.Host != host:
-		return Report{Answers: true, Err: otherHost(marks.Host)}
+		return Report{Answers: true, Err: instancemonitor.CheckHost(host, marks.Host)}
 	case marks.Error != "" && marks.Written.IsZero():
 		return Report{Answers: true, Err: errors.New(marks.Error)}
 	case marks.Error != "":
@@ -55,8 +54,6 @@ func ReportOf(host string, report instancemonitor.Report, err error) Report {
 	}
 	return Report{Answers: true, Marks: *marks}
 }
-
-func otherHost(name string) error { return fmt.Errorf("its nova-compute calls itself %s", name) }
 
 // Reports has a Report for each host that was asked, by its name in Nova.
 type Reports map[string]Report
