@@ -243,7 +243,7 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 		{"a plug is pulled, with a PDU †", "its outlets are turned off, and it is evacuated", measured("from a pulled plug")},
 		{"a hyperconverged machine loses its power †", "the evacuation waits until Nova and RabbitMQ have recovered",
 			measured("from the power cut of a hyperconverged")},
-		{"a controller fails during an evacuation †", "another one takes over; rebuilds that Nova has lost often need you",
+		{"a controller fails during an evacuation †", "another one takes over, and repeats the rebuilds that Nova has lost",
 			measured("from a power cut until all 16 instances run")},
 		{"the whole site loses its power †", "the guests are started on their own hosts",
 			measured("from the end of a blackout") + " with power"},

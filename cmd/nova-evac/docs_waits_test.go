@@ -36,6 +36,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
 		{"keep failing", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "alertAfter")},
 		{"still fail", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "giveUpAfter")},
+		{"waits for its removal", unexportedWait(t, "pkg/recovery/evacuate/removals.go", "healTimeout")},
 		{"an API fails", spellWait(record.Patience)},
 		{"proves an evacuated disk", spellWait(verify.ProofTimeout)},
 		{"RabbitMQ", spellWait(timing.BrokerDisconnect)},

@@ -29,6 +29,8 @@ type InstanceCause string
 const (
 	// CauseLeftoverGuest: a failed rebuild has left a guest, and each retry fails until an operator has removed it.
 	CauseLeftoverGuest InstanceCause = "leftover_guest"
+	// CauseHealing: nova-evac removes such a guest itself, and has the instance rebuilt.
+	CauseHealing InstanceCause = "healing"
 	// CauseOverdue: its rebuild has taken too long, and may be dead.
 	CauseOverdue InstanceCause = "overdue"
 	// CauseNotBegun: its request is overdue, and no destination has begun it.

@@ -38,6 +38,8 @@ type Host struct {
 	Outage record.Outage `json:"outage,omitzero"`
 	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.
 	GuestsDown int `json:"guests_down,omitempty"`
+	// GuestsRunning is how many of the instances that have not moved are not down, because a leftover guest runs.
+	GuestsRunning int `json:"guests_running,omitempty"`
 	// Guests are those that the instance monitors have found to need an operator. They are listed only on request.
 	Guests []Guest `json:"guests,omitempty"`
 	// Unstable is the warning that the host keeps failing, if it is listed for another cause.
@@ -233,10 +235,10 @@ func (h Host) inProgress() bool { return h.Phase == record.Fenced || h.Phase == 
 // down returns how many of the host's instances are down. counted is false if they have not been counted yet.
 func (h Host) down() (n int, counted bool) {
 	n, counted = h.downWithHost()
-	return n + h.GuestsDown, counted
+	return max(n-h.GuestsRunning, 0) + h.GuestsDown, counted
 }
 
-// downWithHost is like down, without GuestsDown.
+// downWithHost is like down, without GuestsDown and GuestsRunning.
 func (h Host) downWithHost() (n int, counted bool) {
 	switch {
 	case h.Phase == Disarmed:

@@ -40,6 +40,7 @@ var states = []struct {
 	style screen.Style
 }{
 	{record.InstanceFailed, record.CauseLeftoverGuest, "leftover", screen.Red},
+	{record.InstanceFailed, record.CauseHealing, "healing", screen.Yellow},
 	{record.InstanceFailed, "", "failed", screen.Red},
 	{record.InstanceRebuilding, record.CauseOverdue, "overdue", screen.Red},
 	{record.InstanceRebuilding, record.CauseNotBegun, "not begun", screen.Red},

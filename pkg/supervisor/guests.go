@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -83,6 +84,9 @@ func (s *Supervisor) withGuestFindings(hosts []status.Host) []status.Host {
 	found := s.guestFindings()
 	for n, h := range hosts {
 		hosts[n].WaitingFor, hosts[n].Instances = found.Answer(h.WaitingFor), slices.Clone(h.Instances)
+		if h.Phase == record.Evacuating {
+			hosts[n].GuestsRunning = found.Leftovers[cmp.Or(h.Node, h.Host)]
+		}
 		for k, i := range h.Instances {
 			hosts[n].Instances[k].Why = found.Answer(i.Why)
 		}

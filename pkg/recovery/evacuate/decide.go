@@ -46,6 +46,7 @@ func Decide(s Situation, p settings.Policy) Plan {
 	mayGetLost := len(s.LostHosts) > 0 || s.Gap.IsOpen()
 	plan.Paused = ready && mayGetLost && plan.Count(record.InstanceWaiting) > 0
 	plan.MaySend = ready && !mayGetLost
+	planRemovals(&plan, s, p)
 	if plan.MaySend {
 		// If Nova's database has missed the end of a rebuild, Nova shows that rebuild for ever. So an overdue one gives
 		// up its slot; but it may also be merely slow, so the load on the cloud doubles at most.
@@ -138,18 +139,25 @@ func send(plan *Plan, s Situation, p settings.Policy, slots int) {
 }
 
 // sendingOrder returns the indexes of the plan's waiting instances, in the order of their requests. In a narrowed wave
-// those with fewer failures go first. Otherwise a few that always fail could take all its slots.
+// those with fewer failures go first. Otherwise a few that always fail could take all its slots. An instance whose guest
+// nova-evac has removed precedes them all.
 func sendingOrder(plan Plan, s Situation, p settings.Policy) (order []int) {
 	for n, i := range plan.Instances {
 		if i.isReady() {
 			order = append(order, n)
 		}
 	}
-	if plan.Width > 0 {
-		queried := order[:min(len(order), p.MaxInFlight)] // PendingQueries has not looked for the others' guests
-		failures := func(n int) int { return s.Attempts[plan.Instances[n].ID].Failures }
-		slices.SortStableFunc(queried, func(a, b int) int { return cmp.Compare(failures(a), failures(b)) })
+	rank := func(n int) int {
+		switch i := plan.Instances[n]; {
+		case i.IsInterrupted:
+			return -1
+		case plan.Width > 0:
+			return s.Attempts[i.ID].Failures
+		}
+		return 0
 	}
+	queried := order[:min(len(order), p.MaxInFlight)] // PendingQueries has not looked for the others' guests
+	slices.SortStableFunc(queried, func(a, b int) int { return cmp.Compare(rank(a), rank(b)) })
 	return order
 }
 

@@ -28,6 +28,11 @@
 // so the engine waits for it. It also waits until a probe has found the fenced machine off or, if there is no address,
 // until its heartbeats have ended.
 //
+// # Leftover guests
+//
+// A rebuild whose result Nova has lost leaves a guest that Nova cannot adopt. removals.go decides when its host's monitor
+// removes it, and heal.go has that done.
+//
 // # Disks
 //
 // An instance with a disk that is not a volume goes only where that disk is. looks.go asks the hosts, and disks.go has the

@@ -124,6 +124,8 @@ type Engine struct {
 	Disks Disks
 	// AskMonitor is nil without instance monitors.
 	AskMonitor AskMonitor
+	// Guests is how leftover guests are removed.
+	Guests Guests
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
 	AbandonedUpTo func() int
 	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
@@ -194,6 +196,11 @@ type Engine struct {
 	looker        *looker
 	looking       context.Context
 	hasNoteFailed bool // the last call of Disks.Note
+	// sighter is nil unless leftover guests are removed. sighting is the context of its requests, which end with Run.
+	sighter     *sighter
+	sighting    context.Context
+	leftovers   Leftovers
+	interrupted map[string]bool // whether each has a volume, by instance; see Verdict.IsInterrupted
 	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
 	purging context.Context
 	purges  map[string]*purge
@@ -311,6 +318,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.sharedHeartbeat = new(atomic.Int32)
 	defer e.beginPurges(ctx)()
 	defer e.beginLooks(ctx)()
+	defer e.beginSightings(ctx, maxSilence)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
 	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
@@ -366,6 +374,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 		return 0, false, err
 	}
 	e.addWidth(&s)
+	e.addLeftovers(&s)
 	plan := Decide(s, e.Policy)
 	if plan.ReadyToEnable {
 		return 0, false, fmt.Errorf("evacuate host %s: %w", e.Host, ErrReturned)
@@ -388,6 +397,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	if err := e.act(ctx, plan); err != nil {
 		return 0, false, err
 	}
+	isHastened := e.heal(plan, s)
 	e.report(plan, s)
 	if err := e.stopArrivals(ctx); err != nil {
 		return 0, false, err
@@ -395,6 +405,9 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	if plan.ForceDown && !e.forceDownSent {
 		e.forceDownSent = true
 		return 0, false, nil // read back immediately
+	}
+	if isHastened {
+		return 0, false, nil
 	}
 	return e.nextPollDelay(plan, e.Now().Sub(began)), e.finished(plan.Finished && len(e.arrived) == 0, s.History), nil
 }
@@ -513,6 +526,8 @@ func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 		case <-timer.C:
 			return ctx.Err() == nil
 		case <-e.lookNews():
+			return ctx.Err() == nil
+		case <-e.sightingNews():
 			return ctx.Err() == nil
 		case <-ctx.Done():
 			return false

@@ -107,7 +107,9 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 			(i.State == record.InstanceWaiting || i.State == record.InstanceSent || i.State == record.InstanceRebuilding) {
 			retried++
 		}
-		longest = max(longest, lasted)
+		if i.HealsOn == "" {
+			longest = max(longest, lasted)
+		}
 	}
 	if longest > 0 {
 		alertAt = s.Now.Add(alertAfter - longest)
@@ -119,7 +121,7 @@ func failing(plan Plan, s Situation) (retried int, alertAt time.Time) {
 func stillDownMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		inst := s.History.Instances[n]
-		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue &&
+		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && i.HealsOn == "" &&
 			s.failingFor(inst) >= alertAfter {
 			m := record.Message{
 				Reason: record.ReasonInstancesFailed,

@@ -103,7 +103,7 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 	switch {
 	case s.obstructed(i.ID) && guest.State != history.GuestHostUnusable:
 		return i.because(Obstructed)
-	case s.Now.Before(a.NotBefore), guest.MayRun() && s.isAwaited(guest.Host):
+	case s.Now.Before(a.NotBefore), guest.MayRun() && s.isAwaited(guest.Host), s.Leftovers.Sightings[i.ID].isEnding():
 		i.State = record.InstanceFailed
 	case guest.State == history.GuestHostUnusable:
 		i.State, i.GuestAt = record.InstanceFailed, guest.Host

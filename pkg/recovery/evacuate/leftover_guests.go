@@ -1,17 +1,20 @@
 package evacuate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// A rebuild whose result Nova's database has lost leaves a guest on its destination. Every retry fails there until an
-// operator has removed that guest. This file has the advice to do so, and decides when that is safe.
+// A rebuild whose result Nova's database has lost leaves a guest on its destination. Every retry fails there until
+// that guest is removed. If nova-evac cannot do that (see removals.go), an operator has to. This file has the advice to do
+// so, and decides when that is safe.
 
 // removalCost warns that such a guest may be serving its users.
 const removalCost = "Removing a guest is a power cut of up to 5 minutes, until the next retry."
@@ -26,7 +29,7 @@ func guestRetryMessage(plan Plan, s Situation) record.Message {
 	for n, i := range plan.Instances {
 		guest := s.guest(s.History.Instances[n])
 		if i.State != record.InstanceFailed && i.State != record.InstanceSkipped && !i.Overdue && guest.Exists &&
-			guest.MayRun() {
+			guest.MayRun() && i.HealsOn == "" {
 			return record.Message{
 				Reason:  record.ReasonInstancesFailed,
 				Problem: probablyRuns(displayName(i), guest.Host),
@@ -81,7 +84,7 @@ func hasLeftoverGuest(i Verdict, inst history.Instance, s Situation) bool {
 type leftovers struct {
 	// hosts has, by instance, the host on which its last rebuild has failed, and has found or may have left a guest.
 	hosts map[string]string
-	// isConfirmed is true if a hypervisor has found one of those guests.
+	// isConfirmed is true if a hypervisor has found one of those guests that nova-evac does not remove itself.
 	isConfirmed bool
 	// retried counts the instances that have another attempt on the host of their guest.
 	retried int
@@ -95,7 +98,7 @@ func findLeftovers(plan Plan, s Situation) leftovers {
 			i.State == record.InstanceRebuilding && !i.Overdue
 		switch {
 		case hasLeftoverGuest(i, inst, s):
-			l.hosts[i.ID], l.isConfirmed = inst.Last.Dest, l.isConfirmed || inst.Guest.Exists
+			l.hosts[i.ID], l.isConfirmed = inst.Last.Dest, l.isConfirmed || inst.Guest.Exists && i.HealsOn == ""
 		case isTried && hasLeftGuest(inst, s):
 			l.retried++
 		}
@@ -133,10 +136,16 @@ func leftoverSummary(plan Plan, s Situation) (m record.Message, covered map[stri
 	if !l.needHold() {
 		return record.Message{}, nil
 	}
+	why := ""
+	for _, i := range plan.Instances {
+		if l.hosts[i.ID] != "" && i.HealsOn == "" {
+			why = cmp.Or(why, whyNotRemoved(i, s))
+		}
+	}
 	return record.Message{
 		Reason:  record.ReasonInstancesFailed,
 		Problem: fmt.Sprintf("The guests of %d instances probably run, but Nova has them in error.", l.count()),
-		Next:    "Removing a guest is a power cut.",
+		Next:    strings.TrimSpace("Removing a guest is a power cut. " + why),
 		Action: record.Steps("Pause the retries before you remove the leftover guests. "+followProcedure,
 			"To see all: "+record.InstancesCommand(s.History.Host)),
 	}, l.hosts

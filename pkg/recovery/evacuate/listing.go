@@ -19,6 +19,8 @@ type Listing struct {
 // CauseOf returns the cause of an instance's state, or "" if the state needs no explanation.
 func (l Listing) CauseOf(i Verdict) record.InstanceCause {
 	switch {
+	case i.HealsOn != "":
+		return record.CauseHealing
 	case l.Leftovers[i.ID] != "":
 		return record.CauseLeftoverGuest
 	case i.Overdue && i.NotBegun:

@@ -99,7 +99,7 @@ func collisionMessage(i Verdict, inst history.Instance, host string) record.Mess
 
 // notBegunMessage names the overdue instances whose request no destination has begun.
 func notBegunMessage(plan Plan, s Situation) record.Message {
-	names, dests := overdueInstances(plan, true)
+	names, dests := namesAndDests(overdueInstances(plan, true))
 	if len(names) == 0 {
 		return record.Message{}
 	}

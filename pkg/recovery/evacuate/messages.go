@@ -29,8 +29,8 @@ func Messages(plan Plan, s Situation) []record.Message {
 		messages = append(messages, writeStallMessage(s.Writes))
 	}
 	messages = append(messages, downBackendMessage(plan, s))
-	messages = append(messages, messagingMessage(plan, s), notBegunMessage(plan, s), overdueMessage(plan, s),
-		lostHostsMessage(plan, s), forbiddenMessage(plan, s))
+	messages = append(messages, messagingMessage(plan, s), notBegunMessage(plan, s),
+		overdueMessage(overdueInstances(plan, false), plan, s), lostHostsMessage(plan, s), forbiddenMessage(plan, s))
 	leftovers, covered := leftoverSummary(plan, s)
 	messages = append(messages, leftovers)
 	for _, state := range []record.InstanceState{record.InstanceFailed, record.InstanceUnconfirmed,
@@ -38,7 +38,7 @@ func Messages(plan Plan, s Situation) []record.Message {
 		messages = append(messages, stateSummary(plan, s, state, covered))
 	}
 	if leftovers.IsZero() { // otherwise it keeps the alert up during the retries
-		messages = append(messages, cmp.Or(guestRetryMessage(plan, s), stillDownMessage(plan, s)))
+		messages = append(messages, cmp.Or(guestRetryMessage(plan, s), stillDownMessage(plan, s)), healingSummary(plan, s))
 	}
 	return append(messages, refusalMessage(plan, s), diskDoubtMessage(plan, s), progressMessage(plan), tierMessage(plan, s))
 }
@@ -129,49 +129,6 @@ func writeStallMessage(w history.WriteTracker) record.Message {
 		Next:    "Evacuations continue when it recovers.",
 		Action:  "Check for a backup that locks it or a full disk, and that nova-conductor is running.",
 	}
-}
-
-// overdueInstances returns the names of the overdue instances with this value of NotBegun, and their known destinations.
-func overdueInstances(plan Plan, notBegun bool) (names, dests []string) {
-	for _, i := range plan.Instances {
-		if i.Overdue && i.NotBegun == notBegun {
-			names, dests = append(names, displayName(i)), append(dests, i.Dest)
-		}
-	}
-	slices.Sort(dests)
-	return names, slices.DeleteFunc(slices.Compact(dests), func(dest string) bool { return dest == "" })
-}
-
-// overdueMessage lists the instances whose rebuild is overdue, and says what to check on their destinations.
-func overdueMessage(plan Plan, s Situation) record.Message {
-	names, dests := overdueInstances(plan, false)
-	if len(names) == 0 {
-		return record.Message{}
-	}
-	m := record.Message{
-		Reason: record.ReasonRebuildOverdue,
-		Problem: fmt.Sprintf("%s taken more than %d minutes: %s.",
-			screen.Plural(len(names), "rebuild has", "rebuilds have"), int(plan.OverdueAfter.Minutes()),
-			s.few(names)),
-		Next: "Nova cannot distinguish a slow rebuild from a dead one, so nova-evac waits.",
-		Action: record.Steps(
-			fmt.Sprintf("Check that nova-conductor works, and whether nova-compute on %s still logs progress for them.",
-				cmp.Or(hostname.Few(dests), "the other hosts")),
-			fmt.Sprintf("To retry only those that are dead: nova-evac retry %s [ID...]", s.History.Host)),
-	}
-	return withDownDestination(m, dests, s)
-}
-
-// withDownDestination replaces the advice for overdue instances if one of their destinations is down, and not fenced.
-func withDownDestination(m record.Message, dests []string, s Situation) record.Message {
-	for _, dest := range slices.DeleteFunc(dests, s.isAwaited) {
-		if service, known := s.History.ServiceOf(dest); known && !service.Up && !service.ForcedDown {
-			m.Next, m.Action = "nova-compute is not running on "+dest+".",
-				fmt.Sprintf("Start it, or power %s off: nova-evac host --fence %[1]s", dest)
-			break
-		}
-	}
-	return m
 }
 
 // lostHostsMessage explains a plan that is Paused for them.
@@ -429,10 +386,13 @@ func skipExplanation(i Verdict, inst history.Instance, s Situation) string {
 
 // failureMessage explains why the last attempt to evacuate an instance failed.
 func failureMessage(i Verdict, inst history.Instance, s Situation) record.Message {
+	if i.isOnlyHealing() {
+		return healingMessage(i, s)
+	}
 	name := displayName(i)
 	m := record.NoActionNeeded(record.ReasonInstancesFailed,
 		fmt.Sprintf("The evacuation of %s failed.", name), "nova-evac retries automatically.")
-	if s.failingFor(inst) >= alertAfter || permanentFailure(i, inst, s) != NoReason && i.Reason != NoPeer {
+	if s.failingFor(inst) >= alertAfter && i.HealsOn == "" || permanentFailure(i, inst, s) != NoReason && i.Reason != NoPeer {
 		m = m.Requiring("To find the cause: nova-evac check")
 	}
 	switch i.Reason {
@@ -538,9 +498,14 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 		m = m.Requiring(fmt.Sprintf(
 			"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
 			inst.MigratedTo, i.ID))
+	case i.Kept == KeepForDisk:
+		m.Problem = probablyRuns(name, inst.Last.Dest)
+		m.Next = fmt.Sprintf("The monitor of %s does not find its disk, so removing that guest may lose its data.",
+			inst.Last.Dest)
+		m = m.Requiring(fmt.Sprintf("Remove no guest yet. Check the instance storage of %s: nova-evac check", inst.Last.Dest))
 	default:
 		m.Problem = probablyRuns(name, inst.Last.Dest)
-		m.Next = removalCost
+		m.Next = strings.TrimSpace(removalCost + " " + whyNotRemoved(i, s))
 		m = m.Requiring(removeLeftoverGuests(inst))
 	}
 	return m

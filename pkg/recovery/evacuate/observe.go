@@ -25,6 +25,8 @@ type Observation struct {
 	CanReturn   bool
 	// Disks is as in Engine. Its Note is not called.
 	Disks Disks
+	// Guests is as in Engine. Only its Ask and Vetoes are called.
+	Guests Guests
 }
 
 // Run lists the instances. It changes nothing.
@@ -44,6 +46,11 @@ func (o Observation) Run(ctx context.Context, n Nova, p settings.Policy, now fun
 		o.adjust(&plan.Instances[n])
 	}
 	l, why := findLeftovers(plan, s), instanceMessages(plan, s)
+	for _, i := range plan.Instances {
+		if i.Overdue && !i.NotBegun {
+			why[i.ID] = overdueMessage([]Verdict{i}, plan, s)
+		}
+	}
 	removal := l.removal(o.Record, plan, s)
 	if removal != "" {
 		l.referToProcedure(why)
@@ -161,7 +168,12 @@ func mayBeOverdue(server nova.Server, records []nova.Migration) bool {
 func (o Observation) wholeSituation(ctx context.Context, n Nova, p settings.Policy, now func() time.Time) (Situation, error) {
 	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
 	if err == nil {
-		observer(n, o.Host, o.Record.NovaMarker(), p, now).addObstacles(ctx, &s, nil)
+		e := observer(n, o.Host, o.Record.NovaMarker(), p, now)
+		e.addObstacles(ctx, &s, nil)
+		if o.Record.Unfinished() && !o.Record.IsPausedByOperator() { // otherwise no owner removes a guest
+			e.Guests = o.Guests
+			e.observeLeftovers(ctx, &s)
+		}
 	}
 	return s, err
 }

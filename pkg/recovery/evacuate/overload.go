@@ -50,7 +50,8 @@ func (t *tally) take(s Situation) (o outcomes) {
 // an overload, so that holds unless another cause is known.
 func mayBeOverload(inst history.Instance, s Situation) bool {
 	hasOwnCause := func(e nova.Exception) bool {
-		return e.Kind == nova.DiskMissing || e.Kind == nova.DiskLocked || e.Kind == nova.Permanent
+		return e.Kind == nova.DiskMissing || e.Kind == nova.DiskLocked || e.Kind == nova.Permanent ||
+			e.Guest == nova.FoundGuest
 	}
 	isBackendDown := s.Obstacles[inst.Server.ID].DownBackend != ""
 	return !hasOwnCause(inst.Server.Exception) && !hasOwnCause(inst.Last.Events.Exception) && !isBackendDown

@@ -34,10 +34,21 @@ type Verdict struct {
 	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter. NotBegun is true if no destination has
 	// begun it, and the limit is then history.MinOverdue.
 	Overdue, NotBegun bool
+	// HealsOn is the host on which nova-evac replaces a leftover guest of the instance, so that no operator is needed.
+	// IsInterrupted is true from the request to remove such a guest until the instance has been rebuilt.
+	HealsOn       string
+	IsInterrupted bool
+	// Kept is why its leftover guest is not removed.
+	Kept Keep
 }
 
 // isReady reports whether the instance lacks only a slot and its turn.
 func (i Verdict) isReady() bool { return i.State == record.InstanceWaiting && i.Reason != DiskInDoubt }
+
+// isOnlyHealing reports whether its leftover guest is all that there is to say about a failed instance.
+func (i Verdict) isOnlyHealing() bool {
+	return i.HealsOn != "" && i.State == record.InstanceFailed && (i.Reason == RebuildFailed || i.Reason == NoResult)
+}
 
 // Plan is the result of Decide: what to do for a host now. It contains no prose; Messages renders it.
 type Plan struct {
@@ -63,6 +74,10 @@ type Plan struct {
 	OverdueAfter time.Duration
 	// Send holds the evacuations to request now, in order.
 	Send []Send
+	// Remove holds the leftover guests to remove now. Hasten lists the instances whose backoff is to be the shortest: their
+	// guest is gone, or a retry has to find it first.
+	Remove []Removal
+	Hasten []string
 	// MarkError lists the skipped instances whose guests a live migration may have switched over to another host.
 	// nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the host would start a
 	// second copy (nova/compute/manager.py, _init_instance).

@@ -116,15 +116,15 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 		}
 	}
 	if send.Reset != "" {
-		if err := e.recheck(ctx, send.ID); err != nil {
-			return err
+		if err := e.recheck(ctx); err != nil {
+			return notSent(send.ID, err)
 		}
 		if err := e.Nova.Reset(ctx, send.ID, send.Reset); err != nil {
 			return err
 		}
 	}
-	if err := e.recheck(ctx, send.ID); err != nil {
-		return err
+	if err := e.recheck(ctx); err != nil {
+		return notSent(send.ID, err)
 	}
 	ctx = nova.WithRequestID(ctx, request)
 	switch {
@@ -136,17 +136,14 @@ func (e *Engine) post(ctx context.Context, send Send, request *string) error {
 	return e.Nova.Evacuate(ctx, send.ID, send.Dest)
 }
 
-// recheck returns an error of kind nova.ErrNotSent if a request for an instance is no longer allowed: its time is up,
-// quorum is lost, or a guest may be running on the host.
-func (e *Engine) recheck(ctx context.Context, id string) error {
+// recheck returns an error if a request for an instance is no longer allowed: its time is up, quorum is lost, or a guest
+// may be running on the host.
+func (e *Engine) recheck(ctx context.Context) error {
 	err := cmp.Or(ctx.Err(), e.CheckQuorum())
 	if err == nil && !e.source().Safe() {
 		err = errors.New("its host may be on again")
 	}
-	if err != nil {
-		return notSent(id, err)
-	}
-	return nil
+	return err
 }
 
 func notSent(id string, cause error) error {

@@ -75,6 +75,8 @@ type Situation struct {
 	Forecast Forecast
 	// Powers holds the power states by their actions of the instances for which judgeKeptDisk needs that.
 	Powers map[string]history.Power
+	// Leftovers is what the monitors have said about leftover guests.
+	Leftovers Leftovers
 	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

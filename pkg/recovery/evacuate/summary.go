@@ -19,7 +19,7 @@ func stateSummary(plan Plan, s Situation, state record.InstanceState, covered ma
 	position := map[string]int{}  // of a cause in examples
 	n, inherited, lead := 0, 0, 0
 	for at, i := range plan.Instances {
-		if i.State != state || covered[i.ID] != "" {
+		if i.State != state || covered[i.ID] != "" || i.isOnlyHealing() {
 			continue
 		}
 		n++

@@ -33,6 +33,9 @@ const (
 	// RestartGuest: `restart_rules` selects the instance, and its guest has crashed on a healthy host. At most three times
 	// in an hour.
 	RestartGuest Action = "restart a crashed guest"
+	// RemoveGuest: an evacuation has started the guest there within 30 minutes, and Nova has lost that result. The host's
+	// monitor shuts it down, and the instance is rebuilt there. At most three times for one instance.
+	RemoveGuest Action = "remove a leftover guest"
 	// Reconnect: it has left the cluster cleanly, and its pacemaker_remote answers again.
 	Reconnect Action = "reconnect a remote node"
 	// Park: it has left the cluster cleanly, and its pacemaker_remote does not answer. It is unparked when that runs
@@ -63,6 +66,7 @@ var table = map[Action]row{
 	},
 	RefenceEarly:   {vetoes: handsOff},
 	RestartCompute: {vetoes: handsOff},
+	RemoveGuest:    {vetoes: handsOff},
 	StartGuests: {
 		vetoes:    Maintenance,
 		exception: "It switches no machine, and needs a host that is healthy and monitored.",

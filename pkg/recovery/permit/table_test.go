@@ -22,6 +22,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 		RestartCompute:      "x x - - x x x x -",
 		StartGuests:         "- x - - x x - - -",
 		RestartGuest:        "- x - - x x - - -",
+		RemoveGuest:         "x x - - x x x x -",
 		Reconnect:           "- - - - x x x - -",
 		Park:                "- - - - - - x - -",
 	}

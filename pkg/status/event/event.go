@@ -77,6 +77,8 @@ const (
 	GuestCrashed Name = "guest_crashed"
 	// GuestRestarted: Nova has accepted the start of a crashed guest.
 	GuestRestarted Name = "guest_restarted"
+	// GuestRemoved: Nova has lost the result of an instance's rebuild, so its leftover guest is shut down for a retry.
+	GuestRemoved Name = "guest_removed"
 	// Test: an operator is testing the webhook. The host is empty, and systemd's journal does not get this event.
 	Test Name = "test"
 )
@@ -193,7 +195,7 @@ type Event struct {
 	Repeated bool `json:"-"`
 	Resolved bool `json:"-"`
 
-	// Run tells the crashes of an instance apart, for GuestCrashed and GuestRestarted.
+	// Run tells the crashes of an instance apart, for GuestCrashed and GuestRestarted, and its guests for GuestRemoved.
 	Run string `json:"-"`
 
 	// Lost is how many events were dropped, for the event Lost.

@@ -1,7 +1,11 @@
 package event
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -10,6 +14,15 @@ func (o *Observer) OnCrash(c status.Crash) { o.emitCrash(GuestCrashed, c, c.Pree
 
 // OnRestart emits the event GuestRestarted.
 func (o *Observer) OnRestart(c status.Crash) { o.emitCrash(GuestRestarted, c, false) }
+
+// OnRemoval emits the event GuestRemoved.
+func (o *Observer) OnRemoval(r record.Record, removal evacuate.Removal) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.emit(r, Event{Name: GuestRemoved, Instance: removal.ID, InstanceName: removal.Name, Dest: removal.Host,
+		Run: removal.Created.UTC().Format(time.RFC3339), Reason: record.ReasonInstancesFailed,
+		Why: fmt.Sprintf("Nova cannot adopt that guest, and rebuilds the instance on %s.", removal.Host)})
+}
 
 func (o *Observer) emitCrash(name Name, c status.Crash, preexisting bool) {
 	o.mu.Lock()

@@ -148,9 +148,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		if e.Proof != "" {
 			n.Urgency, discriminator = record.ActionRequired, fmt.Sprint(e.Evacuation, " ", e.Proof)
 		}
-	case GuestCrashed, GuestRestarted:
+	case GuestCrashed, GuestRestarted, GuestRemoved:
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
-		n.Urgency, n.localOnly = record.NoAction, e.Name == GuestRestarted
+		n.Urgency, n.localOnly = record.NoAction, e.Name != GuestCrashed
 	case Spared:
 		n.Urgency, discriminator = record.NoAction, fmt.Sprint(e.Since.Unix())
 	case NotVerified:

@@ -32,6 +32,7 @@ var messageIDs = map[Name]string{
 	GuestCrashed:      "1d18b9aa10354418b63b08170b5cde0a",
 	Spared:            "30e522604bf34853ba82becdb2c61c98",
 	GuestRestarted:    "f089dad03d2b46cfbace0cce56e4cee0",
+	GuestRemoved:      "638ffbed6069498e8db270b8be34be20",
 	Cleared:           "68b54abfb0bd1243dd7d1968726c6c87",
 }
 

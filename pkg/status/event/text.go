@@ -106,6 +106,8 @@ func (n Notification) sentences(quote func(string) string) string {
 		what = fmt.Sprintf("The guest of instance %s has crashed on %s.", instance, host)
 	case GuestRestarted:
 		what = fmt.Sprintf("Instance %s is being restarted on %s after its crash.", instance, host)
+	case GuestRemoved:
+		what = fmt.Sprintf("The leftover guest of instance %s, of %s, is shut down.", instance, host)
 	case Spared:
 		what = host + " was unreachable, and is back. Its power was not cut."
 	case Cleared:

@@ -73,7 +73,7 @@ var countedEvents = []event.Name{
 	event.Evacuated, event.Returning, event.RecordDeleted, event.Unfenced, event.Unprotected,
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt, event.DiskReplaced,
-	event.DiskProven, event.GuestCrashed, event.GuestRestarted, event.Spared, event.Waited,
+	event.DiskProven, event.GuestCrashed, event.GuestRestarted, event.GuestRemoved, event.Spared, event.Waited,
 }
 
 // watch registers the gauges that each scrape reads from s.

@@ -28,6 +28,8 @@ type Findings struct {
 	Avoided []string
 	// GuestReports tell whatever starts a guest whether that would be a second one.
 	GuestReports history.GuestReports
+	// Leftovers counts, by the node of a host that is being evacuated, its instances whose leftover guests run.
+	Leftovers map[string]int
 	// LastMarks has, by Nova's name of the host, the last reported Marks with a written mark. An entry stays while its
 	// host is silent, and after its monitor has restarted.
 	LastMarks map[string]instancemonitor.Marks
@@ -67,7 +69,7 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{GuestReports: m.guestReports()}
+	f := &Findings{GuestReports: m.guestReports(), Leftovers: m.runningLeftovers()}
 	m.addMarks(f)
 	pages := m.secondGuestPages()
 	paused := m.hostsWithIOErrors()
@@ -105,7 +107,7 @@ func (m *memory) findings(restarts bool) *Findings {
 func (m *memory) secondGuestPages() map[*host][]page {
 	pages := map[*host][]page{}
 	for _, id := range slices.Sorted(maps.Keys(m.suspects)) {
-		if s := m.suspects[id]; s.isNamed() {
+		if s := m.suspects[id]; s.isNamed() && m.leftoverOf(id) == nil {
 			stray := m.strayHosts(id)[0]
 			pages[stray] = append(pages[stray],
 				page{status.SecondGuest, m.secondGuestMessage(id, stray), s.changedAt, 0, guestOn(stray, id)})

@@ -174,6 +174,30 @@ func (m *memory) isAbandoned(id string, stray *host) bool {
 	return m.runsAtHome(s.server) && s.server.Settled() && stray.is(s.evacuatedFrom) && len(m.strayHosts(id)) == 1
 }
 
+// leftoverOf returns the host whose evacuation has left a suspect's only guest behind, or nil. That evacuation removes the
+// guest, or asks an operator to.
+func (m *memory) leftoverOf(id string) *host {
+	server := m.suspects[id].server
+	sources := m.hostsWhere(func(h *host) bool { return h.is(server.Host) && h.IsBeingEvacuated })
+	hasOneGuest := len(m.strayHosts(id)) == 1 && !m.runsAtHome(server)
+	if len(sources) == 0 || !hasOneGuest {
+		return nil
+	}
+	return sources[0]
+}
+
+// runningLeftovers returns the value of Findings.Leftovers.
+func (m *memory) runningLeftovers() map[string]int {
+	counts := map[string]int{}
+	for id, s := range m.suspects {
+		runs := func(h *host) bool { return h.answers && h.domains[id].Runs() }
+		if source := m.leftoverOf(id); source != nil && s.server.VMState == "error" && runs(m.strayHosts(id)[0]) {
+			counts[source.Node]++
+		}
+	}
+	return counts
+}
+
 // runsAtHome reports whether the host on which Nova has an instance reports its guest as running.
 func (m *memory) runsAtHome(server nova.Server) bool {
 	return slices.ContainsFunc(m.hosts, func(h *host) bool {

@@ -23,6 +23,8 @@ type HostState struct {
 	// UnseenSince is the time of the fencing of a host that has the gate, has been powered on, and has given no sign of
 	// life. It is zero for any other host. The supervisor sets it, since a Monitor probes no host that has a record.
 	UnseenSince time.Time
+	// IsBeingEvacuated is true if the host's evacuation is neither over nor held.
+	IsBeingEvacuated bool
 	// Healthy is true if the host has no record and no fault, and both Nova and the cluster hear from it.
 	Healthy bool
 	Vetoes  permit.Vetoes
@@ -35,6 +37,7 @@ func (h host) state() HostState {
 		Off:     isFenced || h.isShutDown() || h.isOff() && h.wasForgotten(),
 		Healthy: h.record == nil && h.isHealthy() && h.fault() == nil && h.noLibvirtSince.IsZero(),
 	}
+	s.IsBeingEvacuated = h.record != nil && h.record.Err == nil && h.record.Unfinished() && !h.record.OnHold()
 	if h.novaKnows() {
 		s.Service = h.nova.Service
 	}
