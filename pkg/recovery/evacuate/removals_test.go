@@ -292,6 +292,45 @@ func TestARemovalNeedsARecentRetry(t *testing.T) {
 	})
 }
 
+// slowList is a Nova that calls meanwhile between reading a host's instances and returning them.
+type slowList struct {
+	evacuate.Nova
+	meanwhile func([]nova.Server)
+}
+
+func (n slowList) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	servers, err := n.Nova.Servers(ctx, host)
+	n.meanwhile(servers)
+	return servers, err
+}
+
+// While a list is on its way, an administrator replaces the leftover guest, and the monitor then reports the new one.
+func TestAGuestThatIsSightedAfterThePollIsNotRemoved(t *testing.T) {
+	simulateLostResults(t, volumes(1), func(h *healing) {
+		ask, isReplaced := h.engine.Guests.Ask, make(chan struct{})
+		h.engine.Guests.Ask = func(ctx context.Context, r instancemonitor.GuestRequest,
+		) (map[string]instancemonitor.Guest, error) {
+			<-isReplaced
+			return ask(ctx, r)
+		}
+		h.engine.Nova = slowList{h.engine.Nova, func(servers []nova.Server) {
+			if len(servers) == 0 || servers[0].Exception.Guest != nova.FoundGuest || servers[0].TaskState != "" {
+				return
+			}
+			id, host := servers[0].ID, h.cloud.Migrations(dead)[0].Dest
+			h.cloud.DestroyGuest(id, host)
+			h.cloud.Undefine(id, host)
+			h.must(h.cloud.Evacuate(id, host, false, "req-admin"))
+			time.Sleep(20 * time.Second)
+			close(isReplaced)
+			time.Sleep(time.Second)
+		}}
+		h.run(nil)
+		time.Sleep(time.Minute)
+		h.requireHealed(1, 0)
+	})
+}
+
 func TestALostRemovalIsRepeatedForTheSameGuest(t *testing.T) {
 	for _, arrives := range []bool{false, true} {
 		t.Run(fmt.Sprint("it arrives: ", arrives), func(t *testing.T) {
