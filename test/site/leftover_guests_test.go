@@ -169,7 +169,8 @@ func keepHungGuest(s *site) {
 	const qemu = "$(cat /run/libvirt/qemu/instance-6.pid)"
 	s.run(guestHost, "kill -STOP "+qemu+"; systemd-run virsh qemu-monitor-command "+hung.id+" --hmp info status")
 	s.await("the monitor to tell the two guests apart", func() error {
-		guests, err := s.askGuests(instancemonitor.GuestRequest{Host: guestHost, Instances: []string{hung.id, other.id}})
+		both := instancemonitor.GuestRequest{Host: guestHost, Instances: []string{hung.id, other.id}}
+		guests, err := s.askGuests(both)
 		isToldApart := guests[hung.id].Refusal == instancemonitor.Busy && guests[other.id].Created.Equal(other.created)
 		if err == nil && !isToldApart {
 			err = fmt.Errorf("it answers %+v", guests)
@@ -194,7 +195,8 @@ func forbidRemovals(s *site) {
 	s.run(guestHost, `ansible-galaxy collection install --force nova_evac-ha-*.tar.gz
 		echo '[{hosts: localhost, gather_facts: false, tasks: [
 			{import_role: {name: nova_evac.ha.site, tasks_from: debs}, when: false},
-			{import_role: {name: nova_evac.ha.install, tasks_from: instance_monitor}}]}]' | tr -d '\t' >/root/monitor.yml`)
+			{import_role: {name: nova_evac.ha.install, tasks_from: instance_monitor}}]}]' |
+			tr -d '\t' >/root/monitor.yml`)
 	play := func(options string) (hasRestarted bool) {
 		before := s.monitorPID(guestHost)
 		s.run(guestHost, "LC_ALL=C.UTF-8 ansible-playbook /root/monitor.yml "+options+" </dev/null 2>&1 | cat\n"+

@@ -24,9 +24,9 @@ type GuestRequest struct {
 	Host string `json:"host"`
 	// Instances are IDs.
 	Instances []string `json:"instances"`
-	// Remove has, for some of them, the Created of a guest that is to be shut down and undefined. That begins unless the
-	// instance has another guest by now, or the Guest has a Refusal. It outlasts the connection, and deletes no disk.
-	// It does not outlast the monitor: a Guest that is no longer being removed, without a Refusal, needs it again.
+	// Remove has, for some of them, the Created of a guest that is to be shut down and undefined. That begins unless
+	// the instance has another guest by now, or the Guest has a Refusal. It deletes no disk. It outlasts the
+	// connection, but not the monitor: a Guest that is no longer being removed, without a Refusal, needs it again.
 	Remove map[string]time.Time `json:"remove,omitempty"`
 }
 

@@ -21,10 +21,11 @@ func TestAMonitorTakesRequestsForGuests(t *testing.T) {
 			return want, nil
 		}})
 	client := &Client{KeyFile: clusterKey(t)}
-	if got, err := client.AskGuests(t.Context(), address, removalOf(defined)); err != nil || !reflect.DeepEqual(got, want) {
+	got, err := client.AskGuests(t.Context(), address, removalOf(defined))
+	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	_, err := client.AskGuests(t.Context(), address, GuestRequest{Host: "compute-3"})
+	_, err = client.AskGuests(t.Context(), address, GuestRequest{Host: "compute-3"})
 	expectError(t, err, "it? fails")
 	_, err = (&Client{KeyFile: keyFile(t, strings.Repeat("x", 64))}).AskGuests(t.Context(), address, removalOf(defined))
 	if !errors.Is(err, ErrOtherKey) {

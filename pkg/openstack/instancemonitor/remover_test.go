@@ -182,7 +182,8 @@ func (h *fakeHost) expectChanges(want ...string) {
 
 func (h *fakeHost) expectLog(want string) {
 	h.t.Helper()
-	if !slices.ContainsFunc(h.log.AllEntries(), func(e *logrus.Entry) bool { return strings.Contains(e.Message, want) }) {
+	matches := func(e *logrus.Entry) bool { return strings.Contains(e.Message, want) }
+	if !slices.ContainsFunc(h.log.AllEntries(), matches) {
 		h.t.Errorf("the log lacks %q", want)
 	}
 }
@@ -303,7 +304,7 @@ func TestARemovalStopsWhenItsGuestChanges(t *testing.T) {
 		want   Refusal
 	}{
 		"it is replaced":          {func(g *fakeGuest) { g.Created = g.Created.Add(time.Second) }, ""},
-		"by one that is shut off": {func(g *fakeGuest) { g.Created, g.State = g.Created.Add(time.Second), ShutOff }, ""},
+		"by one that is shut off": {func(g *fakeGuest) { g.Created, g.State = time.Now(), ShutOff }, ""},
 		"it begins to migrate":    {func(g *fakeGuest) { g.IsBusy = true }, RemovalFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
