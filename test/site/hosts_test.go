@@ -20,7 +20,7 @@ func addHost(s *site) {
 	// The gate's first announcement has preceded the cluster's connection. Its timer repeats it only after five minutes.
 	s.run(newHost, "systemctl start nova-evac-announce-gate.service")
 	s.run("ctl1", `cibadmin --query --xpath "//fencing-level[@target='compute-4'][@devices='ipmi-compute-4,fence-nova']"
-		nova-evac check`)
+		`+cleanCheck)
 	s.awaitService(newHost)
 	s.expectNothingToSetUp()
 }

@@ -95,5 +95,5 @@ func reinstall(s *site) {
 	if proposesRestart() {
 		s.Error("the old program still runs after the resource's restart")
 	}
-	s.run("ctl2", "mv /root/nova-evac.conf /etc/needrestart/conf.d/; nova-evac check")
+	s.run("ctl2", "mv /root/nova-evac.conf /etc/needrestart/conf.d/; "+cleanCheck)
 }

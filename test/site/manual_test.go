@@ -34,6 +34,11 @@ type manual struct {
 	tutorial struct{ build, copyExample, createVault, secrets, preflight, install, plan, drill, report string }
 }
 
+// cleanCheck runs nova-evac check, and fails if that does. It tolerates only the warning that nobody would be alerted,
+// because most of these sites have no monitoring.
+const cleanCheck = `awk '{print} $1 == "broken" || $1 == "warning" && $2 != "alerts" {bad = 1} $1 == "broken:" {ended = 1}
+	END {exit bad || !ended}' <<<"$(nova-evac check || :)"`
+
 // readManual fails if a page has a code block that the test does not know, so that no command goes untested.
 func readManual(t *testing.T) manual {
 	t.Helper()
@@ -74,6 +79,9 @@ func readManual(t *testing.T) manual {
 		}
 	}
 	assign("the README's setup", setups, &m.quickStart)
+	for _, commands := range []*string{&m.quickStart, &m.verify, &m.cleanUpHost} {
+		*commands = strings.Replace(*commands, "nova-evac check", cleanCheck, 1)
+	}
 	return m
 }
 

@@ -36,7 +36,7 @@ func (s *site) rotate(password, playbook string, online []string) (out string) {
 	s.must(s.cloud.ChangePassword(s.Context(), password))
 	s.runLocally(rabbitmqctl + "change_password nova-evac " + password + "\n" +
 		rabbitmqctl + "close_all_user_connections nova-evac rotated")
-	if said, err := s.try("ctl1", "nova-evac check"); err == nil {
+	if said, err := s.try("ctl1", cleanCheck); err == nil {
 		s.Fatalf("the old passwords still work:\n%s", said)
 	}
 	for name, value := range map[string]string{"nova_evac_password": password, "nova_evac_transport_url": transportURL(password)} {

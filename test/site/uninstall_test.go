@@ -11,7 +11,7 @@ func removeTooEarly(s *site) {
 		s.Fatalf("the removal was not refused: %v\n%s", err, out)
 	}
 	s.Log(out)
-	s.run("ctl3", "dpkg --verify nova-evac nova-evac-common; nova-evac ocf monitor; nova-evac check")
+	s.run("ctl3", "dpkg --verify nova-evac nova-evac-common; nova-evac ocf monitor; "+cleanCheck)
 }
 
 // undoFiles returns the files that setup has saved, newest first.

@@ -1,10 +1,13 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -47,9 +50,38 @@ func quorumVoters(f Facts) (voters map[string]bool, spare int) {
 	return voters, spare
 }
 
+// unlistedHosts returns the hosts of which Nova has not shown all instances. Other findings say why.
+func (c *Cloud) unlistedHosts() (hosts []string) {
+	for _, s := range hostname.Distinct(c.Services.Value) {
+		instances := c.Instances[s.Host]
+		hasHidden := slices.ContainsFunc(instances.Value, func(i nova.Server) bool { return i.Partial })
+		if s.Partial || instances.Err != nil || hasHidden {
+			hosts = append(hosts, s.Host)
+		}
+	}
+	return hosts
+}
+
+// checkUnmapped reports and returns the hosts that have instances, and no hypervisor in Nova's list. Nothing else links a
+// host to its allocations in placement.
+func (ck *checker) checkUnmapped(c *Cloud) (hosts []string) {
+	isMapped := map[string]bool{}
+	for _, h := range c.Placement.Value.Hypervisors {
+		isMapped[h.Host] = true
+	}
+	for _, s := range hostname.Distinct(c.Services.Value) {
+		if n := len(c.Instances[s.Host].Value); n > 0 && !isMapped[s.Host] {
+			hosts = append(hosts, s.Host)
+			ck.add(Warning, NPlusOne, s.Host, "Nova lists no hypervisor of this host, so it is unknown whether other "+
+				"hosts have room for its "+count(n, "instance"), forecast.DiscoverHosts)
+		}
+	}
+	return hosts
+}
+
 // checkNPlusOne reports whether the cloud can absorb the loss of a host.
 func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
-	if f.Cloud == nil || !f.Cloud.Reached || f.Cloud.NoPlacement {
+	if f.Cloud == nil || !f.Cloud.Reached || f.Cloud.NoPlacement || f.Cloud.Services.Err != nil {
 		return
 	}
 	if err := f.Cloud.Placement.Err; err != nil {
@@ -63,6 +95,9 @@ func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
 	if err := f.Cloud.Groups.Err; err != nil {
 		ck.addQueryError(err, Hint, "The capacity check ignores server groups",
 			"os_compute_api:os-server-groups:index:all_projects")
+	}
+	if err := f.Cloud.NetworkAgentsErr(); err != nil {
+		ck.addQueryError(err, Hint, "The capacity check counts hosts that may have no network", "get_agent")
 	}
 	down := map[string]bool{}
 	for _, s := range f.Cloud.Services.Value {
@@ -92,9 +127,15 @@ func (ck *checker) checkNPlusOne(f Facts, losses []forecast.Loss) {
 	if uncertain > 0 {
 		severity, proviso = Hint, ". This is unverified for "+count(uncertain, "instance")+": see the check 'instances'"
 	}
+	if cmp.Or(f.Cloud.Aggregates.Err, f.Cloud.Groups.Err, f.Cloud.NetworkAgentsErr()) != nil {
+		severity, proviso = Hint, proviso+". A query has failed, so fewer instances may fit"
+	}
+	if unjudged := slices.Concat(f.Cloud.unlistedHosts(), ck.checkUnmapped(f.Cloud)); len(unjudged) > 0 {
+		severity, proviso = Hint, proviso+". That leaves out instances of "+abridged(unjudged)
+	}
 	switch {
 	case len(losses) == 0:
-		ck.add(Fine, NPlusOne, "", "No host has instances that would be evacuated", "")
+		ck.add(severity, NPlusOne, "", "No host has instances that would be evacuated"+proviso, "")
 	case safe < len(losses):
 		found := fmt.Sprintf("%d of the %d hosts with instances can fail without leaving any of them down", safe,
 			len(losses))

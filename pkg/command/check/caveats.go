@@ -52,6 +52,9 @@ func Caveats(f forecast.Facts, hosts ...string) (caveats []string) {
 	if err := c.Groups.Err; err != nil {
 		caveats = append(caveats, "Server groups were not checked: "+oneLine(err))
 	}
+	if err := c.NetworkAgentsErr(); err != nil {
+		caveats = append(caveats, "The hosts' network agents were not checked: "+oneLine(err))
+	}
 	for _, gap := range c.Gaps() {
 		caveats = append(caveats, describeGap(gap))
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"io"
 	"log"
 	"net"
@@ -13,11 +14,14 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
 // selfSigned returns a certificate for an address, and a file that has it.
@@ -39,6 +43,69 @@ func selfSigned(t *testing.T, address string, validFor time.Duration) (tls.Certi
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}, file
 }
 
+func serveTLS(t *testing.T, certificate tls.Certificate, handler http.Handler) *httptest.Server {
+	server := httptest.NewUnstartedServer(handler)
+	server.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return server
+}
+
+// expiring returns a server's certificate, which has some time left at noon.
+func expiring(server string, left time.Duration) []tlsexpiry.Use {
+	return []tlsexpiry.Use{{Server: server, Certificate: &x509.Certificate{NotAfter: noon.Add(left)}}}
+}
+
+func TestCertificatesOfTheAPIAreReportedOnceEach(t *testing.T) {
+	served, cacert := selfSigned(t, "127.0.0.1", time.Hour)
+	ours, cert := selfSigned(t, "127.0.0.9", 2*time.Hour)
+	private, err := x509.MarshalPKCS8PrivateKey(ours.PrivateKey)
+	key := filepath.Join(t.TempDir(), "key.pem")
+	err = errors.Join(err, os.WriteFile(key, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := serveTLS(t, served, http.NotFoundHandler())
+	for insecure, want := range map[bool][]string{
+		false: {"The certificate of 127.0.0.1:", "The client certificate for 127.0.0.1:"},
+		true:  {"The client certificate for 127.0.0.1:"},
+	} {
+		client, err := nova.Connect(nova.Options{AuthURL: server.URL, Username: "u", Password: "secret", ProjectName: "p",
+			CACert: cacert, ClientCert: cert, ClientKey: key, Insecure: insecure})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, _ = client.Roles(t.Context())
+		account := Credentials{Resources: "nova-evacuate", Certificates: client.Certificates()}
+		var ck checker
+		ck.checkCertificates(Facts{Now: time.Now(), Cloud: &Cloud{Accounts: []Credentials{account, account}}})
+		if !slices.EqualFunc(ck.findings, want, func(f Finding, start string) bool { return strings.HasPrefix(f.Found, start) }) {
+			t.Errorf("insecure=%v: got %+v, want %q", insecure, ck.findings, want)
+		}
+	}
+}
+
+func TestInspectionOfTheWebhookSendsNoRequest(t *testing.T) {
+	served, _ := selfSigned(t, "127.0.0.1", time.Hour)
+	server := serveTLS(t, served, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		t.Errorf("the receiver has got %s %s", r.Method, r.URL)
+	}))
+	cfg := config.Config{Webhook: server.URL + "/s3cret"}
+	trusting := server.Client().Transport.(*http.Transport)
+	if w := inspectWebhook(t.Context(), cfg, trusting); w.Err != nil || len(w.Certificates) != 1 {
+		t.Errorf("got %+v, want one certificate", w)
+	}
+	w := inspectWebhook(t.Context(), cfg, http.DefaultTransport.(*http.Transport))
+	if !errors.As(w.Err, new(*tls.CertificateVerificationError)) || strings.Contains(w.Err.Error(), "s3cret") {
+		t.Errorf("with an unknown CA: got %v, want that error, without the URL's path", w.Err)
+	}
+	cfg.WebhookSecretFile = filepath.Join(t.TempDir(), "missing")
+	if w := inspectWebhook(t.Context(), cfg, trusting); w.Err == nil {
+		t.Error("a key that is missing is no error")
+	}
+}
+
 func TestABadCertificateHasItsOwnRemedy(t *testing.T) {
 	good, _ := selfSigned(t, "127.0.0.1", time.Hour)
 	expired, expiredCA := selfSigned(t, "127.0.0.1", -time.Hour)
@@ -53,11 +120,7 @@ func TestABadCertificateHasItsOwnRemedy(t *testing.T) {
 		"another name":  {misnamed, otherCA, "with cacert", "issued for 127.0.0.1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			server := httptest.NewUnstartedServer(http.NotFoundHandler())
-			server.TLS = &tls.Config{Certificates: []tls.Certificate{tt.served}}
-			server.Config.ErrorLog = log.New(io.Discard, "", 0)
-			server.StartTLS()
-			defer server.Close()
+			server := serveTLS(t, tt.served, http.NotFoundHandler())
 			client, err := nova.Connect(nova.Options{
 				AuthURL: server.URL, Username: "u", Password: "secret", ProjectName: "p", CACert: tt.cacert,
 			})

@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
+	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
 // Severity is how serious a finding is.
@@ -52,10 +53,18 @@ const (
 	// endpoint of this type and region; a password or application credential that expires, as a warning from 30 days
 	// before.
 	Login Topic = "login"
+	// Certificates: a certificate that expires within 30 days, if nova-evac verifies or presents it: those of the APIs,
+	// of RabbitMQ and of the webhook, their CAs, and client certificates. Of servers that share an address, the check
+	// sees one.
+	Certificates Topic = "certificates"
+	// Alerts: supervisors with neither `metrics` nor `webhook`; a webhook whose key cannot be read, or whose TLS fails.
+	// The check sends no event, and cannot see whether Prometheus scrapes the metrics.
+	Alerts Topic = "alerts"
 	// Password: a password or application credential of the hook or of nova-evacuate in the CIB, where the group
 	// haclient can read it.
 	Password Topic = "password"
-	// Policy: a Nova or placement policy that denies a query or hides fields; a user without the role admin; a user
+	// Policy: a Nova or placement policy that denies a query or hides fields; a user without the role admin, unless
+	// Nova shows that it needs none; a user
 	// who cannot fetch, and so cannot evacuate, an instance of another project; a user whom `os_compute_api:os-evacuate`
 	// refuses, or allows without the role evacuator. The check [probes that rule](api-access.md#the-probe), which
 	// needs an instance.
@@ -98,7 +107,8 @@ const (
 	// Patching: Pacemaker 2.1.5, where restarting pacemaker_remote gets a compute host fenced. The check sees only the
 	// controllers' version, so this is a hint.
 	Patching Topic = "patching"
-	// Gate: a host on which no gate has announced itself, or whose gate waits for a mount; a refence setting that
+	// Gate: a host on which no gate has announced itself, or whose gate has another version, or waits for a mount;
+	// a refence setting that
 	// conflicts with the gate.
 	Gate Topic = "gate"
 	// ACLs: with enable-acl=true, compute hosts that cannot read the cluster's state or the records, or that lack a write
@@ -161,7 +171,7 @@ const (
 	Disks Topic = "disks"
 	// NPlusOne: whether each host's instances currently fit elsewhere, by capacity, traits, availability zone, server
 	// groups and aggregates; what is missing; a fit that needs overcommitted memory, or more than 50 instances on a host;
-	// how many hosts can fail in succession, the fullest first.
+	// how many hosts can fail in succession, the fullest first; hosts that cannot be judged, as before `discover_hosts`.
 	NPlusOne Topic = "n+1"
 	// Allocations: allocations in placement that an instance has on another host than its own, usually because that
 	// host failed while the instance was being evacuated to it.
@@ -170,15 +180,16 @@ const (
 	Masakari Topic = "masakari"
 	// Unmanaged: compute hosts that are not disarmed, and whose connection is unmanaged or whose node is in maintenance.
 	Unmanaged Topic = "unmanaged"
-	// Disarmed: hosts whose evacuation an operator has disabled for maintenance.
+	// Disarmed: hosts whose evacuation an operator has disabled for maintenance; such a window of a host that
+	// was removed.
 	Disarmed Topic = "disarmed"
 )
 
 // topics lists all topics, in the order in which findings of equal severity are shown.
 var topics = []Topic{
-	Login, Policy, Catalogue, Version, NovaAPI, Controllers,
+	Login, Certificates, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Pacemaker, Stonith, Quorum, CIB, Hook, Level, Watchdog, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect,
-	Patching, Masakari, Disarmed, Unmanaged, Resources, Health, Monitors,
+	Patching, Masakari, Alerts, Disarmed, Unmanaged, Resources, Health, Monitors,
 	Names, Hosts, Unstable, Down, Storm, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks,
 	Password,
 }
@@ -212,6 +223,7 @@ type Facts struct {
 	Queues  *RPCQueues
 	// Monitors is nil unless instance_monitor is set, and the cluster has responded.
 	Monitors *InstanceMonitors
+	Webhook  Webhook
 	// PacemakerErr is set if Pacemaker is too old. Cluster may then be nil without a CIBErr.
 	PacemakerErr error
 	// CIBErr is why the cluster or the records could not be read, or nil.
@@ -237,6 +249,8 @@ type Cluster struct {
 	WriteErr error
 	// MayRun reports whether Pacemaker would let a resource run on a node. It is nil if the check does not need it.
 	MayRun func(id, node string) bool
+	// MayRunErr is why MayRun is nil although the cluster has other resources.
+	MayRunErr error
 	// Clocks holds the skew between each other controller's clock and Nova's, by node.
 	Clocks map[string]time.Duration
 	// Versions holds the supervisors' versions, by node. Results holds the last result of each resource, by node and
@@ -259,7 +273,13 @@ type Credentials struct {
 	// Resources names the resources that use the account. It is empty for the command's own.
 	Resources string
 	Roles     []string
+	// IsProven is true if Nova's answers show that the account may do its job, whatever its roles are called.
+	IsProven bool
+	// ExpiryErr is why Expiry may be wrong.
 	Expiry    nova.Expiry
+	ExpiryErr error
+	// Certificates are those on which its requests depend.
+	Certificates []tlsexpiry.Use
 	// Err is why the account cannot log in, or cannot list Nova's services.
 	Err error
 	// OtherProjectsErr is the error of fetching a listed instance of another project by its ID. It is nil if that
@@ -303,8 +323,10 @@ func Findings(f Facts) []Finding {
 	var ck checker
 	h := computeNodes(f)
 	ck.checkCloud(f)
+	ck.checkCertificates(f)
 	ck.checkCluster(f, h)
-	ck.checkDisarmed(f)
+	ck.checkAlerts(f)
+	ck.checkDisarmed(f, h)
 	ck.checkNames(f, h)
 	ck.checkUnrecordedHosts(f)
 	ck.checkUnstableHosts(f)
@@ -351,7 +373,7 @@ func (ck *checker) addListing(s Severity, t Topic, about string, instances []str
 		Finding{Severity: s, Topic: t, About: about, Found: found, Remedy: remedy, Instances: instances})
 }
 
-func (ck *checker) checkDisarmed(f Facts) {
+func (ck *checker) checkDisarmed(f Facts, h computeHosts) {
 	for _, d := range f.Disarmed {
 		about, what, arm := d.Host, "This host is disarmed, and is not evacuated if it fails", "nova-evac arm "+d.Host
 		if d.Host == record.AllHosts {
@@ -360,11 +382,24 @@ func (ck *checker) checkDisarmed(f Facts) {
 		if d.Parks {
 			arm = "nova-evac maintenance --end " + d.Host
 		}
+		if isRemoved(f, h, d.Host) {
+			ck.add(Warning, Disarmed, about, "Neither the cluster nor Nova has this host, and it is still disarmed. "+
+				"A new host of that name would not be evacuated", "if the host was removed: "+arm)
+			continue
+		}
 		if !d.Until.IsZero() {
 			what += " before " + d.Until.UTC().Format(time.RFC3339)
 		}
 		ck.add(Warning, Disarmed, about, what+". The operator's reason: "+d.Reason, "to rearm now: "+arm)
 	}
+}
+
+// isRemoved reports whether the cluster and Nova have both answered, and neither has the host of a window.
+func isRemoved(f Facts, h computeHosts, host string) bool {
+	if host == record.AllHosts || f.Cluster == nil || h.directory == nil {
+		return false
+	}
+	return !f.Cluster.Config.ConfiguredNodes().Has(host) && h.directory.Named(host).State == hostname.Unknown
 }
 
 // oneLine renders an error on one line. A joined error would otherwise take several.

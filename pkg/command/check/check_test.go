@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
@@ -33,6 +34,12 @@ const (
 		`value="INFINITY"/></meta_attributes></rsc_defaults></configuration>`
 )
 
+// sound puts metrics before the supervisors' lastParameter.
+const (
+	metrics       = `<nvpair name="metrics" value="127.0.0.1:9817"/>`
+	lastParameter = `<nvpair name="tenant_name" value="admin" id="nova-evacuate`
+)
+
 // edits are pairs: a text in the CIB, and the text that replaces it.
 type edits []string
 
@@ -45,6 +52,7 @@ func sound(t *testing.T, change edits) Facts {
 		t.Fatal(err)
 	}
 	xml := strings.ReplaceAll(string(text), `name="password" value="secret"`, `name="password" value="lrm://"`)
+	xml = strings.Replace(xml, lastParameter, metrics+lastParameter, 1)
 	for at := 0; at+1 < len(change); at += 2 {
 		if !strings.Contains(xml, change[at]) {
 			t.Fatalf("the CIB has no %s", change[at])
@@ -146,8 +154,21 @@ func readable(t *testing.T, f Finding) {
 func TestNothingIsFoundWhereAllIsWell(t *testing.T) {
 	findings := withoutSparingHint(Findings(sound(t, nil)))
 	if len(findings) != 3 || Worst(findings) != Fine || findings[0].Topic != Gate ||
-		findings[1].Found != "The supervisors of ctl1, ctl2, ctl3 are healthy (version 1.0)" || findings[2].Topic != NPlusOne {
+		findings[1].Found != "The supervisors of ctl1, ctl2, ctl3 run, and report no fault (version 1.0)" || findings[2].Topic != NPlusOne {
 		t.Errorf("%+v", findings)
+	}
+}
+
+func TestWindowOfARemovedHostSaysHowToEndIt(t *testing.T) {
+	for host, want := range map[string]string{
+		"compute-1": "to rearm now: nova-evac maintenance --end compute-1",
+		"compute-9": "if the host was removed: nova-evac maintenance --end compute-9",
+	} {
+		f := sound(t, nil)
+		f.Disarmed = []record.Disarmed{{Host: host, Parks: true}}
+		if got := Findings(f)[0].Remedy; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
 	}
 }
 
@@ -272,6 +293,32 @@ func TestFindings(t *testing.T) {
 		{"a user without the role admin may be refused", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"member"}
 		}, []string{"warning policy nova-evacuate, fence-nova"}},
+		{"unless Nova has shown that its role suffices", nil, func(f *Facts) {
+			f.Cloud.Accounts[0].Roles, f.Cloud.Accounts[0].IsProven = []string{"operator"}, true
+		}, nil},
+		{"Keystone does not say when the credentials expire", nil,
+			func(f *Facts) { f.Cloud.Accounts[0].ExpiryErr = refusal(403) }, []string{"hint login nova-evacuate, fence-nova"}},
+		{"a certificate expires", nil, func(f *Facts) {
+			f.Cloud.Accounts[0].Certificates = expiring("api:5000", expiryNotice-time.Second)
+		}, []string{"warning certificates api"}},
+		{"a certificate has more time", nil,
+			func(f *Facts) { f.Cloud.Accounts[0].Certificates = expiring("api:5000", expiryNotice) }, nil},
+		{"the broker's and the webhook's certificates expire", nil, func(f *Facts) {
+			f.Queues = &RPCQueues{Brokers: []broker.Report{{Certificates: expiring("rabbit:5671", time.Hour)}}}
+			f.Webhook.Certificates = expiring("alerts", time.Hour)
+		}, []string{"warning certificates rabbitmq", "warning certificates webhook"}},
+		{"nobody would be alerted", edits{metrics, ""}, nil, []string{"warning alerts nova-evacuate"}},
+		{"a webhook suffices, also as a secret", edits{metrics, `<nvpair name="webhook" value="lrm://"/>`}, nil, nil},
+		{"the webhook cannot be used", nil, func(f *Facts) { f.Webhook.Err = errors.New("no such host") },
+			[]string{"warning alerts webhook"}},
+		{"the scheduler does not say where resources may run", nil,
+			func(f *Facts) { f.Cluster.MayRunErr = errors.New("no answer") }, []string{"hint resources "}},
+		{"a host that is mapped to no cell cannot be judged", nil,
+			func(f *Facts) { f.Cloud.Placement.Value.Hypervisors = f.Cloud.Placement.Value.Hypervisors[:2] },
+			[]string{"warning n+1 compute-3", "hint instances no-hypervisor", "hint n+1 "}},
+		{"Neutron does not say which hosts have a network", nil, func(f *Facts) {
+			f.Cloud.NetworkAgents.Err = &nova.Error{Kind: nova.ErrAnswered, Code: 500, Message: "no"}
+		}, []string{"hint nova ", "hint n+1 "}},
 		{"a user who does not find a listed instance of another project cannot evacuate it", nil, func(f *Facts) {
 			f.Cloud.Accounts[0].Roles = []string{"evacuator"}
 			f.Cloud.Accounts[0].OtherProjectsErr = &nova.Error{Op: "show", Kind: nova.ErrNotFound, Code: 404, Message: "no"}
@@ -290,7 +337,7 @@ func TestFindings(t *testing.T) {
 			for host := range f.Cloud.Instances {
 				f.Cloud.Instances[host] = forecast.Result[[]nova.Server]{Err: hidden}
 			}
-		}, []string{"broken policy os_compute_api:os-extended-server-attributes"}},
+		}, []string{"broken policy os_compute_api:os-extended-server-attributes", "hint n+1 "}},
 		{"a question that fails is no policy", nil, func(f *Facts) { f.Cloud.MigrationsErr = refusal(500) },
 			[]string{"broken nova "}},
 		{"a cloud without a conductor evacuates nothing", nil,
@@ -799,7 +846,7 @@ func TestFindings(t *testing.T) {
 		{"nobody may stand by", nil, func(f *Facts) { f.Supervisor.Reserve = "reserve" }, []string{"warning down reserve"}},
 		{"a cell may not answer", nil, func(f *Facts) {
 			*f.Cloud.service("compute-1") = nova.Service{Host: "compute-1", Partial: true}
-		}, []string{"warning nova compute-1"}},
+		}, []string{"warning nova compute-1", "hint n+1 "}},
 		{"a record may be malformed", nil, func(f *Facts) {
 			f.Records = []record.Stored{{Record: record.Record{Host: "compute-9"}, Err: errors.New("no phase")}}
 		}, []string{"warning down compute-9"}},
@@ -841,7 +888,7 @@ func TestFindings(t *testing.T) {
 		{"one that is being deleted is no loss", nil,
 			func(f *Facts) { f.Cloud.boot("compute-1", "d", 1, 1).TaskState = "deleting" }, nil},
 		{"of a cell that is down nothing is known", nil,
-			func(f *Facts) { f.Cloud.boot("compute-1", "h", 1, 1).Partial = true }, []string{"warning instances "}},
+			func(f *Facts) { f.Cloud.boot("compute-1", "h", 1, 1).Partial = true }, []string{"warning instances ", "hint n+1 "}},
 		{"nobody has chosen for a disk on the host", nil, func(f *Facts) { f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true },
 			[]string{"warning disks not-chosen"}},
 		{"nor for any other", nil, func(f *Facts) {
@@ -893,12 +940,14 @@ func TestFindings(t *testing.T) {
 		{"without the aggregates an instance with a local disk waits", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			f.Cloud.Aggregates.Err = &nova.Error{Kind: nova.ErrRefused, Code: 403}
-		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
+		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index",
+			"hint n+1 "}},
 		{"without the aggregates an instance waits for a rule about them", nil, func(f *Facts) {
 			f.Cloud.boot("compute-1", "i", 1, 1)
 			f.Supervisor.Policy.Rules.Instances = rules.List{{Action: rules.Leave, What: "aggregate", Name: "pets"}}
 			f.Cloud.Aggregates.Err = &nova.Error{Kind: nova.ErrRefused, Code: 403}
-		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index"}},
+		}, []string{"broken policy os_compute_api:os-aggregates:index", "hint policy os_compute_api:os-aggregates:index",
+			"hint n+1 "}},
 		{"a disk in a pool that hosts share is there", nil, func(f *Facts) {
 			f.Supervisor.Policy.Rules.LocalDisks = rules.Evacuate
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
@@ -921,7 +970,7 @@ func TestFindings(t *testing.T) {
 		}, nil},
 		{"server groups may be hidden", nil,
 			func(f *Facts) { f.Cloud.Groups.Err = &nova.Error{Kind: nova.ErrAnswered, Code: 500, Message: "no"} },
-			[]string{"hint nova "}},
+			[]string{"hint nova ", "hint n+1 "}},
 		{"placement may not answer", nil, func(f *Facts) { f.Cloud.Placement.Err = refusal(403) },
 			[]string{"warning policy placement:resource_providers:list"}},
 	} {

@@ -76,7 +76,7 @@ func (ck *checker) checkAccounts(c *Cloud) {
 				"The user cannot evacuate instances of other projects: Nova lists them, but finds them by id only for "+
 					"an administrator ("+oneLine(a.OtherProjectsErr)+")",
 				grantAdmin+". If it has that role, Nova's rule context_is_admin must accept it")
-		case a.Err == nil && !slices.Contains(a.Roles, "admin"):
+		case a.Err == nil && !a.IsProven && !slices.Contains(a.Roles, "admin"):
 			ck.add(Warning, Policy, subject,
 				fmt.Sprintf("The user has the roles %s; by default Nova lets only admin evacuate",
 					cmp.Or(strings.Join(a.Roles, ", "), "none")),

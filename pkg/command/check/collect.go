@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -53,6 +54,7 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 				users[0].needsPolicy = false
 				users = append(users, user)
 				facts.Supervisor = user.cfg.Supervisor
+				facts.Webhook = inspectWebhook(ctx, user.cfg, http.DefaultTransport.(*http.Transport))
 			}
 			for _, p := range state.Config.OfType("fence_nova_evac") {
 				users = append(users, loginOf(p))
@@ -73,13 +75,9 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	// An operator may run the check as an administrator while the supervisors log in as another user.
 	listed := cloud.ListedInstances()
 	for n, u := range users {
-		account := &cloud.Accounts[n]
-		if !u.evacuates || account.Err != nil {
-			continue
-		}
-		account.OtherProjectsErr = clients[n].MayShowOtherProjects(ctx, listed)
-		if u.needsPolicy && account.OtherProjectsErr == nil {
-			account.IsProbed, account.EvacuationErr = true, clients[n].MayEvacuate(ctx, listed)
+		if account := &cloud.Accounts[n]; account.Err == nil {
+			account.probe(ctx, clients[n], u, listed)
+			account.Certificates = clients[n].Certificates()
 		}
 	}
 	facts.Cloud = &cloud
@@ -90,6 +88,21 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	}
 	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
+}
+
+// probe asks Nova whether the account may do the job of its login. listed are the cloud's instances.
+func (a *Credentials) probe(ctx context.Context, client *nova.Client, u login, listed []nova.Server) {
+	if !u.evacuates {
+		a.IsProven = client.MayChangeServices(ctx) == nil
+		return
+	}
+	a.OtherProjectsErr = client.MayShowOtherProjects(ctx, listed)
+	if u.needsPolicy && a.OtherProjectsErr == nil {
+		a.IsProbed, a.EvacuationErr = true, client.MayEvacuate(ctx, listed)
+	}
+	own, err := client.Project(ctx)
+	hasOthers := slices.ContainsFunc(listed, func(i nova.Server) bool { return !i.Partial && i.Project != own })
+	a.IsProven = hasOthers && cmp.Or(err, a.OtherProjectsErr, a.EvacuationErr) == nil
 }
 
 // login is a configuration with which the command, a resource or a fence device logs in.
@@ -152,7 +165,7 @@ func (c Collector) authenticate(ctx context.Context, u login) (*nova.Client, Cre
 	}
 	if a.Roles, a.Err = client.Roles(ctx); a.Err == nil {
 		_, a.Err = client.Services(ctx)
-		a.Expiry, _ = client.CredentialsExpiry(ctx) // Keystone may deny it, and nothing else needs that request
+		a.Expiry, a.ExpiryErr = client.CredentialsExpiry(ctx)
 	}
 	return client, a
 }
@@ -180,10 +193,14 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	risksSplitBrain := state.Config.MaySpareSingleton()
 	if risksSplitBrain || len(foreignResources(state.Config, nil)) > 0 {
 		scores, err := cluster.Pacemaker{}.Scores(ctx)
-		if err != nil && risksSplitBrain { // otherwise it is tolerable that the scheduler times out in a large cluster
+		switch {
+		case err == nil:
+			state.MayRun = scores.May
+		case risksSplitBrain:
 			return state, err
+		default: // it is tolerable that the scheduler times out in a large cluster
+			state.MayRunErr = err
 		}
-		state.MayRun = scores.May
 	}
 	if state.Versions, err = cluster.VersionAttribute.Values(ctx); err != nil {
 		return state, err

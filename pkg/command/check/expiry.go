@@ -5,14 +5,25 @@ import (
 	"time"
 )
 
-// expiryNotice is how long before their end expiring credentials are a warning.
+// expiryNotice is how long before their end expiring credentials and certificates are a warning.
 const expiryNotice = 30 * 24 * time.Hour
+
+// isOnlyTheOperators reports whether no agent uses the account, while some use another one of all.
+func (a Credentials) isOnlyTheOperators(all []Credentials) bool {
+	return a.Resources == "" && len(all) > 1
+}
 
 // checkExpiry reports the credentials that Keystone will stop accepting.
 func (ck *checker) checkExpiry(accounts []Credentials, now time.Time) {
 	for _, a := range accounts {
-		onlyTheOperators := a.Resources == "" && len(accounts) > 1
-		if !a.Expiry.At.After(now) || onlyTheOperators { // a date that has passed is not enforced, or the login fails
+		if a.isOnlyTheOperators(accounts) {
+			continue
+		}
+		if a.ExpiryErr != nil && a.Expiry.At.IsZero() {
+			ck.add(Hint, Login, cmp.Or(a.Resources, "you"),
+				"It is unknown when the credentials expire: "+oneLine(a.ExpiryErr), "")
+		}
+		if !a.Expiry.At.After(now) { // a date that has passed is not enforced, or the login fails
 			continue
 		}
 		severity := Hint

@@ -147,7 +147,6 @@ func (ck *checker) checkPower(c Cluster, h computeHosts, configured settings.Set
 	if !ck.checkWatchdogRefence(c.Config, h.nodes, configured.Refence) && !off && len(h.nodes) > 0 && configured.Refence {
 		ck.checkRefenceAfterReboot(c, option, action)
 	}
-	ck.checkGates(c, h.nodes, configured.Refence)
 }
 
 // checkRefenceAfterReboot reports a cluster with refence=yes that powers fenced hosts back on immediately.

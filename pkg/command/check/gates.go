@@ -13,14 +13,16 @@ const gateRemedy = "install or upgrade nova-evac-compute there. " +
 
 // checkGates reports the compute hosts that are not known to have a gate. Broker access is no substitute: a purge may be
 // confirmed only after the host has booted, or never.
-func (ck *checker) checkGates(c Cluster, nodes []node, refence bool) {
+func (ck *checker) checkGates(c Cluster, nodes []node, refence bool, version string) {
 	ck.checkMounts(c)
-	var rebooting, others []string
+	var rebooting, others, outdated []string
 	current := 0
 	for _, n := range nodes {
 		switch {
-		case c.GateVersions[n.name] != "":
+		case c.GateVersions[n.name] == version:
 			current++
+		case c.GateVersions[n.name] != "":
+			outdated = append(outdated, n.name)
 		case !c.View.Nodes[n.name].Live(): // a node that leaves the cluster loses its attributes
 		case rebootsByItself(c, n.name):
 			rebooting = append(rebooting, n.name)
@@ -28,7 +30,7 @@ func (ck *checker) checkGates(c Cluster, nodes []node, refence bool) {
 			others = append(others, n.name)
 		}
 	}
-	const unknown = "No gate is known on "
+	const unknown = "The package nova-evac-compute seems to be missing: no gate has announced itself on "
 	const harm = "nova-compute may execute stale requests, and start second guests (split brain)"
 	if len(rebooting) > 0 {
 		ck.add(Warning, Gate, soleName(rebooting),
@@ -38,11 +40,17 @@ func (ck *checker) checkGates(c Cluster, nodes []node, refence bool) {
 	}
 	if len(others) > 0 {
 		severity := Hint
-		if current > 0 || !refence || len(c.Config.OfType(ocf.Gate.Name)) > 0 {
+		if current+len(outdated) > 0 || !refence || len(c.Config.OfType(ocf.Gate.Name)) > 0 {
 			severity = Warning
 		}
 		ck.add(severity, Gate, soleName(others),
 			unknown+abridged(others)+". If somebody powers on such a host after its fencing, its "+harm, gateRemedy)
+	}
+	if len(outdated) > 0 {
+		ck.add(Hint, Gate, soleName(outdated),
+			"This program is "+version+", and the gate has another version on "+abridged(outdated)+". That of "+
+				outdated[0]+" is "+c.GateVersions[outdated[0]],
+			"install the same version of nova-evac-compute and nova-evac-common there")
 	}
 	if current > 0 {
 		ck.add(Fine, Gate, "", "A current gate has announced itself on "+count(current, "host"), "")

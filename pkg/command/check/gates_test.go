@@ -32,6 +32,8 @@ func TestGates(t *testing.T) {
 			[]string{"warning gate "}},
 		{"a resource with an older agent", resource, none, []string{"warning gate "}},
 		{"one was not upgraded", nil, allButOne, []string{"warning gate compute-2", "fine gate "}},
+		{"one is older", nil, func(f *Facts) { f.Cluster.GateVersions["compute-2"] = "0.8.0" },
+			[]string{"hint gate compute-2", "fine gate "}},
 		{"one waits for its mount", nil, func(f *Facts) { f.Cluster.AwaitedMounts = map[string]string{"compute-2": "/srv"} },
 			[]string{"warning gate compute-2", "fine gate "}},
 		{"an offline host has no attributes", reboots, func(f *Facts) {

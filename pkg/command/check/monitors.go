@@ -213,8 +213,10 @@ func (ck *checker) countRestartable(f Facts) {
 		}
 	}
 	found := fmt.Sprintf("It selects %d of %s for a restart after a crash", len(names), count(total, "instance"))
-	switch {
+	switch unlisted := f.Cloud.unlistedHosts(); {
 	case total == 0:
+	case len(unlisted) > 0:
+		ck.add(Hint, Monitors, "restart_rules", found+". That leaves out the instances of "+abridged(unlisted), "")
 	case unknown > 0:
 		ck.add(Hint, Monitors, "restart_rules", fmt.Sprintf("%s. A query has failed for %d more", found, unknown), "")
 	case len(names) == 0:

@@ -174,6 +174,9 @@ func TestObstacles(t *testing.T) {
 		}}, "pci", forecast.Unknown},
 		{"no allocation", []quirk{func(c *Cloud, _ *nova.Server) { clear(c.Placement.Value.Usage["pa"].Allocations) }},
 			"no-allocation", forecast.Unknown},
+		{"a host without a cell", []quirk{func(c *Cloud, _ *nova.Server) {
+			c.Placement.Value.Hypervisors = c.Placement.Value.Hypervisors[1:]
+		}}, "no-hypervisor", forecast.Unknown},
 		{"an allocation above max_unit", []quirk{withMemory(func(i *nova.Inventory) { i.MaxUnit = 4095 })}, "allocation-size", forecast.NoHost},
 		{"deleted image", []quirk{deleted}, "image-deleted", forecast.Fails},
 		{"deleted image, shared disks", []quirk{deleted, withAggregate(specs{rules.SharedDisks: "true"}, "a", "b")},

@@ -26,6 +26,9 @@ func foreignResources(c cib.Config, healthAttributes []string) (ids []string) {
 // the emptiest node. One that runs only on compute hosts was put there on purpose.
 func (ck *checker) checkForeignResources(f Facts, h computeHosts) {
 	c := f.Cluster
+	if c.MayRunErr != nil {
+		ck.add(Hint, Resources, "", "It is unknown where the cluster's other resources may run: "+oneLine(c.MayRunErr), "")
+	}
 	if c.MayRun == nil {
 		return
 	}

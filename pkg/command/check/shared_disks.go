@@ -55,8 +55,12 @@ func (ck *checker) checkStorages(f Facts) {
 			Found: "Disks in " + g.Storage() + " are shared by " + abridged(g.Hosts)})
 	}
 	if len(alone) > 0 {
-		ck.findings = append(ck.findings, Finding{Severity: Fine, Topic: Disks, About: "local", Hosts: alone,
-			Found: "No other host finds the disks of " + abridged(alone)})
+		local := Finding{Severity: Fine, Topic: Disks, About: "local", Hosts: alone,
+			Found: "No other host finds the disks of " + abridged(alone)}
+		if silent, _ := f.Cloud.Marks.Silent(); len(silent) > 0 {
+			local.Severity, local.Found = Hint, local.Found+". No monitor has looked on "+abridged(silent)
+		}
+		ck.findings = append(ck.findings, local)
 	}
 	for _, g := range localdisks.Grouped(localdisks.Faults(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy)) {
 		ck.addDiskTrouble(Warning, g.Trouble, g.Warning().Description(), nil)

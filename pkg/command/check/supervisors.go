@@ -173,7 +173,7 @@ func (ck *checker) checkHealth(c Cluster, p cib.Primitive, version string) {
 	}
 	if len(healthy) > 0 {
 		ck.add(Fine, Clone, p.ID,
-			"The supervisors of "+strings.Join(healthy, ", ")+" are healthy (version "+version+")", "")
+			"The supervisors of "+strings.Join(healthy, ", ")+" run, and report no fault (version "+version+")", "")
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+
+	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
 // QueuePattern matches the RPC queues of all compute hosts, in a RabbitMQ permission.
@@ -32,6 +34,8 @@ type Report struct {
 	// Unseen has, by a node's address, the hosts whose queue or consumer another node sees, and this one does not. The
 	// broker may be split then.
 	Unseen map[string][]string
+	// Certificates are those of the nodes that can be used, and our own.
+	Certificates []tlsexpiry.Use
 }
 
 // PermissionError is the ErrRefused of a user who can log in, but lacks a permission that a purge needs.
@@ -76,6 +80,7 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 		return failures
 	}
 	for _, view := range usable {
+		r.Certificates = append(r.Certificates, view.certificates...)
 		for host, n := range view.consumers {
 			r.Consumers[host] = max(r.Consumers[host], n)
 		}
@@ -104,8 +109,9 @@ func (c *Client) inspect(ctx context.Context, hosts []string, r *Report) error {
 type nodeView struct {
 	node node
 	// consumers is as in Report. It is complete if err is nil.
-	consumers map[string]int
-	err       error
+	consumers    map[string]int
+	certificates []tlsexpiry.Use
+	err          error
 }
 
 // unseen returns the sorted hosts that have a queue or a consumer in all, and not in the view.
@@ -127,7 +133,7 @@ func (c *Client) viewThrough(ctx context.Context, t transport, n node, hosts []s
 	if err := s.tryPermissions(t, n); err != nil {
 		return nodeView{err: err}
 	}
-	view := nodeView{node: n, consumers: map[string]int{}}
+	view := nodeView{node: n, consumers: map[string]int{}, certificates: s.certificates(t.tls)}
 	for _, host := range hosts {
 		stop := s.limit(lookupTimeout)
 		q, err := s.look(Queue(host))

@@ -44,6 +44,7 @@ type session struct {
 	address string
 	conn    *amqp.Connection
 	channel *amqp.Channel
+	tls     tls.ConnectionState
 	// reset closes the socket at once.
 	reset  func()
 	places semaphore
@@ -102,7 +103,7 @@ func (s *session) login(t transport, n node, socket net.Conn) (err error) {
 		if err := secured.Handshake(); err != nil {
 			return s.failure("start TLS", err)
 		}
-		socket = secured
+		socket, s.tls = secured, secured.ConnectionState()
 	}
 	config := amqp.Config{Vhost: t.vhost, Locale: "en_US", Properties: amqp.Table{"connection_name": "nova-evac"},
 		Heartbeat: heartbeat, SASL: []amqp.Authentication{

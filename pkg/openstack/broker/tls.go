@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
+	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
 const enforceName = "ssl_enforce_hostname_verification"
@@ -36,7 +37,10 @@ func (d *driverOptions) tls() (*tls.Config, error) {
 	}
 	if _, isSet := d.lookup(enforceName); isSet && !d.boolean(enforceName) {
 		config.InsecureSkipVerify = true
-		config.VerifyConnection = func(s tls.ConnectionState) error { return verifyChain(s, config.RootCAs) }
+		config.VerifyConnection = func(s tls.ConnectionState) error {
+			_, err := verifyChain(s, config.RootCAs)
+			return err
+		}
 	}
 	return config, nil
 }
@@ -59,14 +63,23 @@ func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-func verifyChain(s tls.ConnectionState, roots *x509.CertPool) error {
+func verifyChain(s tls.ConnectionState, roots *x509.CertPool) ([][]*x509.Certificate, error) {
 	intermediates := x509.NewCertPool()
 	for _, cert := range s.PeerCertificates[1:] {
 		intermediates.AddCert(cert)
 	}
-	_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
+	chains, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: intermediates})
 	if err != nil {
-		return &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
+		return nil, &tls.CertificateVerificationError{UnverifiedCertificates: s.PeerCertificates, Err: err}
 	}
-	return nil
+	return chains, nil
+}
+
+// certificates returns those on which a session depends. config is that of its transport.
+func (s *session) certificates(config *tls.Config) []tlsexpiry.Use {
+	if config == nil {
+		return nil
+	}
+	chains, _ := verifyChain(s.tls, config.RootCAs) // the handshake has none if it has skipped the name
+	return append(tlsexpiry.Verified(s.address, chains), tlsexpiry.Presented(s.address, config)...)
 }

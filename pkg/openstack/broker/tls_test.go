@@ -75,6 +75,21 @@ func TestOnlyAVerifiedBrokerGetsALogin(t *testing.T) {
 	}
 }
 
+// The handshake itself yields no chain where the file allows another name.
+func TestSessionKnowsTheCertificateThatItHasVerified(t *testing.T) {
+	pems := certificates()
+	n := startTLSNode(t, pems["server.pem"])
+	url := "rabbit://nova:s3cret@localhost:" + n.port + "/?ssl=1&ssl_ca_file=" + writeFile(t, pems["ca.pem"])
+	for _, query := range []string{"", "&" + enforceName + "=false"} {
+		way := must(readTransport(writeFile(t, conf(url+query))))
+		s := &session{ctx: t.Context(), address: way.nodes[0].address}
+		_ = s.connect(way, way.nodes[0]) // the node hangs up after the handshake
+		if got := s.certificates(way.tls); len(got) != 1 || got[0].Server != s.address {
+			t.Errorf("with %q: got %+v, want one certificate of %s", query, got, s.address)
+		}
+	}
+}
+
 func TestANewCAOfTheSystemNeedsNoRestart(t *testing.T) {
 	pems := certificates()
 	store, n := trustAsSystem(t, pems["stranger.pem"]), startTLSNode(t, pems["server.pem"])

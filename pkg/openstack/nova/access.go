@@ -16,6 +16,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 	"github.com/nova-evac/nova-evac/pkg/util/systemca"
+	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
 // access holds the credentials and the HTTP clients for the cloud. It is immutable, and is replaced when the options
@@ -34,6 +35,8 @@ type access struct {
 	systemCAs *x509.CertPool
 	// secrets are the secrets of the current and all earlier credentials, to be redacted from messages.
 	secrets []string
+	// certificates is shared by the three clients, which alone change it.
+	certificates *certificateLog
 }
 
 // trust holds the TLS settings, with the contents of the certificate files.
@@ -108,9 +111,12 @@ func newAccess(o Options, identity string, previous *access) (*access, error) {
 	}
 	unpooled := pooled.Clone()
 	unpooled.DisableKeepAlives = true
-	a.http = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{pooled, maxResponse, o.Observe}}
-	a.unpooled = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxResponse, o.Observe}}
-	a.logins = &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{unpooled, maxLoginResponse, o.Observe}}
+	a.certificates = &certificateLog{uses: map[string][]tlsexpiry.Use{}}
+	client := func(t *http.Transport, limit int) *http.Client {
+		return &http.Client{CheckRedirect: sameHost, Transport: limitedTransport{t, limit, o.Observe, a.certificates}}
+	}
+	a.http, a.unpooled = client(pooled, maxResponse), client(unpooled, maxResponse)
+	a.logins = client(unpooled, maxLoginResponse)
 	return a, nil
 }
 
@@ -133,6 +139,7 @@ type limitedTransport struct {
 	*http.Transport
 	limit   int
 	observe func(method string, code int, took time.Duration)
+	log     *certificateLog
 }
 
 // RoundTrip implements http.RoundTripper.
@@ -140,6 +147,7 @@ func (b limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	began, code := time.Now(), 0
 	resp, err := b.Transport.RoundTrip(r)
 	if err == nil {
+		b.log.note(r.URL.Host, resp.TLS, b.TLSClientConfig)
 		code = resp.StatusCode
 		limit := b.limit
 		if code >= http.StatusMultipleChoices {

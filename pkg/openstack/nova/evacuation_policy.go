@@ -37,7 +37,7 @@ func IsEvacuationForbidden(err error) bool {
 // not exist. Nova fetches the instance, checks the policy, and looks the destination up, all before its first write
 // (nova/api/openstack/compute/evacuate.py; read from Pike to 2026.1, seen on Nova 26 and 31).
 func (c *Client) MayEvacuate(ctx context.Context, listed []Server) error {
-	own, err := c.project(ctx)
+	own, err := c.Project(ctx)
 	if err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ const maxProbes = 3
 // instance before it checks the policy (nova/api/openstack/compute/evacuate.py), and searches only the user's own
 // project unless the user passes the rule context_is_admin (nova/db/main/api.py, model_query; seen on Nova 26.2).
 func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) error {
-	own, err := c.project(ctx)
+	own, err := c.Project(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,8 +68,8 @@ func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) erro
 	return nil
 }
 
-// project returns the ID of the token's project, or "" if the token has none.
-func (c *Client) project(ctx context.Context) (string, error) {
+// Project returns the ID of the token's project, or "" if the token has none.
+func (c *Client) Project(ctx context.Context) (string, error) {
 	const op = "read the project of the token"
 	s, err := c.login(ctx, nil)
 	if err != nil {

@@ -24,6 +24,7 @@ type Demand struct {
 	hasShares    bool
 	hypervisor   nova.Hypervisor
 	unallocated  bool     // placement has answered, and has no allocation for it on any hypervisor
+	unmapped     bool     // it is unallocated, and Nova lists no hypervisor of its host
 	evidence     evidence // from Cinder and placement
 }
 
@@ -40,6 +41,7 @@ func (c *Cloud) Demands() func(host string, i nova.Server) Demand {
 		d := Demand{Server: i, vnics: c.VNICs.Value[i.ID], hasShares: c.Shares.Value[i.ID],
 			hypervisor: hypervisors[host]}
 		d.unallocated = hasPlacement && allocations[i.ID] == nil
+		d.unmapped = d.unallocated && d.hypervisor.Host == ""
 		d.evidence = evidence{}
 		maps.Copy(d.evidence, unclaimable[i.ID])
 		c.examineVolumes(d.evidence, host, i)

@@ -69,6 +69,10 @@ type Cloud struct {
 	Disks shareddisks.Answers
 }
 
+// DiscoverHosts is the remedy for a host whose hypervisor Nova does not list. Nova omits those that are mapped to no cell
+// (nova/api/openstack/compute/hypervisors.py).
+const DiscoverHosts = "if the host is new, map it to its cell: nova-manage cell_v2 discover_hosts"
+
 // Result is the value or the error of a query.
 type Result[T any] struct {
 	Value T
@@ -98,6 +102,15 @@ func (c *Cloud) Gaps() []Gap {
 		{"migrations", "Live migrations", c.Migrated.Err},
 		{"shares", "Manila shares", c.Shares.Err},
 	}, func(g Gap) bool { return g.Err == nil })
+}
+
+// NetworkAgentsErr returns why it is unknown which hosts lack their network. It is nil if Neutron denies the list: the
+// supervisors then do without it, too.
+func (c *Cloud) NetworkAgentsErr() error {
+	if nova.IsDenied(c.NetworkAgents.Err) {
+		return nil
+	}
+	return c.NetworkAgents.Err
 }
 
 // ListedInstances returns the instances of all hosts, in the order of the hosts' names.

@@ -126,6 +126,8 @@ var obstacles = []obstacleKind{
 			nova.ResetVolumeCommand("VOLUME"), nil},
 	{volumeServiceDown, Delayed, "the cinder-volume service of a volume is down, and no other one can attach it",
 		"start the service; 'openstack volume service list' shows its state", nil},
+	{"no-hypervisor", Unknown, "Nova lists no hypervisor of its host, so the capacity check ignores the instance",
+		DiscoverHosts, func(d Demand) bool { return d.unmapped }},
 	{"no-allocation", Unknown, "placement has no allocation for the instance, so the capacity check ignores its size",
 		"nova-manage placement heal_allocations --instance ID", func(d Demand) bool { return d.unallocated }},
 	{volumeMigrating, Unknown, "a volume has two attachments during a migration. If the host fails now, " +
