@@ -27,8 +27,10 @@ func (c instanceCount) provesNoneDown() bool { return c.known() && c.running+c.s
 func (h host) needsCount() bool {
 	age := h.now.Sub(h.count.at)
 	switch {
-	case !h.novaKnows(), h.wasForgotten(), age < countMaxAge:
+	case !h.novaKnows(), age < countMaxAge:
 		return false
+	case h.wasForgotten():
+		return h.judgeFencing().isFailedFencing()
 	case h.fault() != nil && !h.isOutOfService():
 		return true
 	case h.isRecovering() && h.judgeFencing() == noFencingProblem:

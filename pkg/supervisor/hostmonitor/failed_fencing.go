@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
@@ -20,10 +21,22 @@ func (h host) judgeFencing() condition {
 		return noFencingProblem
 	case h.failed().IsZero() && !h.awaitsConfirmation():
 		return h.judgeUnrecorded()
+	case h.isGivenUp():
+		return noFencingProblem
 	case h.isJoining():
 		return awaited
 	}
 	return h.judgeFailure()
+}
+
+// isGivenUp reports whether a failed fencing no longer matters, because an operator has had the host forgotten, and it
+// does not answer. The failure stays in the history after forget has deleted the record that covered it.
+//
+// forget keeps an operator's own reason, and the host then looks as if somebody had only forced it down. That proves
+// nothing about its instances, so they must have been counted since the failure.
+func (h host) isGivenUp() bool {
+	hasNoneDown := h.count.provesNoneDown() && h.count.at.After(h.failed())
+	return h.wasForgotten() && !h.probe.On() && (h.nova.Service.WhyDisabled() == nova.ByForget || hasNoneDown)
 }
 
 // judgeFailure classifies a host whose power the cluster could not cut. Evacuating a running host causes split brain, and

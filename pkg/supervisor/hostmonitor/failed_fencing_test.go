@@ -39,12 +39,37 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	stored := func(phase record.Phase, back record.PowerSeen, updated int) *record.Stored {
 		return &record.Stored{Record: record.Record{Host: "compute-1", Phase: phase, Gen: 1, Power: back, Updated: after(updated)}}
 	}
+	// forgotten has the host forced down with a reason. Nova dates that like a heartbeat.
+	forgotten := func(l *host, reason string) {
+		l.fencings = tried(t, "F30 H300 F376")
+		l.nova.Service = nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: reason, Updated: after(310)}
+	}
 	for _, c := range []struct {
 		name   string
 		change func(l *host)
 		want   condition
 	}{
 		{"all agrees", func(*host) {}, confirmedOff},
+		{"it was forgotten", func(l *host) { forgotten(l, nova.DisownedReason) }, noFencingProblem},
+		{"it was forgotten, and answers", func(l *host) {
+			forgotten(l, nova.DisownedReason)
+			l.probe = cluster.Reachable
+		}, unconfirmedReachable},
+		{"an operator has forced it down, with its instances", func(l *host) {
+			forgotten(l, "a faulty fan")
+			l.count = instanceCount{total: 3, running: 3, at: after(490)}
+		}, unconfirmed},
+		{"an operator has forced it down, and it was empty long ago", func(l *host) {
+			forgotten(l, "a faulty fan")
+			l.count = instanceCount{at: after(-3600)}
+			if !l.needsCount() {
+				t.Error("its instances are not counted again")
+			}
+		}, unconfirmed},
+		{"it was forgotten under an operator's reason, and is empty", func(l *host) {
+			forgotten(l, "a faulty fan")
+			l.count = instanceCount{at: after(490)}
+		}, noFencingProblem},
 		{"nobody has confirmed", func(l *host) { l.fencings = tried(t, "F30") }, unconfirmed},
 		{"nobody has confirmed, and it answers", func(l *host) { l.fencings, l.probe = tried(t, "F30"), cluster.Reachable }, unconfirmedReachable},
 		{"no fencing has failed", func(l *host) { l.fencings = tried(t, "H300") }, notRecorded},
