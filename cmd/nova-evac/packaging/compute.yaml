@@ -17,6 +17,7 @@ description: |-
   ocf:openstack:nova-evac-gate. Install it on all compute hosts.
 umask: 0o022
 contents:
+  - {dst: /etc/nova-evac, type: dir, file_info: {mode: 0o700}}
   - {src: ../../../../sbin/nova-evac, dst: /usr/lib/ocf/resource.d/openstack/nova-evac-gate, type: symlink, file_info: {mode: 0o777}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/nova-compute.service.d/nova-evac-gate.conf, packager: deb, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/nova-compute-gate.conf, dst: /usr/lib/systemd/system/openstack-nova-compute.service.d/nova-evac-gate.conf, packager: rpm, file_info: {mode: 0o644}}

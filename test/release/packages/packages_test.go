@@ -465,6 +465,7 @@ var (
 		"-rw-r--r-- root root /usr/share/man/man8/fence_nova_rejoin.8.gz",
 	}
 	compute = []string{
+		"drwx------ root root /etc/nova-evac",
 		"lrwxrwxrwx root root /usr/lib/ocf/resource.d/openstack/nova-evac-gate -> ../../../../sbin/nova-evac",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
