@@ -230,7 +230,8 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 		printNotes(c, window.Host, notesAtEnd(inNova[window.Host]))
 		more := ""
 		if slices.Contains(absent, window.Host) {
-			more = "; the cluster is not connected to it yet: see 'nova-evac status'"
+			more = "; the cluster is not connected to it yet: see 'nova-evac status'. " +
+				"If it is off, power it on, or run: nova-evac admit " + window.Host
 		}
 		fmt.Fprintf(c.App.Writer, "%s: the maintenance is over%s\n", window.Host, more)
 	}

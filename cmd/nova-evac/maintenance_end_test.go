@@ -3,7 +3,9 @@ package main
 import (
 	"context"
 	"io"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -45,5 +47,29 @@ func TestEndOfADrainEnablesNoHostInMaintenance(t *testing.T) {
 		if got := services[0].Enabled; got != wantEnabled || (endErr == nil) != wantEnabled {
 			t.Errorf("window of %s: enabled: got %v, want %v; the error is %v", window, got, wantEnabled, endErr)
 		}
+	}
+}
+
+func TestMaintenanceOfARemovedHostCanBeEnded(t *testing.T) {
+	m := maintenance.Command{
+		Disarmings: &store.Memory{}, Nova: novasim.Direct{Cloud: novasim.New(novasim.Config{Hosts: []string{"other"}})},
+		Now:      time.Now,
+		View:     func(context.Context) (cluster.View, error) { return cluster.View{}, nil },
+		Coverage: func(context.Context) (cluster.Coverage, error) { return cluster.Coverage{}, nil },
+		Directory: func(services []nova.Service) hostname.Directory {
+			return hostname.NewDirectory(services, "", history.Clock{})
+		},
+	}
+	if err := m.Disarmings.Disarm(t.Context(), record.Disarmed{Host: "compute-1", Parks: true}); err != nil {
+		t.Fatal(err)
+	}
+	var notes strings.Builder
+	c := &cli.Context{Context: t.Context(), App: &cli.App{Writer: io.Discard, ErrWriter: &notes}, Command: &cli.Command{}}
+	err := endMaintenance(c, m, []string{"compute-1"})
+	if left, _ := m.Disarmings.Disarmed(t.Context()); err != nil || len(left) > 0 {
+		t.Errorf("got %v and the windows %v, want neither", err, left)
+	}
+	if !strings.Contains(notes.String(), "nothing is enabled in Nova") {
+		t.Errorf("got the notes %q, want no promise that a supervisor enables it", &notes)
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -47,6 +48,8 @@ const fencedInDrain = "it was fenced during its drain, and stays disabled in Nov
 // notesAtEnd returns why a host is not enabled after its maintenance, if it is not.
 func notesAtEnd(host maintenance.InNova) []string {
 	switch s := host.Service; {
+	case errors.Is(host.Err, nova.ErrNotFound): // it was removed, so no supervisor will enable it
+		return []string{"nothing is enabled in Nova: " + nova.MessageOf(host.Err)}
 	case host.Err != nil:
 		return []string{fmt.Sprintf("it could not be enabled in Nova; a supervisor does that later: %v", host.Err)}
 	case s.Enabled, s.MayEnable(nova.EndMaintenance | nova.EndDrain):
