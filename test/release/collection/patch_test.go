@@ -198,6 +198,16 @@ func TestPatchPrintsTheCauseThatItIgnores(t *testing.T) {
 	}
 }
 
+// Before ansible-core 2.19, a variable that holds hostvars evaluates all of them.
+func TestPlaybookEvaluatesNoVariableOfTheSite(t *testing.T) {
+	s := newSite(t)
+	s.write("status.json", "[]")
+	s.write("group_vars/all.yml", `backup_key: "{{ lookup('file', 'missing.pub') }}"`)
+	if out, err := s.survey(object{"nova_evac_patch_migrate": false}); err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 // The paused instance is on the host that comes last.
 func TestPatchLooksAtAllHostsFirst(t *testing.T) {
 	skipUnlessSlow(t)

@@ -9,8 +9,8 @@
   vars:
     nova_evac_holders: >-
       {{ ansible_play_hosts | map('extract', hostvars) | selectattr('nova_evac_key_file', 'defined')
-         | selectattr('nova_evac_key_file.stat.exists') | list }}
-    nova_evac_source: "{{ nova_evac_holders[0].inventory_hostname if nova_evac_holders else nova_evac_leader }}"
+         | selectattr('nova_evac_key_file.stat.exists') | map(attribute='inventory_hostname') | list }}
+    nova_evac_source: "{{ nova_evac_holders[0] if nova_evac_holders else nova_evac_leader }}"
   block:
     - name: Create the key's group
       ansible.builtin.group: {name: "{{ nova_evac_key_group }}", system: true}
