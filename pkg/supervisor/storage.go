@@ -13,7 +13,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
@@ -148,7 +147,7 @@ func (e *evacuator) disks() evacuate.Disks {
 // was not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
 func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
 	r := e.stored().Record
-	if r.Storage.IsShared || !verify.IsFresh(answer.Mark, e.s.storageOf(r)) || len(answer.Found) == 0 {
+	if r.Storage.IsShared || !rules.IsFresh(answer.Mark, e.s.storageOf(r).LastMark) || len(answer.Found) == 0 {
 		return nil
 	}
 	e.mu.Lock()

@@ -55,9 +55,10 @@ type Looks struct {
 	WasFound map[string]bool
 }
 
-// isFresh reports whether a mark shows that the source has used the storage until its end.
-func (l Looks) isFresh(mark time.Time) bool {
-	return !l.LastMark.IsZero() && !mark.Before(l.LastMark.Add(-MarkLifetime))
+// IsFresh reports whether a host's mark shows that the host has used the storage until its end. last is as in
+// Looks.LastMark. Either may be zero, which shows nothing.
+func IsFresh(mark, last time.Time) bool {
+	return !last.IsZero() && !mark.Before(last.Add(-MarkLifetime))
 }
 
 // Sight is whether a host has an instance's disk.
@@ -86,7 +87,7 @@ func (l Looks) sight(id, host string, isDeclared bool) Sight {
 		return Unknown
 	case !isFound:
 		return No
-	case l.isFresh(look.Mark), isDeclared && !isOtherStorage:
+	case IsFresh(look.Mark, l.LastMark), isDeclared && !isOtherStorage:
 		return Yes
 	}
 	return Unknown

@@ -210,11 +210,6 @@ type look struct {
 	mark        time.Time
 }
 
-// IsFresh reports whether a host's mark shows that it has used the storage until its end.
-func IsFresh(mark time.Time, of record.Storage) bool {
-	return !mark.IsZero() && !of.LastMark.IsZero() && of.LastMark.Sub(mark) <= rules.MarkLifetime
-}
-
 // askHosts asks each host once on which an arrival may have a disk.
 func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]look {
 	var hosts []string
@@ -265,7 +260,7 @@ func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, d
 		return r, nil
 	}
 	r.Name, r.Host = a.server.Name, a.server.Host
-	if IsFresh(said.mark, s.Storage) {
+	if rules.IsFresh(said.mark, s.Storage.LastMark) {
 		return r.withProof(Proven), nil
 	}
 	hasDisk, err := disks.hasDisk(ctx, a.server)
