@@ -21,6 +21,11 @@ type Diagnosis struct {
 	Advice string
 }
 
+// Action returns the advice as the action of a record.Message.
+func (d Diagnosis) Action() string {
+	return strings.ToUpper(d.Advice[:1]) + d.Advice[1:] + ". Then: nova-evac check"
+}
+
 // Diagnose explains an error of a Client. ok is false for any other error, and if a working API has refused the
 // request: only the caller knows what that means.
 func Diagnose(err error) (d Diagnosis, ok bool) {
