@@ -64,13 +64,17 @@ func (w *Watcher) querySuspects(ctx context.Context) error {
 		}
 	}
 	due := slices.Sorted(maps.Keys(m.suspects))
-	due = slices.DeleteFunc(due, func(id string) bool { return !m.suspects[id].isDue(m.now) })
+	due = slices.DeleteFunc(due, func(id string) bool { return !m.isDue(id) })
 	slices.SortStableFunc(due, func(a, b string) int { return m.suspects[a].askedAt.Compare(m.suspects[b].askedAt) })
 	each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, id string) {
 		s := m.suspects[id]
 		server, err := w.Nova.Server(ctx, id)
 		s.noteServer(server, err, m.now)
-		if s.rounds > 0 && s.err == nil {
+		if s.err != nil {
+			return
+		}
+		s.wasLeftover = m.leftoverOf(id) != nil
+		if s.rounds > 0 && m.runsAtHome(server) {
 			s.evacuatedFrom = w.evacuatedFrom(ctx, server)
 		}
 	})

@@ -29,13 +29,26 @@ type suspect struct {
 	rounds int
 	named  bool
 	// evacuatedFrom is the source of the instance's last move, if that was an evacuation to its present host.
+	// It is read only while a guest runs there.
 	evacuatedFrom string
+	// wasLeftover is true if memory.leftoverOf had a host when Nova last answered.
+	wasLeftover bool
 }
 
 func (s *suspect) isNamed() bool { return s.named }
 
-func (s *suspect) isDue(now time.Time) bool {
-	return s.inquiry.isDue(now) || s.rounds > 0 && !s.isNamed()
+// isDue reports whether Nova is to be asked about a suspect. A leftover guest is its evacuation's business, and there
+// may be dozens: their queries would delay the retries that their users wait for.
+func (m *memory) isDue(id string) bool {
+	s, isLeftover := m.suspects[id], m.leftoverOf(id) != nil
+	isAnswered := s.err == nil && !s.askedAt.Before(s.changedAt)
+	switch {
+	case s.wasLeftover && !isLeftover: // a retry may have replaced the guest between two rounds
+		return true
+	case isLeftover && isAnswered && s.isNamed():
+		return m.now.Sub(s.askedAt) >= recheckInterval
+	}
+	return s.isDue(m.now) || s.rounds > 0 && !s.isNamed()
 }
 
 // noteServer takes the result of fetching the instance.
