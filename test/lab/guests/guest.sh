@@ -2,7 +2,8 @@
 # guest.sh boot HOST|any NAME...: boot guests, wait until they are ACTIVE, and print them as JSON.
 # One whose NAME begins with "volume" is booted from a volume, which needs Ceph. If NAME also ends
 # in "with-image", the request names the image too, as Terraform's do. Those whose NAME begins with
-# "apart" are in one server group with anti-affinity.
+# "apart" are in one server group with anti-affinity. With OVN, one whose NAME ends in "deaf" ignores
+# its power button.
 # guest.sh show: what Nova says of each guest, and what its disks say
 # guest.sh disks: the journals of all disks as JSON, without asking Nova
 # guest.sh image delete|restore: whether Glance has the guests' image

@@ -25,7 +25,7 @@ cat >"$REAL/nova.d/libvirt.conf" <<C
 compute_driver = libvirt.LibvirtDriver
 cpu_allocation_ratio = 16
 disk_allocation_ratio = 16
-# the guest ignores the power button
+# a guest has nothing to save
 shutdown_timeout = 0
 [libvirt]
 virt_type = qemu

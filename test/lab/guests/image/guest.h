@@ -11,10 +11,15 @@ static inline void outb(u16 port, u8 v) { asm volatile("outb %0, %1" : : "a"(v),
 static inline void outw(u16 port, u16 v) { asm volatile("outw %0, %1" : : "a"(v), "Nd"(port) : "memory"); }
 static inline void outl(u16 port, u32 v) { asm volatile("outl %0, %1" : : "a"(v), "Nd"(port) : "memory"); }
 
+static inline void pci_select(u32 slot, u32 offset) { outl(0xcf8, 1u << 31 | slot << 11 | offset); }
+static inline u32 pci_read(u32 slot, u32 offset) { pci_select(slot, offset); return inl(0xcfc); }
+
 /* machine.c */
 void print(const char *line);   /* to the serial console, which Nova keeps as the console log */
 u32 now(void);                  /* seconds since 1970, up to one behind the host's clock */
 u32 host_number(void);          /* the N of compute-N */
+void enable_power_button(void);
+void obey_power_button(void);   /* powers off if the button has been pressed since it was enabled */
 
 /* virtio.c: legacy virtio over PCI, polled, with one request at a time in each queue */
 enum { VIRTIO_NET = 0x1000, VIRTIO_BLOCK = 0x1001, VIRTIO_CONFIG = 20 };
@@ -26,5 +31,6 @@ int virtio_done(struct queue *q);
 
 /* net.c */
 void net_open(void);
+int net_is_deaf(void);          /* whether the MAC address says that the guest ignores its power button */
 void net_answer(void);
 void net_greet(void);           /* sends one packet, until the gateway has answered a ping */

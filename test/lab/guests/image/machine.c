@@ -1,4 +1,4 @@
-/* What the guest needs of a PC: the console, the clock, and the firmware's tables. */
+/* What the guest needs of a PC: the console, the clock, the firmware's tables, and the power button. */
 #include "guest.h"
 
 void print(const char *line) {
@@ -45,4 +45,20 @@ u32 host_number(void) {
         table = text + 2;
     }
     return 0;
+}
+
+/* ACPI's fixed registers. In QEMU's machine "pc", function 3 of slot 1 has their port. */
+enum { EVENT_STATUS = 0, EVENT_ENABLE = 2, CONTROL = 4 };
+enum { POWER_BUTTON = 1 << 8, POWER_OFF = 1 << 13 };
+static u16 acpi_port(void) { return pci_read(1, 3 << 8 | 0x40) & 0xffc0; }
+
+void enable_power_button(void) { outw(acpi_port() + EVENT_ENABLE, POWER_BUTTON); }
+
+void obey_power_button(void) {
+    if (!(inw(acpi_port() + EVENT_STATUS) & POWER_BUTTON))
+        return;
+    print("powering off");
+    outw(acpi_port() + CONTROL, POWER_OFF);
+    for (;;)
+        asm volatile("hlt");
 }

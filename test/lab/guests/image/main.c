@@ -51,6 +51,8 @@ static u32 free_sector(void) {
 void main(void) {
     print("booted");
     net_open();
+    if (!net_is_deaf())
+        enable_power_button();
     virtio_open(VIRTIO_BLOCK, &disk, 1);
     u32 boot = free_sector();
     entry.magic = MAGIC, entry.host = host_number();
@@ -63,6 +65,7 @@ void main(void) {
             entry.first = now();    /* Only the next write can record when this one has ended. */
             continue;
         }
+        obey_power_button();        /* between two writes, as after a clean shutdown */
         net_greet();
         await_next_second();
     }

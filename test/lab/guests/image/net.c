@@ -106,6 +106,8 @@ void net_open(void) {
     submit(RECEIVE, &packet, sizeof packet.frame);
 }
 
+int net_is_deaf(void) { return mac[4] == 1; }
+
 void net_answer(void) {
     while (port && virtio_done(&queues[RECEIVE])) {
         notice(packet.frame);

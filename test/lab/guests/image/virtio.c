@@ -6,9 +6,6 @@ enum { FOUND = 1 | 2, READY = FOUND | 4 };
 struct descriptor { u64 at; u32 size; u16 flags, next; };
 enum { NEXT = 1, WRITE = 2 };
 
-static void pci_select(u32 slot, u32 offset) { outl(0xcf8, 1u << 31 | slot << 11 | offset); }
-static u32 pci_read(u32 slot, u32 offset) { pci_select(slot, offset); return inl(0xcfc); }
-
 u16 virtio_open(u16 device, struct queue *queues, int count) {
     u32 slot = 0;
     while (pci_read(slot, 0) != ((u32)device << 16 | 0x1af4))

@@ -46,12 +46,13 @@ def prepare(*hosts):
 
 
 def make_port(name):
-    """The last byte of its MAC address tells the guest its IP address (image/net.c)."""
+    """The last byte of its MAC address tells the guest its IP address, and the one before whether it is deaf
+    (image/net.c)."""
     number = 10 + len(call('network', 'GET', '/v2.0/ports')['ports'])    # Nova deletes no port that it was given
     network = call('network', 'GET', '/v2.0/networks')['networks'][0]['id']
     address = '10.99.0.%d' % number
-    return address, neutron_create('port', name=name, network_id=network, mac_address='fa:16:3e:00:00:%02x' % number,
-                                   fixed_ips=[{'ip_address': address}])
+    mac = 'fa:16:3e:00:%02x:%02x' % (name.endswith('deaf'), number)
+    return address, neutron_create('port', name=name, network_id=network, mac_address=mac, fixed_ips=[{'ip_address': address}])
 
 
 def make_volume(name):
