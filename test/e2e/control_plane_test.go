@@ -106,7 +106,7 @@ func (d controlPlaneDay) expectNoneInDeadConductor(down []string) {
 		last[e.Instance] = e
 	}
 	for _, id := range down {
-		if e := last[id]; strings.HasPrefix(e.Host, plane.Failed+".") && e.Result == "" {
+		if e := last[id]; strings.HasPrefix(e.Host, d.day.Failed()+".") && e.Result == "" {
 			d.Errorf("a dead request was not retried: %+v", e)
 		}
 	}
@@ -116,7 +116,7 @@ func (d controlPlaneDay) expectNoneInDeadConductor(down []string) {
 func (d controlPlaneDay) restartNova() {
 	d.Logf("%4.0f s  an operator restarts Nova's services", d.run.Elapsed().Seconds())
 	for _, node := range lab.Controllers {
-		if node != plane.Failed {
+		if node != d.day.Failed() {
 			d.must(d.RestartNova(d.Context(), node))
 		}
 	}
@@ -149,13 +149,14 @@ func (d controlPlaneDay) retryIfAsked(s plane.State) {
 		d.restartNova()
 	}
 	if strings.Contains(s.Source.WaitingFor, "nova-evac retry") {
-		out, err := d.Exec(d.Context(), plane.Witness, "nova-evac", "retry", "--yes", d.day.Source)
+		out, err := d.Exec(d.Context(), d.day.Witness(), "nova-evac", "retry", "--yes", d.day.Source)
 		d.Logf("an operator retries: %s%v", out, err)
 	}
 }
 
 func (d controlPlaneDay) removeGuests() {
-	out, err := d.Exec(d.Context(), plane.Witness, "nova-evac", "status", "--instances", "--output", "json", d.day.Source)
+	out, err := d.Exec(d.Context(), d.day.Witness(),
+		"nova-evac", "status", "--instances", "--output", "json", d.day.Source)
 	d.must(err)
 	guests := map[string][]string{}
 	for _, step := range guestToRemove.FindAllStringSubmatch(out, -1) {

@@ -84,7 +84,7 @@ func (d controlPlaneDay) removeLeftoverGuests(host string) (removed map[string]s
 	d.Helper()
 	typeIn := func(command string) string {
 		d.Helper()
-		out, err := d.Exec(d.Context(), plane.Witness, "sh", "-ec", fakeLibvirt+command)
+		out, err := d.Exec(d.Context(), d.day.Witness(), "sh", "-ec", fakeLibvirt+command)
 		d.Logf("%4.0f s  an operator types:\n%s%s", d.run.Elapsed().Seconds(), command, out)
 		d.must(err)
 		return out
@@ -130,7 +130,7 @@ func (d controlPlaneDay) removeLeftoverGuests(host string) (removed map[string]s
 // of its guest, or "".
 func (d controlPlaneDay) guestsInError(host string) map[string]string {
 	d.Helper()
-	rows, err := d.Query(d.Context(), plane.Witness, fmt.Sprintf(
+	rows, err := d.Query(d.Context(), d.day.Witness(), fmt.Sprintf(
 		"select uuid from instances where host = '%s' and vm_state = 'error' and task_state is null", host))
 	d.must(err)
 	leftovers := map[string]string{}

@@ -197,7 +197,7 @@ func TestHeartbeatsOutlastAController(t *testing.T) {
 	end := time.After(unmonitored)
 	c.shell(host, "pkill -KILL -x pacemaker-remot")
 	c.awaitCause(host, status.NotMonitored)
-	c.must(c.Kill(c.Context(), plane.Failed, "power"))
+	c.must(c.Kill(c.Context(), plane.Primary, "power"))
 	<-end // this is the fault's length, and no wait for a condition
 	if c.powerCuts(host) > 0 {
 		t.Fatal("the host has lost its power")

@@ -69,6 +69,8 @@ type Options struct {
 	ControlPlane string
 	// OldMessaging gives that control plane's oslo.messaging the fault of 14.0.0, which retries a dead broker for ever.
 	OldMessaging bool
+	// Monitors gives that control plane's fake hypervisors a shared pool and instance monitors.
+	Monitors bool
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
 	Clock time.Duration
 	// Report is how often the real Nova's nova-computes report, in whole seconds. If 0 it is every two
@@ -189,6 +191,9 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	}
 	if o.OldMessaging {
 		args = append(args, "--old-messaging")
+	}
+	if o.Monitors {
+		args = append(args, "--monitors")
 	}
 	if o.CloudOnly {
 		args = append(args, "--cloud-only")

@@ -2,6 +2,10 @@ package lab
 
 import (
 	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -26,4 +30,13 @@ func (l *Lab) Query(ctx context.Context, controller, query string) (rows [][]str
 func (l *Lab) RestartNova(ctx context.Context, node string) error {
 	_, err := l.run(ctx, longTimeout, unix.SIGTERM, "plane/node.sh", "restart", node)
 	return err
+}
+
+// RemovedGuests returns the instance of each domain that a host's monitor has removed, with [Options.Monitors].
+func (l *Lab) RemovedGuests(host string) ([]string, error) {
+	out, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nova/state", host, "removed"))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return strings.Fields(string(out)), err
 }

@@ -18,10 +18,8 @@ import (
 )
 
 const (
-	// Failed is the controller that loses its power. It has the virtual IP and the active database node.
-	Failed = "ctl1"
-	// Witness is a controller that survives.
-	Witness = "ctl3"
+	// Primary is the controller that has the virtual IP and the active database node.
+	Primary = "ctl1"
 	// instances is the usual number of instances on the host that fails, and the most that boot together.
 	instances = 16
 	// spawnTime is how long the hypervisors take for a guest.
@@ -33,7 +31,7 @@ const (
 // Day says what fails, and when.
 type Day struct {
 	Name string
-	// Source is the compute host that loses its power, or empty. If it is Failed, the site is hyperconverged.
+	// Source is the compute host that loses its power, or empty. If it is Primary, the site is hyperconverged.
 	Source string
 	// After is how long after the first evacuation request the controller fails. If 0, it fails with Source.
 	After time.Duration
@@ -42,11 +40,13 @@ type Day struct {
 	// Wave, if not 0, is the number of instances on Source. The controller fails once all are being rebuilt, which the
 	// cluster's limits have to allow.
 	Wave int
+	// drawn is not zero on a day from Draw.
+	drawn draw
 }
 
 // The days.
 var (
-	Hyperconverged = Day{Name: "hyperconverged", Source: Failed}
+	Hyperconverged = Day{Name: "hyperconverged", Source: Primary}
 	Together       = Day{Name: "together", Source: "compute-1"}
 	Owner          = Day{Name: "owner", Source: "compute-1", After: 3 * time.Second, Owns: true}
 	EarlyBystander = Day{Name: "early-bystander", Source: "compute-1", After: 3 * time.Second}
@@ -57,14 +57,28 @@ var (
 
 // Options returns those of a lab for the day. A lab serves for one day.
 func (d Day) Options() lab.Options {
-	if d.Source == Failed {
+	if d.Source == Primary {
 		return lab.Options{Cloud: lab.Nova, ControlPlane: lab.Hyperconverged}
 	}
-	return lab.Options{Cloud: lab.Nova, ControlPlane: lab.Separate}
+	return lab.Options{Cloud: lab.Nova, ControlPlane: lab.Separate, Monitors: d.isDrawn()}
 }
 
+// Failed returns the controller that loses its power.
+func (d Day) Failed() string { return cmp.Or(d.drawn.controller, Primary) }
+
+// Witness returns a controller that survives.
+func (d Day) Witness() string {
+	if d.Failed() == "ctl3" {
+		return "ctl2"
+	}
+	return "ctl3"
+}
+
+// Instances returns how many instances Source has.
+func (d Day) Instances() int { return cmp.Or(d.Wave, d.drawn.instances, instances) }
+
 func (d Day) hosts() []string {
-	if d.Source == Failed {
+	if d.Source == Primary {
 		return slices.Clone(lab.Controllers)
 	}
 	return []string{"compute-1", "compute-2", "compute-3"}
@@ -86,7 +100,9 @@ func (d Day) Begin(ctx context.Context, l *lab.Lab, logf func(string, ...any)) (
 		return nil, fmt.Errorf("begin the day %s: %w", d.Name, err)
 	}
 	ctx, r.stop = context.WithCancel(ctx)
-	r.background.Go(func() { r.probeUntilRecovery(ctx) })
+	if !d.isDrawn() {
+		r.background.Go(func() { r.probeUntilRecovery(ctx) })
+	}
 	return r, nil
 }
 
@@ -94,8 +110,12 @@ func (r *Run) prepare(ctx context.Context) (err error) {
 	if r.api, err = logIn(ctx, r.lab); err != nil {
 		return err
 	}
-	if err := r.api.shareDisks(ctx, r.day.hosts()); err != nil {
-		return err
+	spawnDelay := drawnSpawnTime
+	if !r.day.isDrawn() {
+		spawnDelay = spawnTime
+		if err := r.api.shareDisks(ctx, r.day.hosts()); err != nil {
+			return err
+		}
 	}
 	for _, host := range r.day.hosts() {
 		if err := r.lab.SetKnob(host, "storage", "ceph"); err != nil {
@@ -103,45 +123,48 @@ func (r *Run) prepare(ctx context.Context) (err error) {
 		}
 		count := 1
 		if host == r.day.Source {
-			count = cmp.Or(r.day.Wave, instances)
+			count = r.day.Instances()
 		}
 		for ; count > 0; count -= instances {
 			if _, err := r.lab.Boot(ctx, min(count, instances), host); err != nil {
 				return err
 			}
 		}
-		if err := r.lab.SetKnob(host, "spawn_delay", strconv.Itoa(int(spawnTime.Seconds()))); err != nil {
+		if err := r.lab.SetKnob(host, "spawn_delay", strconv.Itoa(int(spawnDelay.Seconds()))); err != nil {
 			return err
 		}
 	}
-	_, err = r.lab.Exec(ctx, Witness, "nova-evac", "status", "--wait-protected", "3m")
+	_, err = r.lab.Exec(ctx, r.day.Witness(), "nova-evac", "status", "--wait-protected", "3m")
 	return err
 }
 
 func (r *Run) fail(ctx context.Context) error {
 	switch d := r.day; {
-	case d.Source == "", d.Source == Failed:
-		return r.cutPower(ctx, Failed)
+	case d.Source == "", d.Source == Primary:
+		return r.cutPower(ctx, r.day.Failed())
 	case d.Wave > 0:
 		return r.failInWave(ctx)
 	case d.After == 0:
-		return r.cutPower(ctx, Failed, d.Source)
+		return r.cutPower(ctx, r.day.Failed(), d.Source)
 	}
 	if err := r.cutPower(ctx, r.day.Source); err != nil {
 		return err
 	}
-	if err := r.chooseOwner(ctx); err != nil {
-		return err
+	if !r.day.isDrawn() {
+		if err := r.chooseOwner(ctx); err != nil {
+			return err
+		}
 	}
 	err := soon(ctx, "the first evacuation", func() bool {
-		rows, _ := r.lab.Query(ctx, Witness, "select 1 from migrations")
+		rows, _ := r.lab.Query(ctx, r.day.Witness(), "select 1 from migrations")
 		return len(rows) > 0
 	})
 	if err != nil {
 		return err
 	}
+	r.note("first request", "accepted")
 	time.Sleep(r.day.After)
-	return r.cutPower(ctx, Failed)
+	return r.cutPower(ctx, r.day.Failed())
 }
 
 // failInWave keeps the guests from starting until all rebuilds are under way, and the controller has failed.
@@ -159,7 +182,8 @@ func (r *Run) failInWave(ctx context.Context) error {
 		return err
 	}
 	err := lab.Wait(ctx, 5*time.Minute, "all rebuilds to be under way", func(ctx context.Context) error {
-		rows, err := r.lab.Query(ctx, Witness, "select 1 from instances where task_state = 'rebuild_spawning'")
+		rows, err := r.lab.Query(ctx, r.day.Witness(),
+			"select 1 from instances where task_state = 'rebuild_spawning'")
 		r.note("rebuilds under way", strconv.Itoa(len(rows)))
 		if err == nil && len(rows) < r.day.Wave {
 			err = fmt.Errorf("got %d, want %d", len(rows), r.day.Wave)
@@ -169,7 +193,7 @@ func (r *Run) failInWave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.cutPower(ctx, Failed); err != nil {
+	if err := r.cutPower(ctx, r.day.Failed()); err != nil {
 		return err
 	}
 	time.Sleep(waveEnd)
@@ -189,7 +213,7 @@ func (r *Run) cutPower(ctx context.Context, nodes ...string) error {
 func (r *Run) chooseOwner(ctx context.Context) error {
 	signalOthers := func(signal string) (err error) {
 		for _, node := range lab.Controllers {
-			if (node == Failed) != r.day.Owns {
+			if (node == r.day.Failed()) != r.day.Owns {
 				err = errors.Join(err, r.lab.SignalSupervisor(ctx, node, signal))
 			}
 		}
@@ -204,8 +228,8 @@ func (r *Run) chooseOwner(ctx context.Context) error {
 	}
 	paused := signalOthers("STOP")
 	claimed := soon(ctx, "the chosen owner's claim", func() bool {
-		rows, _ := r.lab.Query(ctx, Witness,
-			"select disabled_reason like '%claim="+Failed+"/%' from services where disabled_reason like '%claim=%'")
+		rows, _ := r.lab.Query(ctx, r.day.Witness(), "select disabled_reason like '%claim="+r.day.Failed()+
+			"/%' from services where disabled_reason like '%claim=%'")
 		return len(rows) > 0 && (rows[0][0] == "1") == r.day.Owns
 	})
 	return errors.Join(paused, claimed, signalOthers("CONT"))

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -38,9 +39,13 @@ type State struct {
 	NovaWorked, AllRan time.Duration
 	// Down are the instances that are not active, with a guest, on a healthy host.
 	Down []string
+	// Ends has the state in which each of those would stay if its rebuild were over.
+	Ends map[string]End
 	// Source is the status of the failed compute host. FirstAlert is when it first required an operator.
 	Source     status.Host
 	FirstAlert time.Duration
+	// Alerts are the statuses of all hosts that require an operator.
+	Alerts []status.Host
 }
 
 // IsOver reports whether Nova works, and all instances run.
@@ -64,7 +69,8 @@ func (r *Run) End() {
 }
 
 // Await polls until the state is as wanted. It fails once limit has passed since the first power cut, and at once if an
-// instance runs twice, or a healthy machine loses its power or raises a critical alert.
+// instance runs twice, or a healthy machine loses its power or raises a critical alert. On a day from Draw, the caller
+// judges the alerts.
 func (r *Run) Await(ctx context.Context, limit time.Duration, wanted func(State) bool) (State, error) {
 	for {
 		err := errors.Join(r.pollInstances(ctx), r.pollStatus(ctx), r.checkPower())
@@ -79,7 +85,7 @@ func (r *Run) Await(ctx context.Context, limit time.Duration, wanted func(State)
 }
 
 func (r *Run) pollInstances(ctx context.Context) error {
-	rows, err := r.lab.Query(ctx, Witness, `select uuid, host, concat_ws('/', vm_state, task_state),
+	rows, err := r.lab.Query(ctx, r.day.Witness(), `select uuid, host, vm_state, ifnull(task_state, ''),
 		(select group_concat(status order by id) from migrations where instance_uuid = i.uuid)
 		from instances i where deleted = 0 and display_name != '`+probeName+`'`)
 	if err != nil {
@@ -96,15 +102,16 @@ func (r *Run) pollInstances(ctx context.Context) error {
 		}
 	}
 	kinds := map[string]int{}
-	r.state.Down = nil
+	r.state.Down, r.state.Ends = nil, map[string]End{}
 	for _, row := range rows {
-		id, host, state, records := row[0], row[1], row[2], row[3]
+		id, host, state, task, records := row[0], row[1], row[2], row[3], row[4]
 		if len(guestsOn[id]) > 1 {
 			return fmt.Errorf("%w: instance %s runs on %v", errHarm, id, guestsOn[id])
 		}
-		if state != "active" || host == r.day.Source || !slices.Contains(guestsOn[id], host) {
+		if state != "active" || task != "" || host == r.day.Source || !slices.Contains(guestsOn[id], host) {
 			r.state.Down = append(r.state.Down, id)
-			kinds[fmt.Sprint(state, "/", records, guestsOn[id])]++
+			r.state.Ends[id] = endOf(host != r.day.Source, len(guestsOn[id]) > 0, state, task)
+			kinds[fmt.Sprint(path.Join(state, task, records), guestsOn[id])]++
 		}
 	}
 	r.note("down", fmt.Sprint(kinds))
@@ -113,14 +120,14 @@ func (r *Run) pollInstances(ctx context.Context) error {
 	} else if r.state.AllRan == 0 {
 		r.state.AllRan = r.Elapsed()
 	}
-	silent, err := r.lab.Query(ctx, Witness,
+	silent, err := r.lab.Query(ctx, r.day.Witness(),
 		"select host from services where topic = 'compute' and last_seen_up < utc_timestamp() - interval 20 second")
 	r.note("without a heartbeat for 20 s", fmt.Sprint(silent))
 	return err
 }
 
 func (r *Run) pollStatus(ctx context.Context) error {
-	out, err := r.lab.Exec(ctx, Witness, "nova-evac", "status", "--output", "json")
+	out, err := r.lab.Exec(ctx, r.day.Witness(), "nova-evac", "status", "--output", "json")
 	if err != nil {
 		return err
 	}
@@ -128,13 +135,18 @@ func (r *Run) pollStatus(ctx context.Context) error {
 	if err := json.Unmarshal([]byte(out), &hosts); err != nil {
 		return fmt.Errorf("parse the status %q: %w", out, err)
 	}
-	r.state.Source = status.Host{}
+	r.state.Source, r.state.Alerts = status.Host{}, nil
 	for _, h := range hosts {
-		r.note("status of "+h.Host, fmt.Sprintf("%s, owner %q, urgency %s: %s", h.Phase, h.Owner, h.Urgency, h.WaitingFor))
+		r.note("status of "+h.Host,
+			fmt.Sprintf("%s, owner %q, urgency %s, reason %q: %s", h.Phase, h.Owner, h.Urgency, h.Reason, h.WaitingFor))
 		if h.Host == r.day.Source {
 			r.state.Source = h
 		}
-		if h.Urgency == record.ActionRequired && slices.Contains(r.day.Healthy(), h.Host) {
+		if h.Urgency != record.ActionRequired {
+			continue
+		}
+		r.state.Alerts = append(r.state.Alerts, h)
+		if !r.day.isDrawn() && slices.Contains(r.day.Healthy(), h.Host) {
 			return fmt.Errorf("%w: the healthy host %s requires an operator: %s", errHarm, h.Host, h.WaitingFor)
 		}
 	}
@@ -150,7 +162,7 @@ func (r *Run) checkPower() error {
 		if err != nil {
 			return err
 		}
-		if cuts > 0 && node != Failed {
+		if cuts > 0 && node != r.day.Failed() {
 			return fmt.Errorf("%w: the healthy machine %s was powered off", errHarm, node)
 		}
 	}
@@ -162,7 +174,7 @@ type Event struct{ Instance, Request, Name, Host, Result string }
 
 // Events returns those of all evacuation requests, by instance and oldest first, and logs them.
 func (r *Run) Events(ctx context.Context) (events []Event, err error) {
-	rows, err := r.lab.Query(ctx, Witness, `select instance_uuid, time(a.start_time), ifnull(event, ''),
+	rows, err := r.lab.Query(ctx, r.day.Witness(), `select instance_uuid, time(a.start_time), ifnull(event, ''),
 		ifnull(host, ''), ifnull(result, ''), concat_ws(' ', time(e.start_time), time(e.finish_time), left(details, 60))
 		from instance_actions a left join instance_actions_events e on e.action_id = a.id
 		where action = 'evacuate' order by instance_uuid, a.id, e.id`)

@@ -10,6 +10,7 @@ exec 9>"$root.lock"; flock --shared --wait 1800 9 || die "$root has been changed
 cd "$SOURCE" && CGO_ENABLED=0 go test -c -o "bin/e2e-$suite.test" ./test/e2e
 # Another run of the same suite may have failed a moment ago, or be at work.
 [ ! -d "$root/kept/logs" ] || find "$root/kept/logs" -mindepth 1 -mmin +180 -delete || :
+# Real guests and emulated machines are set up for Debian 12 alone, and the drawn days compile their monitor.
 exec "$LANES/in.sh" "$root" env -C test/e2e NOVA_EVAC_TESTS=all NOVA_EVAC_FAILED_LOGS=/kept/logs ${CI:+CI="$CI"} \
     "/src/bin/e2e-$suite.test" -test.count 1 -test.parallel 16 -test.timeout 3h -test.v \
-    -test.skip '^Test(Guests|Kernel)' "$@"   # real guests and emulated machines are set up for Debian 12 alone
+    -test.skip '^Test(Guests|Kernel|DrawnDays)' "$@"

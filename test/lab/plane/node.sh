@@ -28,7 +28,9 @@ case $1 in
 on) start "boot@$node" "$LABDIR/plane/node.sh" boot "$node" ;;
 boot)
     [[ $node != ctl* ]] || boot_controller
-    ! is_compute_host || exec "$LABDIR/gate.sh" start "$node" ;;
+    is_compute_host || exit 0
+    ! has_monitors || start_monitor "$node"
+    exec "$LABDIR/gate.sh" start "$node" ;;
 off)
     pid_kill "$RUN/pid/boot@$node"      # first, or it starts more
     for file in "$RUN"/pid/*@"$node"; do pid_kill "$file" & done

@@ -57,6 +57,11 @@ start_keystone_and_placement() {
         await answers "$ip:$P_PLACEMENT/"
     done
 }
+has_monitors() { [ -e "$DIR/fakemonitor" ]; }
+start_monitor() {  # HOST: before its nova-compute
+    mkdir -p "$RUN/state/$1/virsh" && "$NOVA/compute.sh" ctl "$1" storage ceph &&
+        start_on "$1" monitor "$DIR/fakemonitor" "$DIR/authkey" "$RUN/state/$1"
+}
 start_nova() {
     local service databases
     for service in conductor scheduler api; do

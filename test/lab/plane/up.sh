@@ -55,6 +55,7 @@ wait $brokers && wait $apis && on_all start_nova || exit
 for host in $COMPUTES; do
     sql_on ctl1 -e "select uuid from nova.compute_nodes where host = '$host'" |
         install -D /dev/stdin "$RUN/state/$host/compute_id"
+    ! has_monitors || start_monitor "$host" || exit
     "$NOVA/compute.sh" start "$host" --nowait || exit
 done
 
@@ -73,7 +74,8 @@ for node in "${CONTROLLERS[@]}"; do
     install -m 600 /dev/stdin "$disk/root/password" <<<"$ADMIN_PASS"
     echo 180 >"$disk/etc-corosync/boot-seconds"     # a server's firmware: see node-init
 done
+settings=(); has_monitors || settings=(--set instance_monitor=no)
 "$LABDIR/exec.sh" ctl1 nova-evac setup --apply --yes --auth-url "$(auth_url nova)" --username admin --project-name admin \
-    --password-file /root/password --transport-url-file /root/nova.conf --set instance_monitor=no --save /root/undo.xml || exit
+    --password-file /root/password --transport-url-file /root/nova.conf "${settings[@]}" --save /root/undo.xml || exit
 for host in $COMPUTES; do "$LABDIR/exec.sh" "$host" nova-evac gate --announce || exit; done
 has_vip ctl1 || die "ctl1 has lost the virtual IP"
