@@ -45,9 +45,13 @@ func rebuildsFail(c *cluster) {
 	}
 	c.awaitReturnOnNova(host)
 	c.requireRunningAgain(guests, host)
-	volume := guests[1].Volume
-	if out, err := c.Operator(c.Context(), "openstack", "volume", "show", "-f", "json", "-c", "attachments", volume); err != nil ||
-		strings.Count(out, `"host_name"`) != 1 || !strings.Contains(out, `"host_name": "`+host+`"`) {
+	c.requireAttachedOnlyTo(host, guests[1].Volume)
+}
+
+func (c *cluster) requireAttachedOnlyTo(host, volume string) {
+	c.Helper()
+	out, err := c.Operator(c.Context(), "openstack", "volume", "show", "-f", "json", "-c", "attachments", volume)
+	if err != nil || strings.Count(out, `"host_name"`) != 1 || !strings.Contains(out, `"host_name": "`+host+`"`) {
 		c.Errorf("the volume was to be attached to %s alone: %s %v", host, out, err)
 	}
 }

@@ -81,6 +81,12 @@ func (c *cluster) awaitWrite(g guest) lab.Disk {
 // that it had before; that no second copy has written; and that Nova and Neutron agree.
 func (c *cluster) requireRunningAgain(guests []guest, hosts ...string) {
 	c.Helper()
+	c.requireRunningAfter(2, guests, hosts...)
+}
+
+// requireRunningAfter is requireRunningAgain for guests that have had so many boots in all.
+func (c *cluster) requireRunningAfter(boots int, guests []guest, hosts ...string) {
+	c.Helper()
 	api := c.nova()
 	for _, g := range guests {
 		disk, first := c.awaitWrite(g), g.before.Boots[0]
@@ -88,8 +94,8 @@ func (c *cluster) requireRunningAgain(guests []guest, hosts ...string) {
 			c.Fatalf("%s has lost its data: its disk was %+v, and is %+v", g.Name, g.before, disk)
 		}
 		boot := disk.Boots[len(disk.Boots)-1]
-		if len(disk.Boots) != 2 || disk.TwoWriters || boot.Errors != 0 || !slices.Contains(hosts, boot.Host) {
-			c.Errorf("%s was to boot once more, on one of %v: its disk is %+v", g.Name, hosts, disk)
+		if len(disk.Boots) != boots || disk.TwoWriters || boot.Errors != 0 || !slices.Contains(hosts, boot.Host) {
+			c.Errorf("%s was to have %d boots, the last on one of %v: its disk is %+v", g.Name, boots, hosts, disk)
 		}
 		c.awaitGuestStatus(api, g, "ACTIVE", boot.Host)
 		if g.Address != "" {
