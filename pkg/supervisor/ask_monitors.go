@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
@@ -25,10 +24,13 @@ type AskGuests = func(
 func DiskAsker(ask AskDisks, stateOf func(host string) hostmonitor.HostState) instancemonitor.AskDisks {
 	return func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
 		answer, err := ask(ctx, stateOf(host), q)
-		if err == nil && answer.Host != host {
-			return instancemonitor.DiskAnswer{}, fmt.Errorf("the monitor of %s answers at its address", answer.Host)
+		if err == nil {
+			err = instancemonitor.CheckHost(host, answer.Host)
 		}
-		return answer, err
+		if err != nil {
+			return instancemonitor.DiskAnswer{}, err
+		}
+		return answer, nil
 	}
 }
 
