@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file gathers the input of removals.go, and executes its part of a plan.
@@ -96,6 +97,12 @@ func (e *Engine) heal(plan Plan, s Situation) (isHastened bool) {
 		plan.Remove = nil
 	}
 	e.sighter.ask(e.sighting, plan.Remove)
+	for _, id := range awaitingTurn(plan, s) {
+		if a := e.Ledger.attempts[id]; a.Finished {
+			a.NotBefore = timing.Later(a.NotBefore, s.Now.Add(proofLifetime))
+			e.Ledger.attempts[id] = a
+		}
+	}
 	for _, id := range plan.Hasten {
 		a := e.Ledger.attempts[id]
 		if soonest := a.Answered.Add(e.Policy.RetryMin); a.Finished && a.NotBefore.After(soonest) {

@@ -139,6 +139,18 @@ func TestOneLeftoverGuestWithAVolumeIsRemovedFirst(t *testing.T) {
 	})
 }
 
+func TestALeftoverGuestIsNotRetriedWhileItAwaitsItsTurn(t *testing.T) {
+	simulateLostResults(t, volumes(4), func(h *healing) {
+		for _, id := range h.ids() {
+			h.must(h.cloud.SetShutdownTime(id, novasim.IgnoresPowerButton))
+		}
+		h.runFor(70 * time.Second)
+		if n, removals := h.requests(), len(h.cloud.Removals()); n != 2*4 || removals != 1 {
+			t.Errorf("got %d requests and %d removals, want one retry of each instance, and one removal", n, removals)
+		}
+	})
+}
+
 // roomFor is an Outlook in which each host holds so many instances.
 type roomFor struct {
 	evacuate.Outlook

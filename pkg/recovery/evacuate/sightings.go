@@ -53,7 +53,7 @@ type sighter struct {
 	now       func() time.Time
 	// patience is how long a monitor has to fail before Sighting.Err is set.
 	patience time.Duration
-	// news gets a value when a guest is gone.
+	// news gets a value when a guest is first sighted, and when it is gone.
 	news    chan struct{}
 	workers sync.WaitGroup
 
@@ -215,7 +215,7 @@ func (s *sighter) store(request instancemonitor.GuestRequest, guests map[string]
 			delete(s.sent, id)
 			delete(s.pending, id)
 		}
-		if last.Exists && !exists && len(s.news) == 0 {
+		if isNews := last.Exists && !exists || last.Since.IsZero() && exists; isNews && len(s.news) == 0 {
 			s.news <- struct{}{}
 		}
 		s.sightings[id], isDone = next, isDone && !next.IsBeingRemoved
