@@ -12,8 +12,6 @@ import (
 type Action struct {
 	nova.Action
 	Updated time.Time
-	// Failed is true if any of its events has failed.
-	Failed bool
 	// Events are newest first (nova/db/main/api.py, action_events_get).
 	Events []nova.ActionEvent
 	// Tracebacks has those of the events that have failed, by their names.

@@ -24,8 +24,9 @@ type instance struct {
 	deleted                           bool
 	created, updated, launched        time.Time
 
-	zone string // as in Batch
-	size int    // as in Batch
+	zone    string // as in Batch
+	size    int    // as in Batch
+	project string // its name
 
 	attempts []*attempt // its accepted evacuations
 	actions  []*action
@@ -95,6 +96,7 @@ func (c *Cloud) addInstances(batch Batch) []string {
 			rebuildFault: batch.RebuildFault, rebootFault: batch.RebootFault, portOn: h.name, volumesOn: h.name,
 			created: c.now, updated: c.now, launched: c.now, defect: batch.Defect, counted: c.now,
 			migrationFault: batch.MigrationFault, zone: batch.Zone, size: batch.Size,
+			project: cmp.Or(batch.Project, DefaultProject),
 		}
 		if i.vmState == "shelved_offloaded" {
 			i.host = ""

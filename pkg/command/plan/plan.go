@@ -45,6 +45,9 @@ type Plan struct {
 type Instance struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
+	// Project is the ID of its project. ProjectName is empty if Keystone does not tell it.
+	Project     string `json:"project_id"`
+	ProjectName string `json:"project_name,omitempty"`
 	// State is its vm_state.
 	State string `json:"vm_state"`
 	// Position is its place in the evacuation order, counting from 1, or 0 if it is not evacuated. Tier is its tier;
@@ -95,7 +98,7 @@ func newPlan(f forecast.Facts, host string, predictions []evacuate.Prediction, d
 	mayLoseDisk := diskRisk(f, host)
 	for _, i := range failure.Prospects {
 		p := Instance{ID: i.ID, Name: i.Name, State: i.Server.VMState, Tier: i.Tier, Hosts: i.Hosts,
-			Rule: ruleOf(i, failure.Loss), Outcome: i.Outcome, Obstacle: i.Obstacle}
+			Project: i.Server.Project, Rule: ruleOf(i, failure.Loss), Outcome: i.Outcome, Obstacle: i.Obstacle}
 		if !i.Moves {
 			remaining = append(remaining, p)
 			continue

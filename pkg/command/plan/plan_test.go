@@ -43,10 +43,12 @@ Time: about 24s after the fencing, if they take as long as the last 2
 evacuations of this cloud (median 20s, worst 20s).
 It was fenced, and is being evacuated.
 
-TURN  INSTANCE  FITS ON  RULE
-1     web-1     2 hosts  active: will be evacuated and started
-2     web-2     no host  down until a host accepts it. Missing: 1024 MEMORY_MB
--     db-1      -        Nova does not evacuate an instance that is paused
+TURN  INSTANCE  PROJECT  FITS ON  RULE
+1     web-1     -        2 hosts  active: will be evacuated and started
+2     web-2     -        no host  down until a host accepts it. Missing: 1024
+                                  MEMORY_MB
+-     db-1      -        -        Nova does not evacuate an instance that is
+                                  paused
 `
 	if got := c.Text(screen.Terminal{Width: 80}); got != want {
 		t.Errorf("got\n%s\nexpected\n%s", got, want)
@@ -60,8 +62,8 @@ func TestTiersHaveAColumnWhereThereAreSome(t *testing.T) {
 	f := forecast.Facts{Cloud: &forecast.Cloud{NoPlacement: true}}
 	f.Supervisor.Policy = settings.Policy{MaxInFlight: 16, TierDelay: time.Minute}
 	c := newPlan(f, "compute-1", []evacuate.Prediction{database, web, left}, []time.Duration{10 * time.Second})
-	const want = "TURN  TIER  INSTANCE  FITS ON  RULE\n1     1     db-1      unknown\n2     500   web-1     unknown\n-     -     " +
-		"ci-1      -\n"
+	const want = "TURN  TIER  INSTANCE  PROJECT  FITS ON  RULE\n1     1     db-1      -        unknown\n" +
+		"2     500   web-1     -        unknown\n-     -     ci-1      -        -\n"
 	if got := c.Text(screen.Terminal{Width: 80}); !strings.HasSuffix(got, want) {
 		t.Errorf("%s", got)
 	}

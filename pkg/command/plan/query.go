@@ -39,6 +39,10 @@ func Query(
 	durations, durationsErr := EvacuationDurations(ctx, client)
 	plan := newPlan(f, host, predictions, durations)
 	plan.CreatedAt, plan.Notes = began, append(plan.Notes, settingsNotes...)
+	names, _ := client.ProjectNames(ctx) // without them, the plan shows the IDs
+	for n, i := range plan.Instances {
+		plan.Instances[n].ProjectName = names[i.Project]
+	}
 	if h.Recorded {
 		plan.Notes = append(plan.Notes, recordNote(h.Record))
 		if node := h.Record.NodeName(); node != host {

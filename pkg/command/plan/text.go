@@ -29,7 +29,7 @@ func (c Plan) Text(terminal screen.Terminal) string {
 	if len(c.Instances) == 0 {
 		return b.String()
 	}
-	rows := [][]string{{"TURN", "INSTANCE", "FITS ON", "RULE"}}
+	rows := [][]string{{"TURN", "INSTANCE", "PROJECT", "FITS ON", "RULE"}}
 	showTiers := len(c.tierSizes(c.Evacuated)) > 1
 	if showTiers {
 		rows[0] = slices.Insert(rows[0], 1, "TIER")
@@ -46,7 +46,7 @@ func (c Plan) Text(terminal screen.Terminal) string {
 		case forecast.Delayed, forecast.Unknown:
 			style = screen.Yellow
 		}
-		row := []string{position, cmp.Or(i.Name, i.ID), i.fitsOn(), i.Rule}
+		row := []string{position, cmp.Or(i.Name, i.ID), cmp.Or(i.ProjectName, i.Project, "-"), i.fitsOn(), i.Rule}
 		if showTiers {
 			row = slices.Insert(row, 1, tier)
 		}

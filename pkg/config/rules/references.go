@@ -3,7 +3,6 @@ package rules
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -76,14 +75,11 @@ func (l lookup) missing(ctx context.Context, selector Rule) string {
 	return ""
 }
 
-// projectID matches the IDs that Keystone generates.
-var projectID = regexp.MustCompile(`^[0-9a-f]{32}$`)
-
 func (l lookup) missingProject(ctx context.Context, id string) string {
 	const takesID = "project: takes an ID, and "
 	exists, err := l.cloud.HasProject(ctx, id)
 	switch {
-	case exists, err != nil && projectID.MatchString(id):
+	case exists, err != nil && nova.LooksLikeProjectID(id):
 		return ""
 	case err != nil: // Keystone's policy may deny the query
 		return takesID + "this does not look like one"

@@ -31,6 +31,8 @@ type Action struct {
 	ByNova bool
 	// ByUs is true if the action's user is the one as whom this client has logged in.
 	ByUs bool
+	// Failed is true if any of its events has failed (nova/db/main/api.py, action_event_finish).
+	Failed bool
 }
 
 // ActionEvent is a step of an action, performed by one of Nova's services.
@@ -308,6 +310,7 @@ type action struct {
 	Request string         `json:"request_id"`
 	Start   timestamp      `json:"start_time"`
 	User    optionalString `json:"user_id"`
+	Message string         `json:"message"`
 	Events  []struct {
 		Name    string    `json:"event"`
 		Host    string    `json:"host"`
@@ -343,6 +346,7 @@ func (c *Client) actionLog(ctx context.Context, id string) (ActionLog, error) {
 	var actions []Action
 	for _, a := range all {
 		actions = append(actions, Action{Request: a.Request, Name: a.Name, Started: a.Start.Time,
+			Failed: a.Message == "Error",
 			ByNova: a.User.present && a.User.text == "", ByUs: s.userID != "" && a.User.text == s.userID})
 	}
 	slices.SortStableFunc(actions, func(a, b Action) int { return b.Started.Compare(a.Started) })

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 type token struct {
@@ -109,7 +111,11 @@ func (s *Server) authenticate(r *request) (any, error) {
 }
 
 func (s *Server) projects() []named {
-	return []named{{ID: adminProject, Name: s.cfg.Project}, {ID: tenant, Name: "tenant"}}
+	all := []named{{ID: adminProject, Name: s.cfg.Project}}
+	for _, name := range s.cloud.Projects() {
+		all = append(all, named{ID: novasim.ProjectID(name), Name: name})
+	}
+	return all
 }
 
 // listProjects is GET /v3/projects.

@@ -15,12 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// adminProject and tenant are the projects of the administrator and of the instances. So a list without
-// all_tenants is empty.
-const (
-	adminProject = "5f6d1b2e4c1a4a0f8f0a2d5f3f0e7a11"
-	tenant       = "9a1c3de0b7f24b63a2f6c1d84e5b7a22"
-)
+// adminProject is the project of the administrator. It has no instances, so a list without all_tenants is empty.
+const adminProject = "5f6d1b2e4c1a4a0f8f0a2d5f3f0e7a11"
 
 // nova wraps a handler of Nova's: token, microversion, policy, headers.
 func (s *Server) nova(handle handler) handler {

@@ -54,7 +54,7 @@ func TestServerBodies(t *testing.T) {
 	for _, c := range []struct{ version, key, want string }{
 		{"2.25", "tags", "<nil>"}, {"2.26", "tags", "[]"}, {"2.46", "flavor", "map[id:1]"},
 		{"2.47", "flavor", "map[disk:1 ephemeral:0 extra_specs:map[] original_name:m1.tiny ram:512 vcpus:1]"},
-		{"2.93", "tenant_id", tenant},
+		{"2.93", "tenant_id", novasim.ProjectID(novasim.DefaultProject)},
 	} {
 		s.is(c.version+" "+c.key, fmt.Sprint(has(c.version, c.key)), c.want)
 	}
