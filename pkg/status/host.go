@@ -167,8 +167,8 @@ type Guest struct {
 type Crash struct {
 	// Host is the name in Nova, and Node that in the cluster.
 	Host, Node string
-	// Instance is the instance's ID, and Name its name.
-	Instance, Name string
+	// Instance is the instance's ID, Name its name, and Project the ID of its project.
+	Instance, Name, Project string
 	// Run tells the instance's crashes apart. It is the same on all controllers.
 	Run string
 	// Preexisting is true if the guest had crashed before this supervisor first heard from its host.

@@ -33,6 +33,7 @@ func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.R
 	case i.Remedy != remedy.ByReset:
 		return verify.ResetRuledOut
 	}
+	log = log.WithField("project", i.Project)
 	switch err := s.resetToActive(ctx, host, i); {
 	case errors.Is(err, errHeld):
 		return verify.ResetHeld

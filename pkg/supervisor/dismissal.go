@@ -24,7 +24,7 @@ func (c *claim) dismissGuests(service nova.Service) error {
 	for _, i := range servers {
 		switch err := c.dismiss(i.ID, outage); {
 		case nova.IsRefusal(err), errors.Is(err, nova.ErrNotFound):
-			c.log.WithField("instance", i.ID).Warnf("mark it as stopped: %v", err)
+			c.logAbout(i).Warnf("mark it as stopped: %v", err)
 		case err != nil:
 			return err
 		}
@@ -58,6 +58,6 @@ func (c *claim) dismiss(id string, outage history.FencingTime) error {
 	if err := c.s.Nova.Stop(ctx, id); err != nil {
 		return err
 	}
-	c.log.WithField("instance", id).Info("it stays off, and is marked as stopped")
+	c.logAbout(i).Info("it stays off, and is marked as stopped")
 	return nil
 }

@@ -31,7 +31,8 @@ func (e *evacuator) guests() evacuate.Guests {
 	s, guests := e.s, e.s.leftoverGuests()
 	guests.ReadVetoes = s.readVetoesOf
 	guests.OnRemoval = func(r evacuate.Removal) {
-		e.log.WithField("instance", r.ID).Warnf("its leftover guest on %s is shut down: Nova cannot adopt it", r.Host)
+		e.log.WithField("instance", r.ID).WithField("project", r.Project).
+			Warnf("its leftover guest on %s is shut down: Nova cannot adopt it", r.Host)
 		if s.Observer != nil {
 			s.Observer.OnRemoval(e.stored().Record, r)
 		}

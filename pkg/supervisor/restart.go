@@ -127,7 +127,7 @@ func (c *claim) apply(i remedy.Instance) error {
 			return errGuestRuns
 		}
 	}
-	log := c.log.WithField("instance", i.ID)
+	log := c.logAbout(i.Server)
 	if i.Swept {
 		if err := c.s.checkUnchanged(ctx, i); err != nil {
 			return err

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -67,7 +69,7 @@ func (c *claim) returnToService() error {
 	}
 	if len(down) > 0 {
 		for _, i := range down {
-			c.log.WithField("instance", i.ID).Warn(i.Why)
+			c.logAbout(i.Server).Warn(i.Why)
 		}
 		c.log.Warnf("the host is back, and its record is kept; instances that are off: %d", len(down))
 		return c.update(sameGeneration, func(r *record.Record) {
@@ -203,4 +205,9 @@ func (c *claim) awaitService(problem string, ready func(nova.Service) bool) (ser
 		}
 	}
 	return service, context.Cause(c.ctx)
+}
+
+// logAbout returns the log for what the claim does to an instance.
+func (c *claim) logAbout(s nova.Server) *logrus.Entry {
+	return c.log.WithFields(logrus.Fields{"instance": s.ID, "project": s.Project})
 }

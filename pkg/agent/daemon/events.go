@@ -23,6 +23,7 @@ type eventSinks struct {
 	webhook          *event.Webhook // nil if none is configured
 	// snapshots has the state that the announcer observes. Its supervisor is set once there is one.
 	snapshots *snapshots
+	projects  *projectNames
 }
 
 // announceInterval is how often the announcer compares the state. That takes no query.
@@ -38,6 +39,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 		}),
 		systemd:   newOutputQueue(func(int64) {}), // the log has the lost events, too
 		snapshots: &snapshots{disarmed: d.Supervisor.Records.Disarmed, quorum: d.Supervisor.Members.Quorum},
+		projects:  newProjectNames(d.Nova, log),
 	}
 	if d.Supervisor.Cluster != nil {
 		e.snapshots.asked, e.snapshots.members.query = fence.QueryGracePeriods, queryStoppedMembers
@@ -45,7 +47,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 	e.announcer = &event.Announcer{Machine: d.Supervisor.Machine, Notify: e.notify}
 	if cfg.Webhook != "" {
 		to := WebhookReceiver(cfg)
-		to.First, to.Log = first, log
+		to.First, to.ProjectOf, to.Log = first, e.projects.ofInstance, log
 		e.webhook = event.NewWebhook(to, func() []event.Notification {
 			return append(e.Standing(), e.announcer.Standing()...)
 		})
@@ -60,6 +62,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 			}
 		},
 	}}
+	e.ProjectName = e.projects.of
 	e.snapshots.census = e.Census
 	return e
 }
@@ -80,6 +83,7 @@ func (e *eventSinks) OnRecords(records []record.Stored) {
 // run announces the state and serves the webhook until ctx ends.
 func (e *eventSinks) run(ctx context.Context) {
 	go e.snapshots.run(ctx)
+	go e.projects.run(ctx)
 	var webhook sync.WaitGroup
 	defer webhook.Wait()
 	if e.webhook != nil {
@@ -128,6 +132,12 @@ func journalWriter(stateDir string, log *logrus.Entry) func(event.Event) {
 // of hosts.
 func logInstance(e event.Event, log *logrus.Entry) {
 	log = log.WithFields(logrus.Fields{"host": e.Host, "gen": e.Gen, "instance": e.Instance})
+	if e.Project != "" {
+		log = log.WithField("project", e.Project)
+	}
+	if e.ProjectName != "" {
+		log = log.WithField("project_name", e.ProjectName)
+	}
 	switch e.Name {
 	case event.Moved:
 		if e.Dest != "" { // unknown if the instance moved between two looks at Nova

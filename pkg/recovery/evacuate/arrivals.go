@@ -66,7 +66,7 @@ func (e *Engine) noteOrphans(s Situation) {
 		}
 		message := deleted(i)
 		e.orphaned = append(e.orphaned, message)
-		e.Log.WithField("instance", i.ID).Warn(message)
+		e.logAbout(i.ID).Warn(message)
 	}
 }
 
@@ -77,7 +77,7 @@ func (e *Engine) stopArrivals(ctx context.Context) error {
 		if err := e.CheckQuorum(); err != nil {
 			return err
 		}
-		log := e.Log.WithField("instance", id)
+		log := e.logAbout(id)
 		err := e.Nova.Stop(ctx, id)
 		if err != nil && !errors.Is(err, nova.ErrRefused) && !errors.Is(err, nova.ErrNotFound) {
 			log.Warnf("the instance was stopped when its host failed, and is running now: %v", err)

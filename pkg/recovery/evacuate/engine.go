@@ -185,6 +185,7 @@ type Engine struct {
 	compared            bool      // the Nova marker was compared with the claim
 	lastError           string    // the last message about failing polls
 	last                Progress
+	projects            map[string]string // their IDs, by instance
 	tally               tally
 	isNarrowed          bool // Situation.Width limited the last poll
 	// sending is the context of the requests in flight. It outlives Run's context, and is canceled by abandon.
@@ -376,6 +377,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	e.addWidth(&s)
 	e.addLeftovers(&s)
 	plan := Decide(s, e.Policy)
+	e.noteProjects(plan)
 	if plan.ReadyToEnable {
 		return 0, false, fmt.Errorf("evacuate host %s: %w", e.Host, ErrReturned)
 	}
@@ -538,7 +540,7 @@ func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 // answered records and logs the response to a request.
 func (e *Engine) answered(response reply) {
 	e.Ledger.answered(response, e.Policy, e.Now())
-	log := e.Log.WithField("instance", response.id)
+	log := e.logAbout(response.id)
 	if response.request != "" {
 		log = log.WithField("request_id", response.request)
 	}

@@ -14,7 +14,7 @@ import (
 // judge returns the verdict on one instance that Nova has on the host. The first reason that applies wins. Add a new
 // reason as a case here or, if it follows from the instance alone, in skipReason.
 func judge(inst history.Instance, s Situation, p settings.Policy) Verdict {
-	i := Verdict{ID: inst.Server.ID, Name: inst.Server.Name, Tier: inst.Tier}
+	i := Verdict{ID: inst.Server.ID, Name: inst.Server.Name, Project: inst.Server.Project, Tier: inst.Tier}
 	a, tried := s.Attempts[i.ID]
 	switch {
 	case tried && a.newerThan(s.History.Began):

@@ -13,6 +13,7 @@ import (
 // Verdict is the decision about one instance on the host.
 type Verdict struct {
 	ID, Name string
+	Project  string // its ID
 	State    record.InstanceState
 	Reason   Reason
 	// Tier is the instance's tier. BlocksLaterTiers is true if later tiers wait for the instance.

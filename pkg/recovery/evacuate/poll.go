@@ -388,7 +388,7 @@ func (e *Engine) recordResult(q query, err error) {
 	}
 	before, noted := e.queryFailures[q]
 	if !noted || before.err.Error() != err.Error() {
-		e.Log.WithField("instance", q.instance).Warnf("the instance is waiting: %v", err)
+		e.logAbout(q.instance).Warnf("the instance is waiting: %v", err)
 	}
 	since := e.Now()
 	if noted && since.Sub(before.at) <= 2*queryRetryInterval {

@@ -43,6 +43,8 @@ type Leftovers struct {
 // Removal names one guest that its monitor is to remove.
 type Removal struct {
 	ID, Name, Host string
+	// Project is the ID of the instance's project.
+	Project string
 	// Created is as in instancemonitor.Guest.
 	Created time.Time
 	// HasDisk is true if the instance has a disk that is not a volume.
@@ -282,7 +284,8 @@ func (p *Plan) removeOrRetry(l leftover, s Situation, since history.Time) {
 		p.Hasten = append(p.Hasten, l.ID)
 	case l.guest.Since.Before(s.History.Began):
 		hasDisk, _ := s.Facts.HasDiskOf(inst.Server)
-		p.Remove = append(p.Remove,
-			Removal{ID: l.ID, Name: l.Name, Host: l.guest.Host, Created: l.guest.Created, HasDisk: hasDisk})
+		p.Remove = append(p.Remove, Removal{
+			ID: l.ID, Name: l.Name, Project: l.Project, Host: l.guest.Host, Created: l.guest.Created, HasDisk: hasDisk,
+		})
 	}
 }

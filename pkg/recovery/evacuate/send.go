@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
@@ -60,12 +62,12 @@ func (e *Engine) send(send Send) {
 		return
 	}
 	e.Ledger.send(send, e.Now())
-	answers := e.Ledger.answers
+	answers, log := e.Ledger.answers, e.logAbout(send.ID)
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITimeout)
 		defer cancel()
 		if len(send.PreviousHosts) > 0 {
-			if previous := e.previousDestination(ctx, send); previous != "" {
+			if previous := e.previousDestination(ctx, send, log); previous != "" {
 				send.Dest, send.IsBound = previous, true
 			}
 		}
@@ -82,10 +84,9 @@ func (e *Engine) send(send Send) {
 // previousDestination returns the host among Send.PreviousHosts on which the instance has an allocation, or "".
 // Placement gets a tenth of the request's timeout. If it does not respond, the instance is submitted anyway: in some
 // clouds only Nova can reach placement.
-func (e *Engine) previousDestination(ctx context.Context, send Send) string {
+func (e *Engine) previousDestination(ctx context.Context, send Send, log *logrus.Entry) string {
 	ctx, cancel := context.WithTimeout(ctx, e.Policy.APITimeout/10)
 	defer cancel()
-	log := e.Log.WithField("instance", send.ID)
 	hosts, err := e.Nova.AllocatedHosts(ctx, send.ID)
 	if err != nil {
 		log.Warnf("%v; its evacuation is requested without that", err)

@@ -222,7 +222,7 @@ func (t *Tracker) judgeDisks(
 			case errors.Is(e.ServerErr, nova.ErrNotFound):
 				r.Disk = DiskKept
 			case e.ServerErr == nil && !e.Server.Partial:
-				r.Name, r.Host = e.Server.Name, cmp.Or(r.Host, e.Server.Host)
+				r.Name, r.Host, r.Project = e.Server.Name, cmp.Or(r.Host, e.Server.Host), e.Server.Project
 				r.Disk, err = judge.Of(ctx, from, e.Server)
 			}
 			return err

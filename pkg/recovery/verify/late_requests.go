@@ -59,7 +59,7 @@ func (t *Tracker) checkRetried(ctx context.Context, h *trackedHost) {
 		if err != nil || server.Partial || strings.EqualFold(server.Host, h.Source) { // its evacuation reports that one
 			continue
 		}
-		r := Result{State: Starting, Instance: id, Name: server.Name, Host: server.Host}
+		r := Result{State: Starting, Instance: id, Name: server.Name, Host: server.Host, Project: server.Project}
 		operations, _ := timed(ctx, t.Nova.Operations, id)
 		if others := history.SecondGuests(server.Host, sinceFirst(h.retried[id], operations)); len(others) > 0 {
 			r.State, r.Cause, r.Subject = NeedsLook, SecondGuest, strings.Join(others, " and ")

@@ -184,7 +184,10 @@ func (t *Restarts) update(h *restartHost, g *guest, e Evidence) {
 	g.probes++
 	g.note(a, e, now)
 	if e.ServerErr == nil {
-		g.Name = e.Server.Name
+		g.Name, g.Project = e.Server.Name, e.Server.Project
+	}
+	if a.Cause.ProvesDown() {
+		g.DownAt = novaTime(t.Nova, g.probed).Truncate(time.Second)
 	}
 	if e.Guest.Writes > 0 && g.AliveAt.IsZero() {
 		g.AliveAt = novaTime(t.Nova, now).Truncate(time.Second)
@@ -195,13 +198,17 @@ func (t *Restarts) update(h *restartHost, g *guest, e Evidence) {
 	isSuspicion := a.State == NeedsLook && !a.Cause.Certain()
 	if isSuspicion && g.isFinding() && g.Cause.Certain() && e.Covers(g.Cause) {
 		t.Add(h.name, g.Instance, now) // the fault is repaired, and the guest gets its time to notice
+		h.guests[restartID(g.Instance)].DownAt = g.DownAt
 		return
 	}
 	if !t.believes(g, a, e) {
 		return
 	}
-	isNews := g.State != a.State || g.Cause != a.Cause
+	isNews, wasFinding := g.State != a.State || g.Cause != a.Cause, g.isFinding()
 	g.State, g.Cause, g.Subject = a.State, a.Cause, a.Subject
+	if g.State == Working && !wasFinding && t.OnWorking != nil {
+		t.OnWorking(g.Result)
+	}
 	if isNews && g.isFinding() {
 		t.report(h, g)
 	}

@@ -24,6 +24,8 @@ type Restarts struct {
 	Now     func() time.Time
 	// OnJudged, if not nil, receives the results of the guests that were started together on a host.
 	OnJudged func(Verification)
+	// OnWorking, if not nil, receives the result of each guest as soon as it works, unless that resolves a finding.
+	OnWorking func(Result)
 
 	hosts    map[string]*restartHost // by Nova's names
 	polledAt time.Time

@@ -330,7 +330,10 @@ func (t *Tracker) update(h *trackedHost, r Result, e Evidence) Result {
 	}
 	times.note(a, e, now)
 	if e.ServerErr == nil {
-		r.Name, r.Host = e.Server.Name, e.Server.Host
+		r.Name, r.Host, r.Project = e.Server.Name, e.Server.Host, e.Server.Project
+	}
+	if a.Cause.ProvesDown() {
+		r.DownAt = novaTime(t.Nova, times.probed).Truncate(time.Second)
 	}
 	if r.AliveAt.IsZero() && !e.Asked.IsZero() && e.GuestErr == nil {
 		if e.Guest.Writes > 0 {

@@ -10,6 +10,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // State is how far an instance's verification has come. Its values are a public interface, and never change.
@@ -95,6 +97,9 @@ func (c Cause) Certain() bool {
 		SecondGuest}, c)
 }
 
+// ProvesDown reports whether a guest with this fault serves nobody. With any other fault, it may.
+func (c Cause) ProvesDown() bool { return c == PortUnbound || c == PortDown || c == NotRunning }
+
 func (c Cause) isOfPort() bool { return c == PortUnbound || c == PortDown || c == SubportDown }
 
 // Result is the verification of one instance after one evacuation or restart.
@@ -112,10 +117,15 @@ type Result struct {
 	// The first sign of life, which is the guest's first write, came after SilentAt and no later than AliveAt, by Nova's
 	// clock. SilentAt is zero if the first probe already found it, and AliveAt while no probe has.
 	SilentAt, AliveAt time.Time
+	// Project is the ID of the instance's project. DownAt is when the last probe began whose cause ProvesDown, by
+	// Nova's clock. Neither is stored, so only a supervisor that has probed the instance has them.
+	Project string
+	DownAt  time.Time
 }
 
-// equal compares two results, with their times in whole seconds.
+// equal compares what is stored of two results, with their times in whole seconds.
 func (r Result) equal(other Result) bool {
+	r.Project, r.DownAt = other.Project, other.DownAt
 	sameTimes := r.SilentAt.Unix() == other.SilentAt.Unix() && r.AliveAt.Unix() == other.AliveAt.Unix()
 	r.SilentAt, r.AliveAt = other.SilentAt, other.AliveAt
 	return sameTimes && r == other
@@ -230,6 +240,7 @@ func (v Verification) Merge(stored Verification) Verification {
 			continue
 		}
 		theirs.Disk, theirs.Proof = disk, proof
+		theirs.Project, theirs.DownAt = cmp.Or(theirs.Project, ours.Project), timing.Later(theirs.DownAt, ours.DownAt)
 		if theirs.Instance == "" {
 			theirs.Instance, theirs.Name, theirs.Host, theirs.Subject = ours.Instance, ours.Name, ours.Host, ours.Subject
 		}

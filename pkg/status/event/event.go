@@ -161,11 +161,20 @@ type Event struct {
 
 	// Failure is when the host had failed, for Detected.
 	Failure cluster.Failure `json:"failure,omitzero"`
+	// Heartbeat is the last one that this supervisor has seen of the host while it was not forced down, by Nova's
+	// clock. Only the changes of a record have it.
+	Heartbeat time.Time `json:"heartbeat,omitzero"`
+	// Reboot is set for Returning if the host has rebooted without a fencing. Since and By are then the record's.
+	Reboot record.Outage `json:"reboot,omitzero"`
 
 	// Instance is the id of the instance that changed. Dest is the host that rebuilds it.
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"name,omitempty"`
 	Dest         string `json:"dest,omitempty"`
+	// Project is the ID of the instance's project. It is empty for a result that this supervisor has only read from the
+	// store. ProjectName is empty unless Keystone has told it before.
+	Project     string `json:"project_id,omitempty"`
+	ProjectName string `json:"project_name,omitempty"`
 
 	// Reason classifies the event: what the host or the instance is waiting for. Earlier versions wrote none.
 	Reason record.Reason `json:"reason,omitempty"`
@@ -180,13 +189,14 @@ type Event struct {
 
 	// Restarted is true for the verification of a guest that was started without an evacuation.
 	Restarted bool `json:"restarted,omitempty"`
-	// Evacuation is the ID of Nova's migration record, for the events of a verification. Finding, Subject, SilentAt and
-	// AliveAt are from its verify.Result, and Since from the verify.Verification. Instance may be empty.
+	// Evacuation is the ID of Nova's migration record, for the events of a verification. Finding, Subject and the
+	// three times are from its verify.Result, and Since from the verify.Verification. Instance may be empty.
 	Evacuation int          `json:"evacuation,omitempty"`
 	Finding    verify.Cause `json:"finding,omitempty"`
 	Subject    string       `json:"subject,omitempty"`
 	SilentAt   time.Time    `json:"silent_at,omitzero"`
 	AliveAt    time.Time    `json:"alive_at,omitzero"`
+	DownAt     time.Time    `json:"down_at,omitzero"`
 	// Accepted is true if a DiskReplaced raises no warning.
 	Accepted bool `json:"accepted,omitempty"`
 	// Proof is set if a DiskReplaced needs an operator.

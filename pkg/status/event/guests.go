@@ -20,7 +20,7 @@ func (o *Observer) OnRemoval(r record.Record, removal evacuate.Removal) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.emit(r, Event{Name: GuestRemoved, Instance: removal.ID, InstanceName: removal.Name, Dest: removal.Host,
-		Run: removal.Created.UTC().Format(time.RFC3339), Reason: record.ReasonInstancesFailed,
+		Project: removal.Project, Run: removal.Created.UTC().Format(time.RFC3339), Reason: record.ReasonInstancesFailed,
 		Why: fmt.Sprintf("Nova cannot adopt that guest, and rebuilds the instance on %s.", removal.Host)})
 }
 
@@ -32,5 +32,5 @@ func (o *Observer) emitCrash(name Name, c status.Crash, preexisting bool) {
 		r.Node = c.Node
 	}
 	o.emit(r, Event{Name: name, Preexisting: preexisting, Instance: c.Instance, InstanceName: c.Name, Run: c.Run,
-		Reason: record.ReasonGuestCrashed})
+		Project: c.Project, Reason: record.ReasonGuestCrashed})
 }

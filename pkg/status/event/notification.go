@@ -34,6 +34,9 @@ type Notification struct {
 	// Instance is the id of the instance that the event is about.
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"instance_name,omitempty"`
+	// Project is the ID of that instance's project. ProjectName is empty if Keystone does not tell it.
+	Project     string `json:"project_id,omitempty"`
+	ProjectName string `json:"project_name,omitempty"`
 	// Owner is the controller that evacuates the host now.
 	Owner string `json:"owner,omitempty"`
 	// Reason is for people, and ReasonCode for programs.
@@ -160,6 +163,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		n.Urgency, discriminator = record.NoAction, fmt.Sprint(e.Since.Round(maxClockSkew).Unix(), " ", e.Finding)
 	default:
 		return n, false
+	}
+	if n.Instance != "" {
+		n.Project, n.ProjectName = e.Project, e.ProjectName
 	}
 	n.ID = e.notificationID(n.Name, discriminator)
 	return n.withText(), true

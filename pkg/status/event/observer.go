@@ -21,6 +21,9 @@ type Observer struct {
 	Now     func() time.Time
 	// Sinks receive the events, one at a time. They must not block.
 	Sinks []func(Event)
+	// ProjectName returns the name of the project with an ID, or "". It must not block. If it is nil, events have no
+	// such names.
+	ProjectName func(id string) string
 
 	mu          sync.Mutex
 	initialized bool // OnRecords was called at least once
@@ -28,6 +31,7 @@ type Observer struct {
 	// verifications are the last observed ones, by host. The map is nil until OnVerifications is called.
 	verifications map[string]verify.Verification
 	census        *status.Census
+	heartbeats    heartbeats
 }
 
 // hostState is the last observed state of a host that has a record.
@@ -50,6 +54,7 @@ type instanceState struct {
 type instanceEvent struct {
 	name                    Name
 	instanceName, dest, why string
+	project                 string
 	reason                  record.Reason
 	cause                   evacuate.Reason
 }
@@ -100,7 +105,7 @@ func (o *Observer) observeRecord(r record.Record) {
 	}
 	now.record = r
 	for _, e := range changes {
-		e.Preexisting = !o.initialized
+		e.Preexisting, e.Heartbeat = !o.initialized, o.heartbeats.lastOf(r.Host)
 		e.Concern = status.OfRecord(r, nil).ConcernAt(o.Now())
 		if e.Name == Held {
 			now.holdClaim = e.Claim
@@ -144,7 +149,11 @@ func recordChanges(before, now record.Record) []Event {
 	case now.Phase == record.Evacuated:
 		events = append(events, Event{Name: Evacuated, Reason: now.Status.Reason, Why: now.Status.String()})
 	case now.Phase == record.Returning:
-		events = append(events, Event{Name: Returning, HostCause: status.OfRecord(now, nil).Cause})
+		e := Event{Name: Returning, HostCause: status.OfRecord(now, nil).Cause}
+		if now.IsReboot() {
+			e.Reboot, e.Since, e.By = now.Outage, now.Since, now.StampedBy
+		}
+		events = append(events, e)
 	}
 	return events
 }
@@ -189,6 +198,7 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 		previous, why := h.instances[i.ID], p.Why[i.ID]
 		current := instanceState{instanceEvent{
 			name: eventOfState[i.State], instanceName: i.Name, dest: i.Dest, reason: why.Reason, why: why.Problem,
+			project: i.Project,
 		}, previous.sent}
 		if i.State == record.InstanceRebuilding { // a new request may go elsewhere: its last destination may have died
 			current.dest = cmp.Or(current.dest, previous.dest)
@@ -200,7 +210,7 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 			if current.name == Sent {
 				current.sent = o.Now()
 			}
-			e := Event{Name: current.name, Instance: i.ID, InstanceName: i.Name, Dest: current.dest,
+			e := Event{Name: current.name, Instance: i.ID, InstanceName: i.Name, Project: i.Project, Dest: current.dest,
 				Reason: current.reason, Cause: current.cause, Why: current.why}
 			e.Concern.Urgency = record.NoAction
 			if !why.IsZero() {
@@ -212,7 +222,8 @@ func (o *Observer) OnProgress(r record.Record, p evacuate.Progress) {
 	}
 	for id, previous := range h.instances {
 		if _, present := now[id]; !present {
-			moved := Event{Name: Moved, Instance: id, InstanceName: previous.instanceName, Dest: previous.dest}
+			moved := Event{Name: Moved, Instance: id, InstanceName: previous.instanceName, Project: previous.project,
+				Dest: previous.dest}
 			if !previous.sent.IsZero() {
 				moved.Duration = o.Now().Sub(previous.sent)
 			}
@@ -320,10 +331,13 @@ func (o *Observer) Standing() []Notification {
 	return all
 }
 
-// stamp adds the time and the host's fields to an event.
+// stamp adds the time, the host's fields and the project's name to an event.
 func (o *Observer) stamp(r record.Record, e Event) Event {
 	e.Time, e.Machine = o.Now().UTC(), o.Machine
 	e.Host, e.Node, e.Gen, e.ID, e.Done, e.Total = r.Host, r.Node, r.Gen, r.ID, r.Done, r.Total
+	if e.Project != "" && o.ProjectName != nil {
+		e.ProjectName = o.ProjectName(e.Project)
+	}
 	return e
 }
 

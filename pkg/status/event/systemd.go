@@ -58,6 +58,7 @@ func ToSystemd(n Notification) error {
 	for name, value := range map[string]string{
 		"NOVA_EVAC_NODE": n.Node, "NOVA_EVAC_INSTANCE": n.Instance, "NOVA_EVAC_HOSTS": strings.Join(n.Hosts, " "),
 		"NOVA_EVAC_CAUSE": string(n.Cause), "NOVA_EVAC_PART_OF": n.PartOf,
+		"NOVA_EVAC_PROJECT_ID": n.Project, "NOVA_EVAC_PROJECT_NAME": n.ProjectName,
 		"NOVA_EVAC_OWNER": n.Owner, "NOVA_EVAC_REASON": n.Reason, "NOVA_EVAC_REASON_CODE": string(n.ReasonCode),
 	} {
 		if value != "" {

@@ -15,7 +15,9 @@ import (
 // withText returns the notification with its Text. It removes control characters: chats display them, and journalctl
 // hides any message that has an escape character.
 func (n Notification) withText() Notification {
-	for _, text := range []*string{&n.Host, &n.Node, &n.Instance, &n.InstanceName, &n.Owner, &n.Reason} {
+	for _, text := range []*string{
+		&n.Host, &n.Node, &n.Instance, &n.InstanceName, &n.Project, &n.ProjectName, &n.Owner, &n.Reason,
+	} {
 		*text = screen.OneLine(*text)
 	}
 	n.Text = n.text(codeSpans)
@@ -61,6 +63,9 @@ func (n Notification) sentences(quote func(string) string) string {
 		host = "all hosts"
 	}
 	instance := quote(record.QuoteName(cmp.Or(n.InstanceName, n.Instance)))
+	if n.Project != "" {
+		instance += " (project " + quote(record.QuoteName(cmp.Or(n.ProjectName, n.Project))) + ")"
+	}
 	evacuated := fmt.Sprintf("Instance %s, evacuated from %s,", instance, host)
 	if n.Instance == "" { // another supervisor has probed it
 		evacuated = "An instance that was evacuated from " + host

@@ -49,11 +49,19 @@ func (o *Observer) OnVerifications(all []verify.Verification) {
 	o.verifications = current
 }
 
+// OnRestartWorks emits the event Working for a guest that was started without an evacuation. No verification has such a
+// result, and operators are not notified of it.
+func (o *Observer) OnRestartWorks(r verify.Result) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.emit(record.Record{Host: r.Host}, resultEvent(verify.Verification{OfRestarts: true}, r))
+}
+
 // Result returns the result that an event of a verification reports.
 func (e Event) Result() verify.Result {
 	r := verify.Result{
 		Evacuation: e.Evacuation, Cause: e.Finding, Instance: e.Instance, Name: e.InstanceName, Host: e.Dest,
-		Subject: e.Subject, SilentAt: e.SilentAt, AliveAt: e.AliveAt,
+		Subject: e.Subject, SilentAt: e.SilentAt, AliveAt: e.AliveAt, DownAt: e.DownAt, Project: e.Project,
 	}
 	for state, name := range eventOfResult {
 		if name == e.Name {
@@ -66,7 +74,7 @@ func (e Event) Result() verify.Result {
 func resultEvent(v verify.Verification, r verify.Result) Event {
 	e := Event{
 		Name: eventOfResult[r.State], Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
-		Reason: r.Reason(), Finding: r.Cause, Subject: r.Subject, Since: v.Since,
+		Reason: r.Reason(), Finding: r.Cause, Subject: r.Subject, Since: v.Since, DownAt: r.DownAt, Project: r.Project,
 	}
 	if v.OfRestarts {
 		e.Evacuation, e.Restarted = 0, true
@@ -90,7 +98,8 @@ func hasDiskNews(was, r verify.Result) bool {
 }
 
 func diskEvent(v verify.Verification, r verify.Result) Event {
-	e := Event{Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host}
+	e := Event{Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
+		Project: r.Project}
 	switch {
 	case r.Proof == verify.Proven:
 		e.Name = DiskProven

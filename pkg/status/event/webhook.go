@@ -37,6 +37,9 @@ type Receiver struct {
 	Secret func() (string, error)
 	// First reports whether this supervisor is the first by name of all live supervisors.
 	First func(context.Context) (bool, error)
+	// ProjectOf returns the ID and the name of an instance's project, as far as it learns them before ctx ends. It
+	// completes a notification that lacks them, and may be nil.
+	ProjectOf func(ctx context.Context, instance string) (id, name string)
 	// Agent is the User-Agent.
 	Agent string
 	Log   *logrus.Entry
@@ -73,6 +76,8 @@ const (
 	// requestTimeout limits one request. The delay before a retry doubles from minBackoff to maxBackoff.
 	requestTimeout         = 10 * time.Second
 	minBackoff, maxBackoff = time.Second, time.Minute
+	// projectTimeout is how long a notification waits for Receiver.ProjectOf.
+	projectTimeout = time.Second
 	// maxAge is how long a notification stays in the queue. A standing one then goes to its end.
 	maxAge = time.Hour
 	// standbyRetention is how long a notification is retained that another supervisor has to send. Pacemaker detects
@@ -240,7 +245,7 @@ func (w *Webhook) sendNext(ctx context.Context) (sent bool, err error) {
 		return false, nil
 	}
 	n := w.queue[at].Notification
-	err = w.post(ctx, n)
+	err = w.post(ctx, w.withProject(ctx, n))
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return false, err
@@ -314,4 +319,15 @@ func Sign(body []byte, secret string) string {
 	mac := hmac.New(sha256.New, []byte(secret))
 	mac.Write(body)
 	return "sha256=" + hex.EncodeToString(mac.Sum(nil))
+}
+
+// withProject completes a notification about a finding that this supervisor has only read from the store.
+func (w *Webhook) withProject(ctx context.Context, n Notification) Notification {
+	if n.Instance == "" || n.Project != "" || w.ProjectOf == nil {
+		return n
+	}
+	ctx, cancel := context.WithTimeout(ctx, projectTimeout)
+	defer cancel()
+	n.Project, n.ProjectName = w.ProjectOf(ctx, n.Instance)
+	return n.withText()
 }

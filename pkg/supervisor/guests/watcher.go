@@ -224,12 +224,13 @@ func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
 }
 
 func (w *Watcher) logAbout(h *host, c *crash) *logrus.Entry {
-	return w.Log.WithFields(logrus.Fields{"host": h.name, "instance": c.id})
+	return w.Log.WithFields(logrus.Fields{"host": h.name, "instance": c.id, "project": c.facts.server.Project})
 }
 
 func describe(h *host, c *crash) status.Crash {
 	return status.Crash{
 		Host: h.name, Node: h.Node, Instance: c.id, Name: c.facts.server.Name, Run: c.run, Preexisting: c.preexisting,
+		Project: c.facts.server.Project,
 	}
 }
 

@@ -78,8 +78,10 @@ type Options struct {
 	Reset func(ctx context.Context, host, instance string) verify.ResetState
 	// OnResults receives all verifications every few seconds. It must not block.
 	OnResults func([]verify.Verification)
-	Now       func() time.Time
-	Log       *logrus.Entry
+	// OnRestartWorks is verify.Restarts.OnWorking. It must not block.
+	OnRestartWorks func(verify.Result)
+	Now            func() time.Time
+	Log            *logrus.Entry
 }
 
 // Verifier verifies the guests that nova-evac starts. Create one with New, and call Run once.
@@ -136,7 +138,8 @@ func New(o Options) *Verifier {
 		OnUnverified: func(host string, err error) {
 			o.Log.WithField("host", host).Debugf("an instance is not verified: %v", err)
 		}}
-	v.restarts = verify.Restarts{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now, OnJudged: v.logJudged}
+	v.restarts = verify.Restarts{Nova: o.Nova, Timeout: o.Timeout, Now: o.Now, OnJudged: v.logJudged,
+		OnWorking: o.OnRestartWorks}
 	return v
 }
 

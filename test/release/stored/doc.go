@@ -12,5 +12,6 @@
 // meaning.txt is today's. It shows what the readers conclude from the records and the reasons, and -update writes it.
 //
 // The recorder has no running cluster. So the data lacks what a program writes only in one, such as the keys of a
-// clean shutdown, a cold start, a second power-on or a host's storage, and the proofs of disks.
+// clean shutdown, a cold start, a second power-on or a host's storage, the proofs of disks, and
+// a reboot in the journal.
 package stored

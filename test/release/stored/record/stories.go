@@ -25,7 +25,7 @@ var stories = []struct {
 	{"evacuation", evacuation}, {"takeover", takeover}, {"storm", storm}, {"requests", requests},
 	{"refusals", refusals}, {"reasons", disabledHosts}, {"cib", recordsInCIB}, {"setup", setup},
 	{"return", returnWithGuest}, {"reserve", reserve}, {"outage", outage}, {"broker", purge},
-	{"again", fencedAgain},
+	{"again", fencedAgain}, {"morning", morning},
 }
 
 // evacuation holds a host, evacuates and verifies its instances, and returns it to service.
@@ -205,6 +205,29 @@ func fencedAgain(s *site) {
 	s.power("on", host)
 	s.await(records, "reason=instances_down")
 	s.power("off", host)
+}
+
+// morning has a supervisor journal the projects and both ends of the downtimes: of an instance whose port is repaired,
+// and of one that waits for its host.
+func morning(s *site) {
+	if !s.offers("report", "--since") { // earlier releases journal neither
+		return
+	}
+	broken, err := s.cloud.AddInstances(novasim.Batch{Host: host, Project: "shop", Defect: novasim.PortUnbound})
+	s.check(err)
+	s.add(novasim.Batch{Host: host, Name: "disk", FromImage: true})
+	s.supervise("ctl1", "--local-disks=leave", "--verify-timeout=20")
+	s.power("off", "compute-5") // it is empty; its evacuation shows that the supervisor has listed the heartbeats
+	s.await(records, "compute-5 phase=evacuated")
+	s.power("off", host)
+	s.await(verifications, "needs_look")
+	for _, id := range broken {
+		s.check(s.cloud.SetDefect(id, ""))
+	}
+	s.power("on", host)
+	s.await("ctl1/journal.jsonl", `"event":"working".*"restarted":true`)
+	s.await("ctl1/journal.jsonl", `"event":"working".*"down_at"`)
+	s.keepJournal("ctl1")
 }
 
 // reserve has a supervisor disable a reserved host.
