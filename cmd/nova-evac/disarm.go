@@ -111,11 +111,8 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 	if duration, err := config.ParseDuration(text); err == nil {
 		end = now.Add(duration)
 	}
-	for _, format := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02 15:04",
-		"2006-01-02 15:04:05", time.RFC3339} {
-		if moment, err := time.ParseInLocation(format, text, time.Local); err == nil {
-			end = moment
-		}
+	if moment, isTime := parseTime(text); isTime {
+		end = moment
 	}
 	switch {
 	case end.IsZero():
@@ -125,6 +122,17 @@ func parseUntil(text string, now time.Time) (time.Time, error) {
 		return end, fmt.Errorf("--until %s: that time is in the past", text)
 	}
 	return end, nil
+}
+
+// parseTime parses a date with a time of day. It is in this machine's time zone, unless it names another.
+func parseTime(text string) (moment time.Time, isTime bool) {
+	for _, format := range []string{"2006-01-02T15:04", "2006-01-02T15:04:05", "2006-01-02 15:04",
+		"2006-01-02 15:04:05", "2006-01-02T15:04Z07:00", time.RFC3339} {
+		if moment, err := time.ParseInLocation(format, text, time.Local); err == nil {
+			return moment, true
+		}
+	}
+	return time.Time{}, false
 }
 
 // resolveDisarmName returns the name under which a host is disarmed. It logs in only if the cluster has no such node.

@@ -67,6 +67,8 @@ var examples = map[string][]example{
 	},
 	"report": {
 		{"List the past evacuations", "nova-evac report"},
+		{"List each instance that was down this week, with its project", "nova-evac report --since 7d --output csv"},
+		{"Open an earlier outage of a host", "nova-evac report compute-1 --at 2026-03-01T03:00"},
 		{"Save a host's latest evacuation as a web page", "nova-evac report compute-1 --output html >report.html"},
 	},
 }

@@ -39,7 +39,7 @@ func (f formats) alternatives() string {
 type printout struct {
 	text   func(screen.Terminal) string
 	value  any                   // for json
-	custom func(io.Writer) error // for html or prometheus
+	custom func(io.Writer) error // for html, csv or prometheus
 }
 
 // print prints the output in a format that selected has returned.
@@ -49,7 +49,7 @@ func (p printout) print(c *cli.Context, format string) error {
 		encoder := json.NewEncoder(c.App.Writer)
 		encoder.SetIndent("", "  ")
 		return encoder.Encode(p.value)
-	case "html", "prometheus":
+	case "html", "csv", "prometheus":
 		return p.custom(c.App.Writer)
 	}
 	t, out := terminalOf(c.App.Writer)

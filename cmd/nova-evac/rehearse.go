@@ -23,6 +23,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
+var rehearsalFormats = formats{"text", "json", "html"}
+
 func rehearseCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "rehearse",
@@ -41,13 +43,13 @@ func rehearseCommand() *cli.Command {
 			},
 			durationFlag("rebuild-time", "the `TIME` that one evacuation takes, such as 30 or 2m "+
 				"(default: the mean of this cloud's recent evacuations, or 30s)"),
-			reportFormats.flag(", which is one page with a chart")),
+			rehearsalFormats.flag(", which is one page with a chart")),
 		Action: func(c *cli.Context) error {
 			names, err := hostNames(c)
 			if err != nil {
 				return err
 			}
-			format, err := reportFormats.selected(c)
+			format, err := rehearsalFormats.selected(c)
 			switch {
 			case err != nil:
 				return err

@@ -128,6 +128,7 @@ func (c *cluster) requireReportedAsWorking(host string, guests []guest) {
 		Outage       struct {
 			Min float64 `json:"min_seconds"`
 			Max float64 `json:"max_seconds"`
+			To  string
 		}
 	}
 	var report struct{ Instances []instance }
@@ -145,7 +146,10 @@ func (c *cluster) requireReportedAsWorking(host string, guests []guest) {
 		i, gap := report.Instances[n], disk.Boots[1].First.Sub(disk.Boots[0].Last.Time).Seconds()
 		line := fmt.Sprintf("%s: %s, no writes for %.0f s, reported %.0f to %.0f s", g.Name, i.Verification.State, gap, i.Outage.Min, i.Outage.Max)
 		// The guest writes once a second, and its clock has whole seconds.
-		if lines = append(lines, line); i.Verification.State != verify.Working || gap < i.Outage.Min-1 || gap > i.Outage.Max+2 {
+		// A guest whose port comes up late is down for longer than its gap.
+		isTooShort := gap < i.Outage.Min-1 && i.Outage.To != "working"
+		lines = append(lines, line)
+		if i.Verification.State != verify.Working || isTooShort || gap > i.Outage.Max+2 {
 			c.Error(line)
 		}
 	}

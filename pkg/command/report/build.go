@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,7 +28,7 @@ type Facts struct {
 	// Actions are the evacuate actions of each instance. ActionsErr is set if Nova refused to list them.
 	Actions    map[string][]nova.EvacuateAction
 	ActionsErr error
-	// ActionLogs has all actions, newest first, of the instances that are stopped or have waited for their host.
+	// ActionLogs has all actions, newest first, of the instances for which the present state does not tell enough.
 	ActionLogs map[string][]nova.Action
 	// GuestOff is true for an instance on the returned host whose guest does not run, although Nova shows it as running.
 	GuestOff map[string]bool
@@ -38,6 +37,10 @@ type Facts struct {
 	Verifications map[string]verify.Result
 	// ReplacedDisks is true for the id of an evacuated instance whose local disk may have been replaced.
 	ReplacedDisks map[string]bool
+	// ProjectNames has the names of the projects by ID, as far as Keystone tells them.
+	ProjectNames map[string]string
+	// Projects, unless it is empty, limits the report to the instances of the projects with these IDs.
+	Projects []string
 	// Gaps lists the facts that could not be gathered.
 	Gaps []string
 }
@@ -65,13 +68,16 @@ func Build(f Facts) Report {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapActions, f.ActionsErr))
 	}
 	b.fenced, b.end = fenced, r.periodEnd()
-	r.Failure, r.hasVerification = b.failure(), f.Verifications != nil
+	r.Failure, r.hasVerification, r.Rebooted = b.failure(), f.Verifications != nil, !f.Fencing.Reboot.IsZero()
+	r.start, r.wasSilent = b.outageStart(), !f.Fencing.WaitBegan.IsZero()
 	for _, id := range b.instanceIDs() {
 		i := b.instance(id)
 		if r.hasVerification && i.State == Back {
 			i.Verification = b.verification(i)
-			i.Interruption = b.interruption(r, i)
 			i.DiskMayBeReplaced = f.ReplacedDisks[id]
+		}
+		if r.hasVerification {
+			i.Interruption = b.interruption(r, i)
 		}
 		r.Instances = append(r.Instances, i)
 	}
@@ -88,19 +94,18 @@ func Build(f Facts) Report {
 	}); n > 0 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapRestartTimes, n))
 	}
-	if n := count(slices.Collect(maps.Keys(b.journal)), func(id string) bool { return !b.known(id) }); n > 0 {
-		r.Gaps = append(r.Gaps, fmt.Sprintf(gapVanished, n))
-	}
-	if len(f.Fencing.Events) == 0 {
-		r.Gaps = append(r.Gaps, gapJournal)
-	}
+	r.Gaps = append(r.Gaps, b.journalGaps()...)
 	if f.Fencing.Gen > 1 {
 		r.Gaps = append(r.Gaps, fmt.Sprintf(gapEarlierFencing, f.Fencing.Gen, f.Fencing.Gen-1))
 	}
-	slices.SortStableFunc(r.Instances, func(a, b Instance) int {
-		return cmp.Or(cmp.Compare(b.Downtime, a.Downtime), cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
-	})
+	slices.SortStableFunc(r.Instances, worstFirst)
 	return r
+}
+
+// worstFirst orders instances as Report.Instances has them.
+func worstFirst(a, b Instance) int {
+	return cmp.Or(b.Interruption.compare(a.Interruption), cmp.Compare(b.Downtime, a.Downtime),
+		cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID))
 }
 
 // periodEnd returns the end of the period that the report covers.
@@ -165,11 +170,22 @@ type builder struct {
 	onHost  map[string]nova.Server
 	// approximate holds the instances whose launch time is unknown, and replaced by the end of their evacuation.
 	approximate map[string]bool
+	// verified has the journal's events of verifications by evacuation, and restarted those of restarts by instance.
+	verified  map[int][]event.Event
+	restarted map[string][]event.Event
 }
 
 func newBuilder(f Facts) *builder {
 	b := &builder{Facts: f, records: map[string][]nova.Migration{}, journal: map[string][]event.Event{},
-		onHost: map[string]nova.Server{}, approximate: map[string]bool{}}
+		onHost: map[string]nova.Server{}, approximate: map[string]bool{},
+		verified: map[int][]event.Event{}, restarted: map[string][]event.Event{}}
+	for _, e := range f.Fencing.Verifications {
+		if e.Restarted {
+			b.restarted[e.Instance] = append(b.restarted[e.Instance], e)
+		} else {
+			b.verified[e.Evacuation] = append(b.verified[e.Evacuation], e)
+		}
+	}
 	for _, m := range f.Migrations {
 		b.records[m.Instance] = append(b.records[m.Instance], m)
 	}

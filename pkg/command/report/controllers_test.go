@@ -30,9 +30,10 @@ type outage struct {
 func newOutage() *outage {
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"}).Claimed("ctl1", false, t0)
 	o := &outage{
-		fakeNova: fakeNova{records: []nova.Migration{evacuated(1, "moved", "compute-1", 2)}},
-		service:  nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: r.NovaMarker().DisabledReason()},
-		record:   &r, onHost: map[string]nova.Server{}, logs: map[string][]nova.Action{},
+		fakeNova: fakeNova{records: []nova.Migration{evacuated(1, "moved", "compute-1", 2)},
+			deleted: []string{"removed"}},
+		service: nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: r.NovaMarker().DisabledReason()},
+		record:  &r, onHost: map[string]nova.Server{}, logs: map[string][]nova.Action{},
 	}
 	o.log(0, event.Event{Name: event.Fenced, Since: t0, By: "ctl1"})
 	o.log(1, event.Event{Name: event.Claimed, Owner: "ctl1", Claim: r.Claim})
@@ -93,10 +94,13 @@ func (o *outage) report(t *testing.T, journal []event.Event, gen int) Report {
 	return Build(facts)
 }
 
+// statesOf lists the instances that Nova knows.
 func statesOf(r Report) string {
 	var all []string
 	for _, i := range r.Instances {
-		all = append(all, fmt.Sprintf("%s=%s", i.ID, i.State))
+		if i.State != Deleted {
+			all = append(all, fmt.Sprintf("%s=%s", i.ID, i.State))
+		}
 	}
 	slices.Sort(all)
 	return strings.Join(all, " ")
@@ -151,6 +155,8 @@ func TestEveryControllerReportsTheSame(t *testing.T) {
 			if got := statesOf(owner); got != c.want {
 				t.Errorf("the owner reports %s, want %s", got, c.want)
 			}
+			owner.Counts.Instances -= owner.Counts.Deleted // only the owner's journal has those
+			owner.Counts.Deleted = 0
 			hostEvents := slices.DeleteFunc(slices.Clone(o.journal), func(e event.Event) bool { return e.Instance != "" })
 			for name, journal := range map[string][]event.Event{"another controller's journal": hostEvents, "no journal": nil} {
 				if r := o.report(t, journal, 0); statesOf(r) != statesOf(owner) || r.Counts != owner.Counts {
@@ -174,11 +180,32 @@ func TestReturnedInstanceWasDownUntilItsRestart(t *testing.T) {
 	if idle := r.Instances[2]; idle.ID != "idle" || !idle.Stopped {
 		t.Errorf("%+v", idle)
 	}
-	if got := r.summary(); !strings.HasSuffix(got, "Returned with their host: 2.") || r.Completed.IsZero() {
+	if got := r.summary(); !strings.Contains(got, "Returned with their host: 2.") || r.Completed.IsZero() {
 		t.Errorf("%s, completed %v", got, r.Completed)
 	}
-	if want := fmt.Sprintf(gapVanished, 1); !slices.Contains(r.Gaps, want) {
-		t.Errorf("%q", r.Gaps)
+}
+
+func TestOwnersJournalAddsTheInstancesThatHaveLeftSince(t *testing.T) {
+	o := newOutage()
+	o.log(3, event.Event{Name: event.Skipped, Instance: "removed", Project: "p1", ProjectName: "shop"})
+	o.returnHost()
+	o.restart()
+	o.deleteRecord()
+	o.act(900, "kept", "live-migration", "active")
+	delete(o.onHost, "kept")
+	var got []string
+	for _, i := range o.report(t, o.journal, 0).Instances {
+		got = append(got, fmt.Sprint(i.ID, " ", i.State, " ", i.Downtime, " ", i.projectLabel()))
+	}
+	for _, want := range []string{"kept returned 5m10s unknown", "removed deleted 0s shop"} {
+		if !slices.Contains(got, want) {
+			t.Errorf("instances: got %q, want %q among them", got, want)
+		}
+	}
+	hostEvents := slices.DeleteFunc(slices.Clone(o.journal), func(e event.Event) bool { return e.Instance != "" })
+	hostEvents[1].Owner = "ctl2"
+	if gaps := o.report(t, hostEvents, 0).Gaps; !slices.Contains(gaps, fmt.Sprintf(gapDeparted, "ctl2")) {
+		t.Errorf("another controller's gaps: got %q, want those instances", gaps)
 	}
 }
 
@@ -215,7 +242,8 @@ func TestEarlierFencingEndsAtTheNextOne(t *testing.T) {
 	o.act(605, "kept", "evacuate", "active")
 	delete(o.onHost, "kept")
 	r := o.report(t, o.journal, 1)
-	if statesOf(r) != "idle=left kept=left moved=back" || !strings.HasSuffix(r.summary(), "after 10m0s, when this report ends: 2.") {
+	if statesOf(r) != "idle=left kept=left moved=back" || !strings.Contains(r.summary(),
+		"after 10m0s, when this report ends: 2.") {
 		t.Errorf("%s: %s", statesOf(r), r.summary())
 	}
 }

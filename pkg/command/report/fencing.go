@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
 
@@ -46,11 +47,21 @@ type Fencing struct {
 	Failure cluster.Failure
 	// WaitBegan is when a fence agent began to wait for the silent host, by a controller's clock; zero if none did.
 	WaitBegan time.Time
+	// FencingFailed has the times at which the supervisor reported that the host could not be fenced, from all its
+	// outages, by the clock of Here.
+	FencingFailed []time.Time
+	// Reboot is set if the host was not fenced, but has rebooted. Since is then when that was recorded.
+	Reboot record.Outage
+	// Earlier are the earlier generations of the same record, oldest first, as far as the journal has them.
+	Earlier []Fencing
+
+	// isContinued is true if the same record has a later generation.
+	isContinued bool
 }
 
-// SelectFencing returns the fencing with the number gen, or the last one if gen is 0. r is the host's record, or nil.
-// events are the journal's events of the host, and here is the name of this machine.
-func SelectFencing(r *record.Record, events []event.Event, gen int, here string) (Fencing, error) {
+// fencingsOf returns the fencings of a host that its record and the journal know, oldest first. unknown has what
+// applies to any other one. The parameters are those of SelectFencing.
+func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fencing, unknown Fencing) {
 	type key struct {
 		id  string
 		gen int
@@ -63,14 +74,17 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		}
 		return of[k]
 	}
-	var verifications []event.Event
+	unknown.Here = here
 	failures, waits := map[key]cluster.Failure{}, map[key]time.Time{}
 	for _, e := range events {
 		switch {
+		case e.Name == event.Unfenced && e.Reason == record.ReasonFencingFailed:
+			unknown.FencingFailed = append(unknown.FencingFailed, e.Time)
+			continue
 		case e.Name == event.Unfenced, e.Name == event.Unprotected, e.Name.IsOneOff(): // these belong to no fencing
 			continue
 		case e.IsVerification():
-			verifications = append(verifications, e)
+			unknown.Verifications = append(unknown.Verifications, e)
 			continue
 		case e.Name == event.Detected: // it may follow the end of its fencing
 			failures[key{e.ID, e.Gen}] = e.Failure
@@ -81,8 +95,8 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		}
 		f := find(key{e.ID, e.Gen}, e.Node)
 		f.Events = append(f.Events, e)
-		if e.Name == event.Fenced && f.Since.IsZero() {
-			f.Since, f.By = e.Since, e.By
+		if (e.Name == event.Fenced || !e.Reboot.IsZero()) && f.Since.IsZero() {
+			f.Since, f.By, f.Reboot = e.Since, e.By, e.Reboot
 			if !e.Preexisting {
 				f.Seen = e.Time
 			}
@@ -102,28 +116,67 @@ func SelectFencing(r *record.Record, events []event.Event, gen int, here string)
 		f := find(k, r.NodeName())
 		order = append(slices.DeleteFunc(order, func(o key) bool { return o == k }), k)
 		f.Node, f.Since, f.By, f.Record, f.Until = r.NodeName(), r.Since, r.StampedBy, r, time.Time{}
+		if r.IsReboot() {
+			f.Reboot = r.Outage
+		}
 	}
-	for _, k := range slices.Backward(order) {
-		if gen == 0 || k.gen == gen {
-			f := *of[k]
-			f.Failure, f.WaitBegan, f.Verifications = failures[k], waits[k], verifications
-			f.Superseded, f.ByNumber = k != order[len(order)-1], gen != 0
-			if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
-				f.Until = r.Since
-			}
+	for n, k := range order {
+		f := *of[k]
+		f.Failure, f.WaitBegan, f.Superseded = failures[k], waits[k], n < len(order)-1
+		f.Verifications, f.FencingFailed = unknown.Verifications, unknown.FencingFailed
+		if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
+			f.Until = r.Since
+		}
+		if n > 0 && all[n-1].ID == f.ID && all[n-1].Gen < f.Gen {
+			all[n-1].isContinued = true
+			f.Earlier = append(slices.Clone(all[n-1].Earlier), all[n-1])
+		}
+		all = append(all, f)
+	}
+	return all, unknown
+}
+
+// SelectFencing returns the fencing with the number gen, or the last one if gen is 0. r is the host's record, or nil.
+// events are the journal's events of the host, and here is the name of this machine.
+func SelectFencing(r *record.Record, events []event.Event, gen int, here string) (Fencing, error) {
+	all, unknown := fencingsOf(r, events, here)
+	for _, f := range slices.Backward(all) {
+		if gen == 0 || f.Gen == gen {
+			f.ByNumber = gen != 0
 			return f, nil
 		}
 	}
 	if gen == 0 {
-		return Fencing{Here: here, Verifications: verifications}, nil
+		return unknown, nil
 	}
 	var known []string
-	for _, k := range order {
-		known = append(known, fmt.Sprint(k.gen))
+	for _, f := range all {
+		known = append(known, fmt.Sprint(f.Gen))
 	}
 	if len(known) == 0 {
 		return Fencing{}, fmt.Errorf("generation %d is unknown: the host has no record and no journal here; "+
 			"omit --gen to use Nova's records", gen)
 	}
 	return Fencing{}, fmt.Errorf("generation %d is unknown here; known generations: %s", gen, strings.Join(known, ", "))
+}
+
+// isHere reports whether an owner is this machine's supervisor.
+func (f Fencing) isHere(owner string) bool { return hostname.Matches(owner, f.Here) }
+
+// wasDeleted reports whether the journal has seen the record's deletion, at Until.
+func (f Fencing) wasDeleted() bool {
+	return slices.ContainsFunc(f.Events, func(e event.Event) bool {
+		return e.Name == event.RecordDeleted && e.Time.Equal(f.Until)
+	})
+}
+
+// heartbeat returns the host's last heartbeat before the fencing, by Nova's clock, or zero if the journal has none.
+// fenced is the time of the fencing by that clock.
+func (f Fencing) heartbeat(fenced time.Time) (last time.Time) {
+	for _, e := range f.Events {
+		if e.Heartbeat.After(last) && e.Heartbeat.Before(fenced) {
+			last = e.Heartbeat
+		}
+	}
+	return last
 }

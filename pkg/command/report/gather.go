@@ -119,7 +119,7 @@ func (f *Facts) correctStaleJournal(all []nova.Migration) {
 		f.Fencing.Superseded, f.Fencing.Until = true, cmp.Or(old.Until, next.Add(-timing.ClockMargin))
 	case stale:
 		f.Fencing = Fencing{Here: old.Here, History: old.History, MayBeSpared: old.MayBeSpared,
-			Verifications: old.Verifications}
+			Verifications: old.Verifications, FencingFailed: old.FencingFailed}
 	}
 }
 
@@ -176,7 +176,7 @@ func (f *Facts) useFencingHistory() {
 }
 
 // fetchInstances sets the facts of each instance that was on the host when it was fenced. The candidates are those in
-// Migrations, those that are on the host now, and those that a later fencing has evacuated.
+// Migrations or in the journal, those that are on the host now, and those that a later fencing has evacuated.
 func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server, later []nova.Migration) error {
 	all := map[string]*candidate{}
 	of := func(id string) *candidate {
@@ -193,6 +193,11 @@ func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server
 	}
 	for _, m := range later {
 		of(m.Instance).laterAttempt = m.Created
+	}
+	for _, e := range f.Fencing.Events {
+		if e.Instance != "" {
+			of(e.Instance).isJournaled = true
+		}
 	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentRequests)
@@ -222,6 +227,8 @@ func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server
 type candidate struct {
 	id     string
 	onHost bool
+	// isJournaled is true if the fencing's owner has seen it on the host.
+	isJournaled bool
 	// firstAttempt and laterAttempt are the starts of its first evacuation from the host after this fencing, and after
 	// a later one. Each is zero if there was none.
 	firstAttempt, laterAttempt time.Time
@@ -251,7 +258,7 @@ func (c *candidate) fetch(ctx context.Context, n Nova, f Facts) error {
 	case err != nil && !errors.Is(err, nova.ErrNotFound):
 		return err
 	}
-	if f.mayHaveNewInstances() && c.firstAttempt.IsZero() {
+	if f.mayHaveNewInstances() && c.firstAttempt.IsZero() && !c.isJournaled {
 		fenced, _ := f.fencedAt()
 		c.arrivedLater = c.arrivedAfter(fenced.Add(timing.ClockMargin))
 	}
@@ -284,7 +291,9 @@ func (c *candidate) fetchActions(ctx context.Context, n Nova, f Facts) error {
 	evacuated := slices.ContainsFunc(c.evacuations, func(a nova.EvacuateAction) bool {
 		return !a.Failed && !a.Finished.IsZero()
 	})
-	if attempted && c.server.VMState == "stopped" || !evacuated && f.mayHaveNewInstances() {
+	mayHaveBeenStopped := c.server.VMState == "stopped" || f.Fencing.Record == nil
+	hasWaited := !evacuated && f.mayHaveNewInstances()
+	if mayHaveBeenStopped || hasWaited || f.Fencing.Gen > 1 {
 		return withRetries(func() (err error) { c.log, err = n.Actions(ctx, c.id); return err })
 	}
 	return nil

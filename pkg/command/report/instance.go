@@ -6,21 +6,32 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// instanceIDs returns the sorted ids of the instances that were on the host. The journal adds none, because only the
-// owner's journal names instances.
+// instanceIDs returns the sorted ids of the instances that were on the host, and belong to the selected projects. Only
+// the owner's journal has those that Nova no longer connects with the host.
 func (b *builder) instanceIDs() []string {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(b.records)), maps.Keys(b.onHost))
+	ids = slices.AppendSeq(ids, maps.Keys(b.journal))
 	slices.Sort(ids)
-	return slices.Compact(ids)
+	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return !b.isSelected(id) })
 }
 
-// known reports whether id is among instanceIDs.
-func (b *builder) known(id string) bool {
-	_, onHost := b.onHost[id]
-	return onHost || b.records[id] != nil
+// isSelected reports whether the report covers an instance's project.
+func (b *builder) isSelected(id string) bool {
+	project, _ := b.projectOf(id)
+	return len(b.Projects) == 0 || slices.Contains(b.Projects, project)
+}
+
+// projectOf returns the ID and the name of an instance's project. The journal has those of a deleted one.
+func (b *builder) projectOf(id string) (project, name string) {
+	project = cmp.Or(b.onHost[id].Project, b.Servers[id].Project)
+	for _, e := range b.journal[id] {
+		project, name = cmp.Or(project, e.Project), cmp.Or(e.ProjectName, name)
+	}
+	return project, cmp.Or(b.ProjectNames[project], name)
 }
 
 // instance returns the history of one instance.
@@ -30,7 +41,8 @@ func (b *builder) instance(id string) Instance {
 	if s, onHost := b.onHost[id]; onHost {
 		server, listed = s, true
 	}
-	i.Name = server.Name
+	i.Name, i.GuestRemovedOn = server.Name, b.removedGuestOf(id)
+	i.Project, i.ProjectName = b.projectOf(id)
 	if journal := b.journal[id]; len(journal) > 0 {
 		i.Name = cmp.Or(i.Name, journal[0].InstanceName)
 	}
@@ -60,6 +72,9 @@ func (b *builder) instance(id string) Instance {
 	default:
 		i.State = Waiting
 	}
+	if i.State != Returned && b.wasStopped(server) {
+		i.Stopped = true
+	}
 	switch {
 	case i.State.down():
 		i.Downtime = Seconds(max(b.end.Sub(b.fenced), 0))
@@ -70,6 +85,25 @@ func (b *builder) instance(id string) Instance {
 		i.Why, i.cause = b.explain(i, last, server)
 	}
 	return i
+}
+
+// wasStopped reports whether an instance's user had stopped or suspended it before the outage.
+func (b *builder) wasStopped(server nova.Server) bool {
+	if _, hasStayed := b.onHost[server.ID]; hasStayed && server.VMState == "suspended" && !b.hostReturned() {
+		return true
+	}
+	fenced := b.firstFenced()
+	_, before := splitAt(b.ActionLogs[server.ID], fenced)
+	return history.ReadPower(before, history.FencedAt(history.Stamp(fenced))).StaysStopped()
+}
+
+// splitAt divides actions, which are newest first, at the time of a fencing.
+func splitAt(log []nova.Action, fenced time.Time) (since, before []nova.Action) {
+	first := slices.IndexFunc(log, func(a nova.Action) bool { return a.Started.Before(fenced.Add(-halfSecond)) })
+	if first < 0 {
+		return log, nil
+	}
+	return log[:first], log[first:]
 }
 
 // refused reports whether the record notes that Nova refused the instance's last request.

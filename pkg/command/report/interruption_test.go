@@ -2,8 +2,10 @@ package report
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -25,34 +27,55 @@ func oneArrival() Facts {
 }
 
 func TestOutage(t *testing.T) {
-	const known = `"detection_seconds":11.5,"fencing_seconds":1,"queue_seconds":5,"rebuild_seconds":`
 	written := verify.Result{State: verify.Working, SilentAt: after(30), AliveAt: after(41)}
+	works := func(second int) event.Event {
+		return event.Event{Name: event.Working, Evacuation: 1, Time: after(second)}
+	}
+	journal := func(events ...event.Event) func(*Facts) { return func(f *Facts) { f.Fencing.Verifications = events } }
 	server := func(change func(*nova.Server)) func(*Facts) {
 		return func(f *Facts) { s := f.Servers["a"]; change(&s); f.Servers["a"] = s }
 	}
+	finding, repaired := event.Event{Name: event.NeedsLook, Evacuation: 1, DownAt: after(80)}, works(540)
+	repaired.DownAt = after(480)
 	for _, c := range []struct {
 		name       string
 		result     verify.Result
 		change     func(*Facts)
-		json, text string
+		want, text string // the limits, the ends and the known parts; and the cell DOWN
 	}{
-		{"both ends are known", written, nil,
-			`{"min_seconds":39,"max_seconds":56,"from":"failure","to":"first_write",` + known + `8,"boot_seconds":22}`, ": 48 s ±9."},
-		{"the first probe finds a write", verify.Result{State: verify.Working, AliveAt: after(20)}, nil,
-			`{"min_seconds":22,"max_seconds":35,"from":"failure","to":"first_write",` + known + `8,"boot_seconds":3}`, ": 29 s ±7."},
+		{"both ends are known", written, journal(works(41)), "39 56 failure first_write 11.5 1 5 8 22", "39–56 s"},
+		{"another supervisor has probed it", written, journal(works(55)), "39 70 failure first_write 11.5 1 5 8 22",
+			"39–70 s"},
+		{"nobody here has seen it work", written, nil, "39 56 failure first_write 11.5 1 5 8 22", "≥39 s"},
+		{"the first probe finds a write", verify.Result{State: verify.Working, AliveAt: after(20)}, journal(works(20)),
+			"22 35 failure first_write 11.5 1 5 8 3", "22–35 s"},
 		{"no write yet", verify.Result{State: verify.Starting, SilentAt: after(50)}, nil,
-			`{"min_seconds":22,"max_seconds":29,"from":"failure","to":"guest_start",` + known + `8}`, "Boot time is unknown for 1 instance"},
-		{"the failure is unknown", written, func(f *Facts) { f.Fencing.Failure = cluster.Failure{} },
-			`{"min_seconds":28,"max_seconds":42,"from":"fencing","to":"first_write","queue_seconds":5,"rebuild_seconds":8,"boot_seconds":22}`,
-			"Downtime from the fencing to the first sign of life: 35 s ±7."},
+			"22 29 failure guest_start 11.5 1 5 8", "≥22 s"},
+		{"it never writes", verify.Result{State: verify.NeedsLook, Cause: verify.NoWrites}, nil,
+			"22 29 failure guest_start 11.5 1 5 8", "unknown"},
+		{"its port is repaired", written, journal(finding, repaired), "489 555 failure working 11.5 1 5 8 22 474.5",
+			"489–555 s"},
+		{"its port is still unbound",
+			verify.Result{State: verify.NeedsLook, Cause: verify.PortUnbound, DownAt: after(3000)},
+			journal(finding), "3009 3015 failure fault 11.5 1 5 8", "≥50m9s"},
+		{"the failure is unknown", written,
+			func(f *Facts) { f.Fencing.Failure = cluster.Failure{}; journal(works(41))(f) },
+			"28 42 fencing first_write 5 8 22", "≥28 s"},
 		{"the launch time is overwritten", verify.Result{State: verify.Working}, server(func(s *nova.Server) { s.Launched = after(900) }),
-			`{"min_seconds":14,"max_seconds":31,"from":"failure","to":"guest_start",` + known + `10}`, ">23 s ±9"},
+			"14 31 failure guest_start 11.5 1 5 10", "≥14 s"},
+		{"it is still down", verify.Result{}, func(f *Facts) { f.Migrations[0].Status = nova.StatusError },
+			"69 75 failure report_end 11.5 1", "≥69 s"},
 		{"Nova's clock is ahead", written, func(f *Facts) {
-			f.Skew = nova.Skew{Min: after(60).Sub(t0), Max: after(60).Sub(t0)}
+			f.Skew = nova.Skew{Min: time.Minute, Max: time.Minute}
 			f.Fencing.Since, f.Fencing.Failure = after(-60), cluster.Failure{Earliest: after(-74), Latest: after(-70), Detected: after(-61)}
-		}, `{"min_seconds":39,"max_seconds":56,"from":"failure","to":"first_write",` + known + `8,"boot_seconds":22}`, "48 s ±9"},
+			journal(works(-19))(f)
+		}, "39 56 failure first_write 11.5 1 5 8 22", "39–56 s"},
 		{"it was stopped", verify.Result{State: verify.Exempt}, server(func(s *nova.Server) { s.VMState = "stopped" }),
-			`{"min_seconds":0,"max_seconds":0,"from":"","to":""}`, "1 exempt from verification"},
+			"0 0  ", "stopped"},
+		{"it was stopped, and its user has started it since", verify.Result{State: verify.Exempt}, func(f *Facts) {
+			f.ActionLogs = map[string][]nova.Action{"a": {{Name: "start", Started: after(50)},
+				{Name: "stop", Started: after(-900)}}}
+		}, "0 0  ", "stopped"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := oneArrival()
@@ -61,13 +84,35 @@ func TestOutage(t *testing.T) {
 				c.change(&f)
 			}
 			r := Build(f)
-			if got, _ := json.Marshal(r.Instances[0].Interruption); string(got) != c.json {
-				t.Errorf("got  %s\nwant %s", got, c.json)
+			o := r.Instances[0].Interruption
+			got := fmt.Sprintf("%g %g %s %s", time.Duration(o.Min).Seconds(), time.Duration(o.Max).Seconds(), o.From,
+				o.To)
+			for _, phase := range phases {
+				if part := phase.of(o); part != nil {
+					got += fmt.Sprint(" ", time.Duration(*part).Seconds())
+				}
 			}
-			if text := r.Text(screen.Terminal{}); !strings.Contains(text, c.text) {
-				t.Errorf("no %q in:\n%s", c.text, text)
+			if text := r.downtimeText(r.Instances[0]); got != c.want || text != c.text {
+				t.Errorf("got  %s, shown as %s\nwant %s, shown as %s", got, text, c.want, c.text)
 			}
 		})
+	}
+}
+
+func TestSummaryCoversEveryInstance(t *testing.T) {
+	down := func(name string, low, high time.Duration) Instance {
+		o := Interruption{From: FromFailure, Min: Seconds(low * time.Second), Max: Seconds(high * time.Second),
+			Complete: high > 0}
+		return Instance{Name: name, Interruption: o}
+	}
+	for want, instances := range map[string][]Instance{
+		"median 30–50 s, longest 160–220 s (c).": {down("a", 20, 50), down("b", 30, 40), down("c", 160, 220),
+			{Stopped: true}},
+		"median 30–220 s, longest ≥160 s (c).": {down("a", 20, 0), down("b", 30, 40), down("c", 160, 220)},
+	} {
+		if got := (Report{Instances: instances}).interruptionSummary(); got != "Downtime of 3 instances: "+want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 
@@ -94,7 +139,7 @@ func TestOutageAndVerificationAreAbsentFromARehearsal(t *testing.T) {
 	}
 	data, _ := json.Marshal(r)
 	_, body, _ := strings.Cut(all.String(), "<body>")
-	for _, word := range []string{"verif", "outage", "working", "sign of life", "etection", "±"} {
+	for _, word := range []string{"verif", "outage", "working", "sign of life", "etection", "≥"} {
 		if strings.Contains(body+string(data)+r.Text(screen.Terminal{}), word) {
 			t.Errorf("the report has %q", word)
 		}

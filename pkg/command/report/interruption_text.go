@@ -7,94 +7,177 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 // startLabels name the starts of an interruption.
 var startLabels = map[InterruptionStart]string{
-	FromFailure: "the host's failure", FromFencing: "the fencing", FromFirstEvacuation: "the first evacuation",
+	FromFailure: "the host's failure", FromHeartbeat: "the loss of the host", FromSilence: "the host's silence",
+	FromFencing: "the fencing", FromFirstEvacuation: "the first evacuation",
 }
 
-// String formats the interruption as "75 s ±9", rounded so that it encloses both limits. ">" marks an interruption of
-// which a part is unknown.
-func (o Interruption) String() string { return o.between(FromFailure, ToFirstWrite) }
+// unknown stands for a value that nobody has measured.
+const unknown = "unknown"
 
-// between is String for a sentence that names both ends. ">" marks an interruption of which only less is known.
-func (o Interruption) between(from InterruptionStart, to InterruptionEnd) string {
-	text := plusMinus(time.Duration(o.Min), time.Duration(o.Max))
-	if o.From != from || o.To != to {
-		return ">" + text
+// bounds are the limits of a downtime, in whole seconds. high is infinite if there is no upper limit.
+type bounds struct{ low, high float64 }
+
+// bounds returns the limits of the users' downtime, rounded outwards.
+func (o Interruption) bounds() bounds {
+	b := bounds{math.Floor(time.Duration(o.Min).Seconds()), math.Inf(1)}
+	if o.Complete {
+		b.high = math.Ceil(time.Duration(o.Max).Seconds())
 	}
-	return text
+	return b
 }
 
-func plusMinus(low, high time.Duration) string {
-	middle := math.Round((low + high).Seconds() / 2)
-	return fmt.Sprintf("%.0f s ±%.0f", middle, math.Ceil(max(high.Seconds()-middle, middle-low.Seconds())))
+func (b bounds) isOpen() bool { return math.IsInf(b.high, 1) }
+
+// String formats the limits as "66–84 s" or "≥66 s", and long ones as "16m40s–17m9s".
+func (b bounds) String() string {
+	const mostSeconds = 999
+	long := func(seconds float64) Seconds { return Seconds(time.Duration(seconds) * time.Second) }
+	switch {
+	case b.isOpen() && b.low == 0:
+		return unknown
+	case b.isOpen() && b.low > mostSeconds:
+		return fmt.Sprintf("≥%s", long(b.low))
+	case b.isOpen():
+		return fmt.Sprintf("≥%.0f s", b.low)
+	case b.high > mostSeconds:
+		return fmt.Sprintf("%s–%s", long(b.low), long(b.high))
+	}
+	return fmt.Sprintf("%.0f–%.0f s", b.low, b.high)
 }
 
-// byInterruption returns the instances that have an interruption, the longest first.
-func (r Report) byInterruption() []Instance {
-	all := slices.DeleteFunc(slices.Clone(r.Instances), func(i Instance) bool { return i.Interruption.IsZero() })
-	slices.SortStableFunc(all, func(a, b Instance) int { return cmp.Compare(b.Interruption.estimate(), a.Interruption.estimate()) })
-	return all
+// downtimes are the instances that have an interruption.
+type downtimes []Instance
+
+func downtimesOf(instances []Instance) downtimes {
+	return slices.DeleteFunc(slices.Clone(instances), func(i Instance) bool { return i.Interruption.IsZero() })
+}
+
+// quantiles returns the limits of the median and of the longest of the true downtimes. There must be an instance.
+func (all downtimes) quantiles() (median, longest bounds) {
+	var lows, highs []float64
+	for _, i := range all {
+		b := i.Interruption.bounds()
+		lows, highs = append(lows, b.low), append(highs, b.high)
+	}
+	slices.Sort(lows)
+	slices.Sort(highs)
+	last := len(all) - 1
+	return bounds{lows[last/2], highs[last/2]}, bounds{lows[last], highs[last]}
+}
+
+// longestText formats the longest downtime, or returns "-" if there is none.
+func (all downtimes) longestText() string {
+	if len(all) == 0 {
+		return "-"
+	}
+	_, longest := all.quantiles()
+	return longest.String()
 }
 
 // interruptionSummary returns the median and the longest interruption, or "" if there is none.
 func (r Report) interruptionSummary() string {
-	all := r.byInterruption()
+	all := downtimesOf(r.Instances)
 	if len(all) == 0 {
 		return ""
 	}
-	longest, median := all[0], all[len(all)/2]
-	from, to, end := longest.Interruption.From, ToFirstWrite, "the first sign of life"
-	if !slices.ContainsFunc(all, func(i Instance) bool { return i.Interruption.To == ToFirstWrite }) {
-		to, end = ToGuestStart, "the guest's start"
-	}
-	text := fmt.Sprintf("Downtime from %s to %s: ", startLabels[from], end)
+	median, longest := all.quantiles()
 	if len(all) == 1 {
-		return text + longest.Interruption.between(from, to) + "."
+		return fmt.Sprintf("Downtime: %s.", longest)
 	}
-	return text + fmt.Sprintf("median %s, longest %s (%s).",
-		median.Interruption.between(from, to), longest.Interruption.between(from, to), longest.displayName())
+	worst := slices.MaxFunc(all, func(a, b Instance) int { return cmp.Compare(a.Interruption.Min, b.Interruption.Min) })
+	return fmt.Sprintf("Downtime of %d instances: median %s, longest %s (%s).", len(all), median, longest,
+		worst.displayName())
 }
 
-// interruptionRows returns the parts of each interruption as a table with a header, or nil if there is no interruption.
+// interruptionText formats an instance's interruption. A guest without a sign of life may have worked from its start,
+// or not at all, so the time until its start would mislead.
+func (i Instance) interruptionText() string {
+	if i.Verification.State == verify.NeedsLook && i.Interruption.To == ToGuestStart {
+		return unknown
+	}
+	return i.Interruption.bounds().String()
+}
+
+// phases are the columns of the table of interruptions. An optional one is omitted if no instance has it.
+var phases = []struct {
+	heading    string
+	isOptional bool
+	of         func(Interruption) *Seconds
+}{
+	{"DETECTION", true, func(o Interruption) *Seconds { return o.Detection }},
+	{"FENCING", true, func(o Interruption) *Seconds { return o.Fencing }},
+	{"QUEUE", false, func(o Interruption) *Seconds { return o.Queue }},
+	{"REBUILD", true, func(o Interruption) *Seconds { return o.Rebuild }},
+	{"BOOT", false, func(o Interruption) *Seconds { return o.Boot }},
+	{"REPAIR", true, func(o Interruption) *Seconds { return o.Repair }},
+}
+
+// interruptionRows returns the parts of each started instance's interruption as a table with a header, or nil if there
+// is no such instance.
 func (r Report) interruptionRows() [][]string {
-	all := r.byInterruption()
+	all := slices.DeleteFunc(downtimesOf(r.Instances), func(i Instance) bool { return i.Since.IsZero() })
 	if len(all) == 0 {
 		return nil
 	}
-	rows := [][]string{{"INSTANCE", "DETECTION", "FENCING", "QUEUE", "REBUILD", "BOOT", "DOWNTIME"}}
+	rows := [][]string{{"INSTANCE"}}
 	for _, i := range all {
-		o, row := i.Interruption, []string{cmp.Or(i.Name, i.ID)}
-		for _, part := range []*Seconds{o.Detection, o.Fencing, o.Queue, o.Rebuild, o.Boot} {
-			text := "?"
-			if part != nil {
+		rows = append(rows, []string{cmp.Or(i.Name, i.ID)})
+	}
+	for _, phase := range phases {
+		missing := "?"
+		if phase.isOptional {
+			missing = "-"
+		}
+		hasPhase := func(i Instance) bool { return phase.of(i.Interruption) != nil }
+		if phase.isOptional && !slices.ContainsFunc(all, hasPhase) {
+			continue
+		}
+		rows[0] = append(rows[0], phase.heading)
+		for n, i := range all {
+			text := missing
+			if part := phase.of(i.Interruption); part != nil {
 				text = fmt.Sprintf("%.0f s", math.Round(time.Duration(*part).Seconds()))
 			}
-			row = append(row, text)
+			rows[n+1] = append(rows[n+1], text)
 		}
-		rows = append(rows, append(row, o.String()))
 	}
-	if all[0].Interruption.From != FromFailure { // no instance has a time for detection or fencing
-		for n, row := range rows {
-			rows[n] = slices.Delete(row, 1, 3)
-		}
+	rows[0] = append(rows[0], "DOWNTIME")
+	for n, i := range all {
+		rows[n+1] = append(rows[n+1], i.interruptionText())
 	}
 	return rows
 }
 
-// interruptionNotes explains the unknown parts of the interruptions.
+// downtimeLegend defines the downtime and its notation.
+const downtimeLegend = "Downtime runs from the host's last sign of life until the guest works. " +
+	"It lies within the stated interval; ≥ means at least."
+
+// interruptionNotes explains the interruptions, and why a limit is missing.
 func (r Report) interruptionNotes() (notes []string) {
-	all := r.byInterruption()
-	if len(all) > 0 && all[0].Interruption.From != FromFailure {
-		notes = append(notes, "Downtime counts from "+startLabels[all[0].Interruption.From]+
-			", because the time of the host's failure is unknown.")
+	all := downtimesOf(r.Instances)
+	if len(all) == 0 {
+		return nil
 	}
-	if n := count(all, func(i Instance) bool { return i.Interruption.To != ToFirstWrite }); n > 0 {
-		notes = append(notes, fmt.Sprintf("Boot time is unknown for %s: no supervisor has recorded a first disk write. "+
-			"Downtime then ends at the guest's start.", screen.Plural(n, "instance", "instances")))
+	notes = append(notes, downtimeLegend)
+	if !r.start.from.isSignOfLife() {
+		notes = append(notes, "The host's last sign of life is unknown, so downtime counts from "+
+			startLabels[r.start.from]+".")
+	}
+	if r.wasSilent {
+		notes = append(notes,
+			"If the silent host had only lost its management network, its guests ran until the fencing.")
+	}
+	isUnseen := func(i Instance) bool { return !i.State.down() && i.Interruption.Ended.IsZero() }
+	if n := count(all, isUnseen); n > 0 {
+		notes = append(notes, fmt.Sprintf(
+			"The end is unknown for %s that this machine's supervisor has not seen working.",
+			screen.Plural(n, "started instance", "started instances")))
 	}
 	return notes
 }

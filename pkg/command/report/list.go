@@ -103,5 +103,6 @@ func (l List) Text(terminal screen.Terminal) string {
 			"Only Nova's latest %d records were read, so the oldest rows may be incomplete.", maxListedRecords), terminal)
 	}
 	return text + screen.Note("The columns count only instances whose evacuation Nova has accepted.", terminal) +
-		screen.Note("For all instances of a host's latest evacuation: nova-evac report HOST", terminal)
+		screen.Note("For all instances of one evacuation: nova-evac report HOST --at STARTED", terminal) +
+		screen.Note("For all outages of a week, with their projects: nova-evac report --since 7d", terminal)
 }

@@ -26,7 +26,6 @@ func TestList(t *testing.T) {
 		return nova.Migration{Source: host, Instance: instance, Status: status, Created: after(created),
 			Updated: after(updated)}
 	}
-	const day = 24 * 3600
 	for _, tt := range []struct {
 		name string
 		log  evacuationLog

@@ -41,7 +41,7 @@ type pageData struct {
 	Origin string
 
 	Findings []finding
-	// Interruptions is a table with a header, and Notes explain its unknown parts.
+	// Interruptions is a table with a header. Notes explain the downtimes.
 	Interruptions [][]string
 	Notes         []string
 
@@ -54,9 +54,9 @@ type pageData struct {
 
 // bar is the history of one instance.
 type bar struct {
-	Name, ID, Down, State, On, Why string
-	Tries                          int
-	Parts                          []part
+	Name, ID, Project, Down, State, On, Why string
+	Tries                                   int
+	Parts                                   []part
 }
 
 // part is a segment of a bar. At and Width are percentages of the time axis.
@@ -98,6 +98,14 @@ var arrivalClasses = map[verify.State]string{
 	verify.Starting: "unverified", verify.Unverified: "unverified", verify.Exempt: "unverified",
 }
 
+// arrivalClass returns the CSS class of a started instance.
+func (i Instance) arrivalClass() string {
+	if o := i.Interruption; i.State == Returned && !o.IsZero() && o.Ended.IsZero() {
+		return arrivalClasses[verify.Unverified]
+	}
+	return arrivalClasses[i.Verification.State]
+}
+
 // sanitize removes control characters from the text of Nova or of a user, so that it is safe to print or copy.
 // html/template escapes it for the page.
 func sanitize(text string) string { return screen.Clean(screen.OneLine(text)) }
@@ -115,9 +123,11 @@ func (r Report) view() pageData {
 			v.Interruptions[0][n] = heading[:1] + strings.ToLower(heading[1:])
 		}
 	}
-	_, from := r.start()
-	v.Origin = startLabels[from]
 	origin, end := r.origin(), r.end()
+	v.Origin = startLabels[r.start.from]
+	if origin.Equal(r.Fenced) && !r.FencedUnknown {
+		v.Origin = startLabels[FromFencing]
+	}
 	scale := func(t time.Time) float64 {
 		return min(max(100*float64(t.Sub(origin))/float64(end.Sub(origin)), 0), 100)
 	}
@@ -136,17 +146,21 @@ func (r Report) view() pageData {
 	for n, why := range r.explanations() {
 		i := r.Instances[n]
 		one := bar{
-			Name:  sanitize(i.Name),
-			ID:    sanitize(i.ID),
-			Down:  r.downtimeText(i),
-			State: i.label(),
-			On:    sanitize(i.location()),
-			Why:   sanitize(why),
-			Tries: len(i.Attempts),
+			Name:    sanitize(i.Name),
+			ID:      sanitize(i.ID),
+			Project: sanitize(i.projectLabel()),
+			Down:    r.downtimeText(i),
+			State:   i.label(),
+			On:      sanitize(i.location()),
+			Why:     sanitize(why),
+			Tries:   len(i.Attempts),
 		}
-		if from == FromFailure {
+		switch {
+		case !r.Failure.IsZero():
 			one.Parts = append(one.Parts, between("detection", origin, r.detected(), "detection"),
 				between("fencing", r.detected(), r.Fenced, "fencing"))
+		case origin.Before(r.Fenced):
+			one.Parts = append(one.Parts, between("fencing", origin, r.Fenced, "fencing"))
 		}
 		at, kind := r.Fenced, "waiting"
 		for n, a := range i.Attempts {
@@ -162,15 +176,18 @@ func (r Report) view() pageData {
 		}
 		switch {
 		case i.State == Returned && !i.Since.IsZero():
-			one.Parts = append(one.Parts, between(kind, at, i.Since, kind), between("back", i.Since, end, "back on "+i.On))
-		case !i.Since.IsZero():
-			if i.Interruption.Boot != nil {
-				one.Parts = append(one.Parts, between("boot", i.Since, i.firstWrite(), "boot"))
-			}
-			one.Parts = append(one.Parts,
-				between(arrivalClasses[i.Verification.State], i.firstWrite(), end, one.State+" on "+i.On))
+			one.Parts = append(one.Parts, between(kind, at, i.Since, kind))
 		case i.State.down() && i.State != Rebuilding:
 			one.Parts = append(one.Parts, between(kind, at, r.periodEnd(), string(i.State)))
+		}
+		if i.Interruption.Boot != nil {
+			one.Parts = append(one.Parts, between("boot", i.Since, i.firstWrite(), "boot"))
+		}
+		if i.Interruption.Repair != nil {
+			one.Parts = append(one.Parts, between("finding", i.firstWrite(), i.repaired(), "broken until its repair"))
+		}
+		if !i.Since.IsZero() {
+			one.Parts = append(one.Parts, between(i.arrivalClass(), i.repaired(), end, one.State+" on "+i.On))
 		}
 		for _, e := range faults[i.ID] {
 			one.Parts = append(one.Parts, part{Kind: "fault", At: scale(e.Time), What: sanitize(e.What)})
@@ -185,7 +202,8 @@ func (r Report) view() pageData {
 	}
 	// Draw claims first: a claim immediately follows most other events, and would cover their marks.
 	slices.SortStableFunc(v.Marks, func(a, b mark) int { return claimsFirst(a) - claimsFirst(b) })
-	for at, step := time.Duration(0), tickStep(end.Sub(origin)); at < end.Sub(origin); at += step {
+	lastTick := end.Sub(origin) / 100 * 93 // the label of a later one would leave a phone's screen
+	for at, step := time.Duration(0), tickStep(end.Sub(origin)); at <= lastTick; at += step {
 		v.Ticks = append(v.Ticks, tick{scale(origin.Add(at)), Seconds(at).String()})
 	}
 	for _, l := range r.Gaps {
@@ -224,7 +242,7 @@ func (r Report) end() time.Time {
 		}
 	}
 	for _, i := range r.Instances {
-		end = timing.Later(end, i.firstWrite())
+		end = timing.Later(end, i.repaired())
 	}
 	minEnd := r.Fenced.Add(time.Second)
 	if end.Before(minEnd) {

@@ -33,9 +33,9 @@ func (f Facts) hostReturned() bool {
 	case r != nil:
 		return r.Phase == record.Returning && f.Service.Up && !f.Service.ForcedDown
 	case f.Fencing.Superseded: // the service's present state belongs to a later fencing
-		return slices.ContainsFunc(f.Fencing.Events, func(e event.Event) bool {
-			return e.Name == event.RecordDeleted && e.Time.Equal(f.Fencing.Until)
-		})
+		started := f.computeStarted()
+		hasStarted := !started.IsZero() && started.Before(f.toNovaClock(f.Fencing.Until))
+		return f.Fencing.wasDeleted() || hasStarted || !f.Fencing.Reboot.IsZero()
 	}
 	return !f.Service.ForcedDown && (f.Service.Up || !f.computeStarted().IsZero())
 }
@@ -64,27 +64,65 @@ type recovery struct {
 	restarted time.Time
 }
 
+// isStart reports whether an action starts a guest that is off.
+func isStart(a nova.Action) bool { return a.Name == "reboot" || a.Name == "start" }
+
+// hostCameBack returns when the host's nova-compute started after the fencing, or else when the host was powered on.
+// It is zero if neither is known.
+func (b *builder) hostCameBack() time.Time {
+	if started := b.computeStarted(); !started.IsZero() {
+		return started
+	}
+	for _, e := range b.Fencing.Events {
+		if e.Name == event.Returning && !e.Preexisting {
+			return b.toNovaClock(e.Time)
+		}
+	}
+	return time.Time{}
+}
+
+// restartTime returns when the start was requested that has ended an instance's outage, or zero if that is unknown.
+// actions are those since the host could have taken one, newest first. A start that has nothing to do with the outage
+// must not count: the host may have resumed the guest by itself, which leaves no action.
+func (b *builder) restartTime(actions []nova.Action) time.Time {
+	recordEnded, cameBack := b.end, b.hostCameBack()
+	if b.Fencing.Record == nil {
+		recordEnded = b.fenced.Add(maxEvacuationGap)
+	}
+	if !b.Fencing.Until.IsZero() {
+		recordEnded = b.toNovaClock(b.Fencing.Until).Add(timing.ClockMargin)
+	}
+	hasFailed := false
+	for _, a := range slices.Backward(actions) {
+		isSoon := a.Started.After(cameBack.Add(-timing.ClockMargin)) && a.Started.Sub(cameBack) < restartWindow
+		isOurs := a.ByUs && a.Started.Before(recordEnded)
+		switch {
+		case !isStart(a), a.Started.After(b.end):
+		case a.Failed:
+			hasFailed = hasFailed || isOurs || isSoon
+		case isOurs, isSoon, hasFailed:
+			return a.Started.Add(halfSecond)
+		}
+	}
+	return time.Time{}
+}
+
 // recoveryOf derives an instance's recovery from its state and its actions.
 func (b *builder) recoveryOf(server nova.Server) recovery {
-	var r recovery
-	log, started := b.ActionLogs[server.ID], b.computeStarted()
-	soon := func(a nova.Action) bool { return a.Started.Sub(started) < restartWindow }
-	first := slices.IndexFunc(log, func(a nova.Action) bool { return a.Started.Before(b.fenced.Add(-halfSecond)) })
-	if first < 0 {
-		first = len(log)
-	}
-	sinceFencing, beforeFencing := log[:first], log[first:]
+	started := b.computeStarted()
+	sinceFencing, beforeFencing := splitAt(b.ActionLogs[server.ID], b.fenced)
+	sinceFencing = slices.DeleteFunc(slices.Clone(sinceFencing), func(a nova.Action) bool {
+		return a.Started.Before(started.Add(-timing.ClockMargin)) // a request to a dead host has no effect
+	})
+	r := recovery{restarted: b.restartTime(sinceFencing)}
 	restarted, stoppedByCrash := false, false
 	for _, a := range slices.Backward(sinceFencing) { // oldest first
 		switch {
-		case restarted, a.Started.Before(started.Add(-timing.ClockMargin)): // a request to a dead host has no effect
-		case a.Name == "reboot", a.Name == "start":
-			restarted = true
-			if !started.IsZero() && soon(a) {
-				r.restarted = a.Started.Add(halfSecond)
-			}
+		case restarted:
+		case isStart(a):
+			restarted = !a.Failed
 		case a.Name == "stop":
-			stoppedByCrash = a.ByNova && (started.IsZero() || soon(a))
+			stoppedByCrash = a.ByNova && (started.IsZero() || a.Started.Sub(started) < restartWindow)
 		}
 	}
 	// Only a restart shows that a stop just before the fencing was attributed to the outage.
@@ -93,5 +131,11 @@ func (b *builder) recoveryOf(server nova.Server) recovery {
 		server.VMState == "suspended" && !restarted
 	r.down = server.Partial || server.VMState == "error" || b.GuestOff[server.ID] ||
 		server.VMState == "stopped" && stoppedByCrash && !restarted
+	if b.Fencing.Superseded { // the present state belongs to a later time
+		hasFailedStart := slices.ContainsFunc(sinceFencing, func(a nova.Action) bool {
+			return isStart(a) && a.Failed && a.Started.Before(b.end)
+		})
+		r.down = r.restarted.IsZero() && !r.wasStopped && (hasFailedStart || stoppedByCrash || b.Fencing.isContinued)
+	}
 	return r
 }

@@ -1,10 +1,11 @@
-// Package report describes one evacuation, from the failure of its host to each instance's first sign of life. Gather
-// and Verifier query the cloud; Build is pure.
+// Package report describes a host's outage, from its last sign of life until each of its instances works. A Report
+// covers one fencing, and a Period all those of some days. Gather and Verifier query the cloud; Build is pure. A Site
+// combines them for the command.
 //
 // The instances, their states and their attempts come from Nova and the record, so every controller reports the same. A
 // supervisor's journal only adds what neither of them keeps: owners, holds, refused requests, why an instance was
-// skipped, the bounds of a fencing whose record is gone, and the times of the failure and of the guests' first writes. A
-// report lists its own gaps.
+// skipped, the bounds of a fencing whose record is gone, the times of the failure and of the guests' recovery, and the
+// instances that were deleted or have left the host since. A report lists its own gaps.
 package report
 
 import (
@@ -29,6 +30,8 @@ type Report struct {
 	Fenced        time.Time `json:"fenced"`
 	FencedUnknown bool      `json:"fenced_unknown,omitempty"`
 	Generated     time.Time `json:"made"`
+	// Rebooted is true if the host has rebooted without a fencing. Fenced is then when that was recorded.
+	Rebooted bool `json:"rebooted,omitempty"`
 	// Failure is when the host had failed, or zero if the cluster does not know.
 	Failure cluster.Failure `json:"failure,omitzero"`
 	// Superseded is when the report of an earlier fencing ends: the record was deleted, or the host was fenced again.
@@ -41,7 +44,7 @@ type Report struct {
 
 	Counts   Counts   `json:"counts"`
 	Downtime Downtime `json:"downtime"`
-	// Instances are those that were on the host, the longest downtime first.
+	// Instances are those that were on the host: first those whose downtime has no known end, then the longest.
 	Instances []Instance `json:"instances"`
 	// Events is the timeline, oldest first.
 	Events []TimelineEntry `json:"events"`
@@ -50,6 +53,9 @@ type Report struct {
 
 	// hasVerification is false in a rehearsal.
 	hasVerification bool
+	// start is when the outage began. wasSilent is true if the host kept its power for a while after that.
+	start     start
+	wasSilent bool
 }
 
 // Counts count the instances by their states, and their evacuations.
@@ -66,7 +72,7 @@ type Counts struct {
 	Takeovers int `json:"takeovers"`
 }
 
-// Downtime summarizes the downtimes of the evacuated instances, except those that were stopped before.
+// Downtime summarizes Instance.Downtime of the evacuated instances, except those that were stopped before.
 type Downtime struct {
 	Median Seconds `json:"median_seconds"`
 	Worst  Seconds `json:"worst_seconds"`
@@ -122,21 +128,30 @@ type Instance struct {
 	ID    string        `json:"id"`
 	Name  string        `json:"name,omitempty"`
 	State InstanceState `json:"state"`
+	// Project is the ID of its project. ProjectName is empty if neither Keystone nor the journal tells it.
+	Project     string `json:"project_id,omitempty"`
+	ProjectName string `json:"project_name,omitempty"`
 	// On is the host where the instance is back, and Since is when. Since is zero if Nova no longer has the time.
 	On    string    `json:"on,omitempty"`
 	Since time.Time `json:"back,omitzero"`
-	// Downtime runs from the fencing until the instance was back, or until now.
+	// Downtime runs from the fencing until the instance was back, or until now. Its users' is Interruption.
 	Downtime Seconds `json:"downtime_seconds"`
 	// Stopped is true if the instance does not run because it was stopped when the host died.
 	Stopped bool `json:"stopped,omitempty"`
 	// DiskMayBeReplaced is true if it was evacuated with a disk that is neither proven nor declared, or was given up.
 	DiskMayBeReplaced bool `json:"disk_may_be_replaced,omitempty"`
+	// GuestRemovedOn is the host on which nova-evac has removed a leftover guest of it, as far as the journal knows.
+	GuestRemovedOn string `json:"guest_removed_on,omitempty"`
 	// Why explains why the instance was not evacuated.
 	Why      string    `json:"why,omitempty"`
 	Attempts []Attempt `json:"attempts"`
-	// Verification and Interruption are set only for an instance that was evacuated.
+	// Verification is set only for an instance that was evacuated.
 	Verification Verification `json:"verification,omitzero"`
+	// Interruption is zero for an instance that was stopped anyway, or was deleted.
 	Interruption Interruption `json:"outage,omitzero"`
+	// Continued is true in a Period if the instance was still down at the host's next fencing, whose report has the
+	// whole downtime.
+	Continued bool `json:"continued,omitempty"`
 
 	// cause is equal for instances whose Why differs only in detail. It is empty if Why is.
 	cause string
@@ -180,6 +195,12 @@ type TimelineEntry struct {
 const (
 	// HostFailed: the estimated moment of the failure for which the host was fenced.
 	HostFailed event.Name = "host_failed"
+	// LastHeartbeat: the host's last sign of life, where the cluster does not know when it failed.
+	LastHeartbeat event.Name = "last_heartbeat"
+	// EarlierFencing: the fencing of an earlier generation of the same record.
+	EarlierFencing event.Name = "earlier_fencing"
+	// Repaired: an instance works that had started with a fault.
+	Repaired event.Name = "repaired"
 	// Takeover: another controller has claimed the host after its owner had died.
 	Takeover event.Name = "takeover"
 	// InstanceBack: an instance is on another host, or was started again on its own.

@@ -55,12 +55,15 @@ func eventful() Facts {
 		return a
 	}
 	server := func(id, name, host, state string) nova.Server {
-		return nova.Server{ID: id, Name: name, Host: host, VMState: state}
+		return nova.Server{ID: id, Name: name, Host: host, VMState: state, Project: "p" + id[len(id)-1:]}
 	}
 	launched := func(seconds int, s nova.Server) nova.Server { s.Launched = after(seconds); return s }
 	return Facts{
-		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r, Events: events, Failure: timedOut},
-		Now:     after(130), Service: nova.Service{Host: "compute-1.example.org"},
+		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r,
+			Events: events, Failure: timedOut,
+			Verifications: []event.Event{{Time: after(41), Name: event.Working, Evacuation: 1}}},
+		ProjectNames: map[string]string{"p1": "shop", "p2": "shop", "p4": "=billing"},
+		Now:          after(130), Service: nova.Service{Host: "compute-1.example.org"},
 		Migrations: []nova.Migration{
 			record(9, "id-7", "compute-4", nova.StatusPreMigrating, 110, 112),
 			record(8, "id-4", "compute-3", nova.StatusDone, 80, 126), record(7, "id-8", "compute-2", nova.StatusDone, 62, 70),
@@ -86,7 +89,8 @@ func eventful() Facts {
 		},
 		Verifications: map[string]verify.Result{
 			"id-1": {State: verify.Working, SilentAt: after(30), AliveAt: after(41)},
-			"id-2": {State: verify.NeedsLook, Cause: verify.PortUnbound, Subject: "port-2", SilentAt: after(50), AliveAt: after(61)},
+			"id-2": {State: verify.NeedsLook, Cause: verify.PortUnbound, Subject: "port-2", DownAt: after(130),
+				SilentAt: after(50), AliveAt: after(61)},
 			"id-3": {State: verify.Unverified, Cause: verify.NoDiagnostics}, "id-4": {State: verify.Starting},
 			"id-8": {State: verify.Exempt, Cause: verify.Inactive}, "id-9": {State: verify.Exempt, Cause: verify.Gone},
 		},

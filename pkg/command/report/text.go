@@ -35,30 +35,36 @@ func (r Report) Text(terminal screen.Terminal) string {
 		b.WriteString(screen.Note("With --output json, each event lists all its instances.", terminal))
 	}
 	if len(r.Instances) > 0 {
-		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "ID"}}
+		rows = [][]string{{"INSTANCE", "DOWN", "TRIES", "STATE", "ON", "PROJECT", "ID"}}
 		for n, why := range r.explanations() {
 			i, about := r.Instances[n], r.Instances[n].ID
 			if why != "" {
 				about += ": " + why
 			}
 			rows = append(rows, []string{cmp.Or(i.Name, "-"), r.downtimeText(i), fmt.Sprint(len(i.Attempts)), i.label(),
-				cmp.Or(i.location(), "-"), about})
+				cmp.Or(i.location(), "-"), i.projectLabel(), about})
 		}
 		b.WriteString("\n" + screen.Grid(rows, terminal))
 	}
 	if rows := r.interruptionRows(); rows != nil {
 		b.WriteString("\n" + screen.Grid(rows, terminal))
-		for _, note := range r.interruptionNotes() {
-			b.WriteString(screen.Note(note, terminal))
-		}
 	}
-	if len(r.Gaps) > 0 {
-		b.WriteString("\n" + screen.Note("Missing from this report:", terminal))
-		for _, gap := range r.Gaps {
-			b.WriteString(screen.Item(gap, terminal))
-		}
+	for _, note := range r.interruptionNotes() {
+		b.WriteString(screen.Note(note, terminal))
 	}
-	return b.String()
+	return b.String() + gapsText(r.Gaps, terminal)
+}
+
+// gapsText lists gaps below an empty line, or returns "" if there are none.
+func gapsText(gaps []string, terminal screen.Terminal) string {
+	if len(gaps) == 0 {
+		return ""
+	}
+	text := "\n" + screen.Note("Missing from this report:", terminal)
+	for _, gap := range gaps {
+		text += screen.Item(gap, terminal)
+	}
+	return text
 }
 
 // title names the host and the fencing.
@@ -69,6 +75,9 @@ func (r Report) title() string {
 	}
 	if r.FencedUnknown {
 		return what + " was evacuated, starting at " + r.Fenced.Format(time.RFC3339)
+	}
+	if r.Rebooted {
+		return what + " had rebooted without a fencing by " + r.Fenced.Format(time.RFC3339)
 	}
 	what += " was fenced at " + r.Fenced.Format(time.RFC3339)
 	if r.Gen > 1 {
@@ -133,6 +142,7 @@ func (r Report) incidents() string {
 	add(r.Counts.Failures, "failure", "failures")
 	add(r.Counts.Retries, "retry", "retries")
 	add(r.Counts.Takeovers, "takeover", "takeovers")
+	add(count(r.Instances, func(i Instance) bool { return i.GuestRemovedOn != "" }), "removed guest", "removed guests")
 	if len(parts) == 0 {
 		return ""
 	}
@@ -142,16 +152,18 @@ func (r Report) incidents() string {
 // elapsed formats the time from the start of the outage to t.
 func (r Report) elapsed(t time.Time) string { return Seconds(t.Sub(r.origin())).String() }
 
-// downtimeText formats an instance's downtime. An ellipsis marks one that is still growing.
+// downtimeText formats an instance's downtime. In a rehearsal, an ellipsis marks one that is still growing.
 func (r Report) downtimeText(i Instance) string {
 	down := i.Downtime + Seconds(r.Fenced.Sub(r.origin()))
 	switch {
 	case !i.Interruption.IsZero():
-		return i.Interruption.String()
-	case i.State.down():
-		return down.String() + "…"
+		return i.interruptionText()
 	case i.Stopped:
 		return "stopped"
+	case i.State == Deleted:
+		return unknown
+	case i.State.down():
+		return down.String() + "…"
 	case i.Since.IsZero():
 		return "-"
 	}
@@ -166,6 +178,9 @@ func (i Instance) label() string {
 	return cmp.Or(verificationLabels[i.Verification.State], string(i.State))
 }
 
+// projectLabel returns the name of an instance's project, or else its ID.
+func (i Instance) projectLabel() string { return cmp.Or(i.ProjectName, i.Project, unknown) }
+
 // location returns the host on which an instance is back, or is being rebuilt.
 func (i Instance) location() string {
 	if n := len(i.Attempts); i.State == Rebuilding && n > 0 {
@@ -177,14 +192,20 @@ func (i Instance) location() string {
 // displayName returns an instance's name, or its id, in the form that may stand in a sentence.
 func (i Instance) displayName() string { return record.QuoteName(cmp.Or(i.Name, i.ID)) }
 
-// explanations returns Why for each of Instances, or a warning about its disk. An instance with the same cause as an
-// earlier one refers to that one.
+const diskRemark = "its local disk may have been replaced"
+
+// explanations returns Why for each of Instances, or a remark on its disk or its leftover guest. An instance with the
+// same cause as an earlier one refers to that one.
 func (r Report) explanations() []string {
 	all := make([]string, len(r.Instances))
 	first := map[string]string{} // by cause
 	for n, i := range r.Instances {
 		if i.DiskMayBeReplaced {
-			all[n] = "its local disk may have been replaced"
+			all[n] = diskRemark
+			continue
+		}
+		if i.Why == "" {
+			all[n] = i.leftoverRemark()
 			continue
 		}
 		if name, seen := first[i.cause]; seen && i.cause != "" {

@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
@@ -17,12 +16,15 @@ import (
 // timeline returns the events of the host and of its instances, oldest first.
 func (b *builder) timeline(r Report) []TimelineEntry {
 	fenced := TimelineEntry{Time: b.fenced, Name: event.Fenced, What: "fenced"}
-	if r.FencedUnknown {
+	switch {
+	case r.FencedUnknown:
 		fenced.What = "the first evacuation began; the host was fenced before that"
-	} else if b.Fencing.By != "" {
+	case r.Rebooted:
+		fenced.Name, fenced.What = event.Returning, "the host has rebooted without a fencing, and has left guests off"
+	case b.Fencing.By != "":
 		fenced.What += ", recorded by " + b.Fencing.By
 	}
-	ofHost := b.hostEntries()
+	ofHost := b.hostEntries(r)
 	all := append([]TimelineEntry{fenced}, ofHost...)
 	all = append(all, b.journalEntries(r)...)
 	all = append(all, inCausalOrder(attemptEntries(r.Instances), ofHost)...)
@@ -32,7 +34,7 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 			all[n].Time = b.fenced
 		}
 	}
-	all = slices.Concat(r.failureEntries(), b.waitEntries(), all)
+	all = slices.Concat(r.failureEntries(), b.waitEntries(), b.earlierEntries(), all)
 	slices.SortStableFunc(all, func(x, y TimelineEntry) int { return x.Time.Compare(y.Time) })
 	return all
 }
@@ -54,16 +56,34 @@ func inCausalOrder(ofNova, ofHost []TimelineEntry) []TimelineEntry {
 	return ofNova
 }
 
-// failureEntries returns the host's failure and its detection, if they are known.
+// failureEntries returns the host's failure and its detection, as far as they are known.
 func (r Report) failureEntries() []TimelineEntry {
-	if r.Failure.IsZero() {
+	switch {
+	case !r.hasVerification && r.Failure.IsZero(), !r.start.from.isSignOfLife():
 		return nil
+	case r.start.from == FromHeartbeat:
+		return []TimelineEntry{{Time: r.start.earliest, Name: LastHeartbeat,
+			What: "the host's last heartbeat that this machine has seen"}}
 	}
-	margin := math.Ceil(r.Failure.Latest.Sub(r.Failure.Earliest).Seconds() / 2)
-	return []TimelineEntry{
-		{Time: r.origin(), Name: HostFailed, What: fmt.Sprintf("the host failed (±%.0f s)", margin)},
-		{Time: r.detected(), Name: event.Detected, What: "Pacemaker detected the failure"},
+	all := []TimelineEntry{{Time: r.origin(), Name: HostFailed, What: fmt.Sprintf("the host failed between %s and %s",
+		clockTime(r.start.earliest), clockTime(r.start.latest.Add(time.Second-1)))}}
+	if !r.Failure.IsZero() {
+		all = append(all, TimelineEntry{Time: r.detected(), Name: event.Detected,
+			What: "Pacemaker detected the failure"})
 	}
+	return all
+}
+
+// earlierEntries returns the fencings of the record's earlier generations.
+func (b *builder) earlierEntries() (all []TimelineEntry) {
+	generations := b.generations()
+	for _, f := range generations[:len(generations)-1] {
+		if f.Reboot.IsZero() {
+			all = append(all, TimelineEntry{Time: b.fencedOf(f), Name: EarlierFencing,
+				What: fmt.Sprintf("fenced in generation %d", f.Gen)})
+		}
+	}
+	return all
 }
 
 // waitEntries returns the beginning of the wait for the silent host, if there was one.
@@ -103,6 +123,9 @@ func (i Instance) occurrences() []occurrence {
 	}
 	if i.State == Returned && !i.Since.IsZero() {
 		all = append(all, occurrence{i.Since, InstanceBack, "was", "were", "restarted on " + i.On})
+	}
+	if i.Interruption.Repair != nil {
+		all = append(all, occurrence{i.Interruption.Ended, Repaired, "was", "were", "found to work after a repair"})
 	}
 	return all
 }
@@ -162,12 +185,18 @@ func describeHold(e event.Event) string {
 }
 
 // hostEntries returns the journal's events of the host, and the record's hold if the journal lacks it.
-func (b *builder) hostEntries() []TimelineEntry {
+func (b *builder) hostEntries(r Report) []TimelineEntry {
 	var all []TimelineEntry
 	claimed := map[string]bool{}
 	owner, held := "", false
 	for _, e := range b.Fencing.Events {
 		one := TimelineEntry{Time: b.toNovaClock(e.Time), Name: e.Name}
+		isPhase := e.Name == event.Evacuated || e.Name == event.Returning
+		isKnown := slices.ContainsFunc(all, func(earlier TimelineEntry) bool { return earlier.Name == e.Name })
+		isRepeated := e.Preexisting && isPhase && isKnown
+		if isRepeated || !e.Reboot.IsZero() {
+			continue
+		}
 		switch e.Name {
 		case event.Claimed:
 			if claimed[e.Claim] {
@@ -177,6 +206,8 @@ func (b *builder) hostEntries() []TimelineEntry {
 			before := cmp.Or(e.PreviousOwner, owner)
 			owner = e.Owner
 			switch {
+			case before == "" && r.Rebooted:
+				one.What = e.Owner + " began to start its guests"
 			case before == "":
 				one.What = e.Owner + " started the evacuation"
 			case before == e.Owner:
@@ -202,14 +233,33 @@ func (b *builder) hostEntries() []TimelineEntry {
 		default:
 			continue
 		}
+		if e.Preexisting && e.Name != event.Held {
+			one = r.backdated(one)
+		}
 		all = append(all, one)
 	}
-	if r := b.Fencing.Record; r != nil && !held {
-		if e, ok := event.HoldOf(*r); ok {
-			all = append(all, TimelineEntry{Time: b.toNovaClock(r.Updated), Name: e.Name, What: describeHold(e)})
+	if stored := b.Fencing.Record; stored != nil && !held {
+		if e, ok := event.HoldOf(*stored); ok {
+			all = append(all, TimelineEntry{Time: b.toNovaClock(stored.Updated), Name: e.Name, What: describeHold(e)})
 		}
 	}
 	return all
+}
+
+// backdated corrects an entry for a change that the supervisor has only found at its start.
+func (r Report) backdated(e TimelineEntry) TimelineEntry {
+	var lastArrival time.Time
+	for _, i := range r.Instances {
+		if i.State == Back {
+			lastArrival = timing.Later(lastArrival, i.Since)
+		}
+	}
+	if e.Name == event.Evacuated && !lastArrival.IsZero() && lastArrival.Before(e.Time) {
+		e.Time, e.What = lastArrival.Add(halfSecond), e.What+" (dated by the last arrival)"
+		return e
+	}
+	e.What += " (at an unknown time before this)"
+	return e
 }
 
 // groupWindow is the time within which events of instances with the same cause share one entry. An owner works through
@@ -222,10 +272,10 @@ func causeOf(e event.Event) string { return string(e.Name) + " " + cmp.Or(string
 
 // journalLabels describes the journal's events of instances that the timeline shows.
 var journalLabels = map[event.Name]string{event.Failed: "failed", event.Unconfirmed: "unconfirmed",
-	event.Skipped: "not evacuated"}
+	event.Skipped: "not evacuated", event.GuestRemoved: "had a leftover guest, which was shut down"}
 
 // journalEntries returns the events of instances that only the journal has: refused and unconfirmed requests, skipped
-// instances, and failures whose cause Nova no longer shows.
+// instances, removed guests, and failures whose cause Nova no longer shows.
 func (b *builder) journalEntries(r Report) []TimelineEntry {
 	attempts := map[string][]Attempt{}
 	for _, i := range r.Instances {
@@ -240,7 +290,7 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 	var groups []*group
 	latest := map[string]*group{} // by cause
 	for _, e := range b.Fencing.Events {
-		if journalLabels[e.Name] == "" {
+		if journalLabels[e.Name] == "" || !b.isSelected(e.Instance) {
 			continue
 		}
 		when := b.toNovaClock(e.Time)

@@ -50,7 +50,7 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 		}
 	}
 	f.Verifications = map[string]verify.Result{}
-	var unfollowed []string
+	var unfollowed, broken []string
 	for id, evacuation := range arrivals(f.Migrations) {
 		r := journaled[evacuation]
 		stored, isStored := v.stored(evacuation)
@@ -72,6 +72,15 @@ func (v Verifier) Verify(ctx context.Context, f *Facts) {
 			r.State, r.Cause = verify.Unverified, causeNotRecorded
 		}
 		f.Verifications[id] = r
+		if r.State == verify.NeedsLook && r.Cause.ProvesDown() && v.Timeout > 0 && !f.Fencing.Superseded {
+			broken = append(broken, id)
+		}
+	}
+	for id, e := range verify.Probe(ctx, v.API, broken, time.Now) {
+		if r := f.Verifications[id]; verify.Assess(*e, f.Service.Host).Cause == r.Cause {
+			r.DownAt = f.toNovaClock(f.Now) // a finding does not say how long it has lasted
+			f.Verifications[id] = r
+		}
 	}
 	for id, e := range verify.Probe(ctx, v.API, unfollowed, time.Now) {
 		r, a := f.Verifications[id], verify.Assess(*e, f.Service.Host)

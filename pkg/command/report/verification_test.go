@@ -37,6 +37,19 @@ func (fakeGuest) VolumeAttachments(context.Context, []string) ([]nova.VolumeAtta
 	return nil, nil
 }
 
+func TestVerifierFindsThatAFaultLasts(t *testing.T) {
+	stored := verify.Result{Evacuation: 1, State: verify.NeedsLook, Cause: verify.PortUnbound}
+	for isUnbound, want := range map[bool]time.Time{true: after(60), false: {}} {
+		f := oneArrival()
+		guest := fakeGuest{server: f.Servers["a"], writes: true, port: nova.Port{Unbound: isUnbound}}
+		v := Verifier{Stored: []verify.Verification{{Results: []verify.Result{stored}}}, API: guest,
+			Timeout: time.Minute}
+		if v.Verify(t.Context(), &f); !f.Verifications["a"].DownAt.Equal(want) {
+			t.Errorf("unbound: %v: got %+v, want it down at %v", isUnbound, f.Verifications["a"], want)
+		}
+	}
+}
+
 func TestVerifierSources(t *testing.T) {
 	started := event.Event{Name: event.Started, Evacuation: 1}
 	working := event.Event{Name: event.Working, Evacuation: 1, SilentAt: after(20), AliveAt: after(31)}
