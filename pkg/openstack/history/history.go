@@ -187,6 +187,7 @@ type RebuildEvents struct {
 	// Err is Nova's error if the conductor abandoned the evacuation, and empty otherwise.
 	Err string
 	// These are as in nova.RebuildEvents.
+	ByUs                         bool
 	Exception                    nova.Exception
 	Taken, LastStarted, FailedAt Time
 	Conductor                    string

@@ -10,12 +10,17 @@ import (
 // Only those since the fencing count. A finding is a rebuild that has failed because its hypervisor had a guest.
 
 // LostRebuilds counts the rebuilds that may have started a guest on a host without Nova's knowledge: they have failed
-// after their spawn, or are over without a result. After a restore of Nova's database there is none.
+// after their spawn, or are over without a result. After a restore of Nova's database there is none. The result is
+// also 0 if another user has requested one of them, because the guest may be that one's.
 func (i Instance) LostRebuilds(host string) (n int) {
 	for _, e := range i.Evacuations {
-		if i.isLost(e) && slices.Contains(e.rebuildHosts(), host) {
-			n++
+		if !i.isLost(e) || !slices.Contains(e.rebuildHosts(), host) {
+			continue
 		}
+		if !e.Events.ByUs {
+			return 0
+		}
+		n++
 	}
 	return n
 }

@@ -47,6 +47,7 @@ func newReader(snapshot Snapshot) *reader {
 				Host:        events.Host,
 				Failed:      events.Failed,
 				Failure:     events.Failure,
+				ByUs:        events.ByUs,
 				Exception:   events.Exception,
 				Err:         events.Err,
 				FailedAt:    Stamp(events.FailedAt),

@@ -82,6 +82,8 @@ const conductorGaveUp = "Nova's conductor aborted it"
 // RebuildEvents is the progress of an evacuation according to the events of its action. Only these events can show
 // that no service is working on the evacuation any more.
 type RebuildEvents struct {
+	// ByUs is as in Action.
+	ByUs bool
 	// Conductors counts the conductors that have taken the request: RabbitMQ may deliver it twice. Taken is when the last
 	// one did, and Conductor is its host, which is empty below 2.62.
 	Conductors int
@@ -123,7 +125,7 @@ func (a ActionLog) RebuildEvents(created time.Time) (RebuildEvents, error) {
 		return RebuildEvents{}, nil
 	}
 	events, err := a.Events(n)
-	var c RebuildEvents
+	c := RebuildEvents{ByUs: a.Actions[n].ByUs}
 	for _, e := range slices.Backward(events) {
 		if e.Name == conductorEvent {
 			c.Conductors++

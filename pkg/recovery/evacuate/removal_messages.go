@@ -87,7 +87,7 @@ func whyNotRemoved(i Verdict, s Situation) string {
 	case i.Kept == KeepForRefusal:
 		why = fmt.Sprintf("the monitor of %s keeps the guest (%s)", guest.Host, record.Foreign(guest.Refusal.Explain()))
 	case i.Kept == KeepForeign:
-		why = "Nova shows no rebuild that has started that guest"
+		why = "Nova shows no rebuild that has started that guest for nova-evac"
 	case i.Kept == KeepForRelapses:
 		why = fmt.Sprintf("more than %d of its rebuilds have been lost", maxLostRebuilds)
 	case why == "":
