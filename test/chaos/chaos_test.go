@@ -71,6 +71,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		w.configure()
 		w.assignNames(3 + int(w.chance("hosts")*3))
 		cfg := novasim.Config{Hosts: w.hosts, Conductors: conductors, ResumeGuests: w.chance("resume") < 0.6, Seed: seed, Now: w.clock(novaClock),
+			Context:     t.Context(),
 			RebuildTime: time.Second + time.Duration(w.chance("rebuild")*float64(20*time.Second)), RebuildLimit: int(w.chance("limit") * 4),
 			ScheduleTime: time.Duration(w.chance("schedule") * float64(2*time.Second)), ClaimDelay: time.Duration(w.chance("claim") * float64(time.Second)),
 			SettleTime:         20*time.Millisecond + time.Duration(max(0, w.chance("settle")-0.8)*float64(time.Minute)),
@@ -133,7 +134,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 		// With another guard off, the run does not wait until all is well: some instances never come back.
 		patient := g.areOn() || g.oneClock || g.noMasakari || g.noNeighbourCheck || g.noStopped || g.noSweep ||
 			g.noByID || g.noTaskReset || g.noPowerSyncCheck || g.noBindings || g.noOverdue || g.noEarlyForceUp || g.noStoredVerifications || g.noARP ||
-			g.noCellFallback || g.noFaultsByID || g.noDrainReason || g.noNetworkAgents
+			g.noCellFallback || g.noFaultsByID || g.noDrainReason || g.noNetworkAgents || g.noRemovals
 		calm, missing := time.Now(), ""
 		for missing = w.env.whatIsUnsettled(); missing != "" && time.Since(calm) < endTime && patient; missing = w.env.whatIsUnsettled() {
 			w.env.followAdvice()

@@ -44,6 +44,7 @@ func (w *world) loseControlPlane(n *node) {
 	length := 90*time.Second + time.Duration(w.chance(about)*float64(90*time.Second))
 	w.count("a controller takes its part of Nova with it")
 	w.log("Nova's messaging fails for %.0f s", length.Seconds())
+	w.loseRunningWrites(about)
 	w.cloud.BeginGap(novasim.Gap{Conductor: conductorOn(n.name), Length: length, Delay: 245 * time.Second,
 		Fate: func(request string, underWay bool) novasim.Fate {
 			fates := fatesInGap

@@ -36,6 +36,9 @@ func TestOrdinaryDays(t *testing.T) {
 			for _, late := range o.day.lateness() {
 				o.violations.add(downUnsaid, "%s", late)
 			}
+			for _, text := range o.day.unhealed() {
+				o.violations.add(brokenRule, "%s", text)
+			}
 			if len(o.violations) > 0 {
 				t.Errorf("%s\nreplay it: go test ./test/chaos -run TestOrdinaryDays -v -days %s -seed %d",
 					o.violations, kind, seed)

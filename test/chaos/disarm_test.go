@@ -14,7 +14,8 @@ import (
 
 // hasDisarming reports whether operators disarm hosts in this world.
 func (w *world) hasDisarming() bool {
-	return w.env != nil && w == w.first() && (w.guards.noDisarmCheck || w.chance("disarming") < 0.2)
+	isRequired := w.guards.noDisarmCheck || w.guards.requiredFaults() == guestInMaintenance
+	return w.env != nil && w == w.first() && (isRequired || w.chance("disarming") < 0.2)
 }
 
 // beginDisarming has operators disarm hosts, once before the first one dies.

@@ -85,10 +85,10 @@ var exemptions = []exemption{
 	}},
 }
 
-// exemptionOf returns the exemption that covers harm, or nil. In the recommended configuration, none covers a host's
-// deletion of an instance with a disk that is no volume.
+// exemptionOf returns the exemption that covers harm, or nil. None covers the removal of a guest that Nova has adopted.
+// In the recommended configuration, none covers a host's deletion of an instance with a disk that is no volume.
 func exemptionOf(h harm) *exemption {
-	if h.breaksGuarantee() || (h.isOfGuardedDisk && classOf(h.kind) == lostDisk) {
+	if h.breaksGuarantee() || h.is(novasim.AdoptedGuestEnded) || (h.isOfGuardedDisk && classOf(h.kind) == lostDisk) {
 		return nil
 	}
 	for n := range exemptions {

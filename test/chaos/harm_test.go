@@ -95,6 +95,8 @@ type request struct {
 	inFlight time.Duration
 	// blind: a neighbour had sent the instance after the list on which the request rests.
 	blind bool
+	// fencing is the fencingOf the source then.
+	fencing string
 }
 
 // isOverdue reports whether the request has outlived api_timeout.

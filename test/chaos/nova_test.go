@@ -320,6 +320,7 @@ func (p *process) RebuildEvents(ctx context.Context, id string, created time.Tim
 	if p.w.guards.noConductorName {
 		course.Conductor = conductorOn("ctl3")
 	}
+	course.ByUs = p.w.guards.noRequester || !p.w.isForeignAt(id, created)
 	course.Exception = p.w.guards.exception(course.Failure, course.Exception)
 	return course, err
 }

@@ -20,6 +20,7 @@ var ordinaryFaults = []struct {
 	{"users", (*world).usersAct},
 	{"database", (*world).databaseFails},
 	{"results", (*world).resultsAreCutOff},
+	{lostWrites, (*world).writesAreLost},
 	{hiddenGuests, (*world).cleanupsFail},
 	{languages, (*world).hostsTranslate},
 	{"fences", (*world).fencesLie},

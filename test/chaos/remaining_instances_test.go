@@ -72,6 +72,9 @@ func (w *world) repairInstances(r record.Stored) {
 	defer w.dismissWarnings(r, text)
 	for _, m := range advisedCommand.FindAllStringSubmatch(text, -1) {
 		id := m[2] + novasim.InstanceOf(m[4]) + m[6] + m[8]
+		if w.awaitsHealing(id) {
+			continue
+		}
 		w.needsOperator("repair an instance")
 		var err error
 		switch request := "req-operator-" + id; {

@@ -43,7 +43,7 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 }
 
 func (p *siteProcess) monitorWith(o *supervisor.Options) {
-	o.InstanceMonitor, o.AskMonitor, o.AskDisks = true, p.askMonitor, p.askDisks
+	o.InstanceMonitor, o.AskMonitor, o.AskDisks, o.AskGuests = true, p.askMonitor, p.askDisks, p.askGuests
 }
 
 // sharingHosts returns the hosts on shared storage. At half of the recommended sites the last host has local disks. Only

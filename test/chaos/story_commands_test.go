@@ -157,7 +157,7 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	for _, c := range slices.Concat(storyCommands, diskCommands) {
+	for _, c := range slices.Concat(storyCommands, diskCommands, rebuildCommands) {
 		if parts := match(c.pattern); parts != nil {
 			st.commands = append(st.commands, func(s *stage) {
 				if !c.isQuiet {
@@ -256,6 +256,7 @@ func (p storyProcess) View(ctx context.Context) (cluster.View, error) {
 	if err != nil {
 		return v, err
 	}
+	p.stage.hideStuckHosts(v)
 	p.s.locked(func() {
 		for _, name := range siteControllers {
 			node, isLost := p.stage.lostControllers[name]

@@ -139,17 +139,24 @@ func (s *stage) checkGroups() {
 
 // Each of these stories keeps its disks only because of one guard.
 func TestScenariosLoseADiskWhenAGuardIsOff(t *testing.T) {
-	stories := readStories(t)
-	for _, c := range []struct {
-		story string
-		off   guards
-		want  string
-	}{
+	expectGuardsMatter(t, []guardedStory{
 		{"disks-stale-copy", guards{noAsking: true}, "the last copy of its data is deleted"},
 		{"disks-two-pools", guards{noAsking: true}, "has lost its disk"},
 		{"disks-stale-copy", guards{noFreshness: true}, "the last copy of its data is deleted"},
 		{"disks-mount-vanishes", guards{noProof: true}, "the last copy of its data is deleted"},
-	} {
+	})
+}
+
+// guardedStory is a story that has a violation with some text if a guard is off.
+type guardedStory struct {
+	story string
+	off   guards
+	want  string
+}
+
+func expectGuardsMatter(t *testing.T, all []guardedStory) {
+	stories := readStories(t)
+	for _, c := range all {
 		t.Run(c.story, func(t *testing.T) {
 			t.Parallel()
 			n := slices.IndexFunc(stories, func(st story) bool { return filepath.Base(st.path) == c.story+".txt" })

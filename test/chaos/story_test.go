@@ -105,7 +105,8 @@ func newStorySite(t *testing.T, l layout, off guards) *site {
 		siteNetwork: siteNetwork{spares: true}, startedAt: w.began.Add(-24 * time.Hour),
 		running: map[string]*siteProcess{}, nodeLists: emptyNodeLists(), faults: map[string]int{}}
 	cfg := novasim.Config{Seed: w.seed, Now: w.clock(novaClock), Conductors: conductors, RebuildTime: l.rebuildTime,
-		ScheduleTime: time.Second, SyncDelay: 30 * time.Second, DeadConnectionTime: 3 * time.Minute}
+		ScheduleTime: time.Second, SyncDelay: 30 * time.Second, DeadConnectionTime: 3 * time.Minute,
+		Context: t.Context()}
 	for n, count := range l.instances {
 		h := &siteHost{name: fmt.Sprint("compute-", n+1), power: true, computeStarted: true, link: connected,
 			linkSince: w.began, connectedAt: s.startedAt}

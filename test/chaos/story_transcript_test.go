@@ -116,6 +116,10 @@ func newStage(site *site) *stage {
 		s.reporters.Store(p, reporter{observer, announcer})
 		watched := storyProcess{p, s}
 		o.Observer, o.Members, o.Cluster, o.Nova, o.Broker = observer, watched, watched, watched, watched
+		o.AskGuests = watched.askGuests
+		if s.guards.noFencingAge {
+			o.Records = recentFencings{o.Records}
+		}
 	}
 	return s
 }
@@ -255,6 +259,9 @@ func guestState(i novasim.InstanceState) entry {
 	e := entry{actor: "users", text: "SUBJECT: down, shown as " + i.Status, subject: i.Name}
 	if len(i.GuestsOn) > 0 {
 		e.text, e.place = "SUBJECT: running on PLACE", strings.Join(i.GuestsOn, " and ")
+		if i.Status == "ERROR" {
+			e.text += ", shown as ERROR"
+		}
 	}
 	return e
 }

@@ -17,6 +17,7 @@ const (
 	lostDisk   class = "lost disk"
 	splitBrain class = "split brain"
 	lostPower  class = "healthy host without power"
+	endedGuest class = "guest ended wrongly"
 	downUnsaid class = "down without a word"
 	brokenRule class = "broken rule"
 )
@@ -28,6 +29,8 @@ func classOf(kind string) class {
 		return lostDisk
 	case novasim.SplitBrain, novasim.DoubleSend, novasim.SourceAlive, leftTwoGuests:
 		return splitBrain
+	case novasim.AdoptedGuestEnded:
+		return endedGuest
 	case guestsFenced:
 		return lostPower
 	case unreported, novasim.Stopped, leftStopped, leftDown:

@@ -30,8 +30,8 @@ type Loss int
 
 // The losses.
 const (
-	// OneWrite fails the rebuild, and leaves the instance in error. The record is failed, and the instance on its source.
-	// Only OnArrival the record stays pre-migrating, and the write of the error moves the instance to the destination.
+	// OneWrite fails the rebuild and its record, and leaves the instance in error on its source. At OnArrival the
+	// record stays pre-migrating instead, and the write of the error moves the instance to the destination. At
 	// AfterAttaching the volumes stay attaching.
 	OneWrite Loss = iota
 	// TwoWrites is OneWrite, but the record always stays pre-migrating.

@@ -40,7 +40,8 @@ func TestLostWritesLeaveTheStatesThatNovaLeaves(t *testing.T) {
 		s.is(name+": volume", s.cloud.VolumeStatus("root-"+id), want.volume)
 		actions, _ := s.cloud.Actions(id, false)
 		event, hasEnded := actions[0].Events[0], fault.Loses != AllWrites
-		if isLost := event.Exception.Kind == nova.WriteFailed; isLost != hasEnded || event.Finished.IsZero() == hasEnded {
+		isLost := event.Exception.Kind == nova.WriteFailed
+		if isLost != hasEnded || event.Finished.IsZero() == hasEnded {
 			t.Errorf("%s: its event is %+v", name, event)
 		}
 	}
