@@ -861,6 +861,15 @@ func TestFindings(t *testing.T) {
 		{"a resize that waits is to be confirmed", nil,
 			func(f *Facts) { f.Cloud.boot("compute-1", "r", 1, 1).VMState = "resized" },
 			[]string{"warning instances resized"}},
+		{"unless nova-evac may do that", nil, func(f *Facts) {
+			f.Cloud.boot("compute-1", "r", 1, 1).VMState = "resized"
+			f.Supervisor.Policy.ResetStates = []string{"resized"}
+		}, []string{"hint instances resize-confirmed"}},
+		{"which it does not for a disk that the site would give up", nil, func(f *Facts) {
+			r := f.Cloud.boot("compute-1", "r", 1, 1)
+			r.VMState, r.Ephemeral = "resized", true
+			f.Supervisor.Policy.ResetStates, f.Supervisor.Policy.Rules.LocalDisks = []string{"resized"}, "evacuate"
+		}, []string{"warning instances resized"}},
 		{"one that is built is left", nil, func(f *Facts) { f.Cloud.boot("compute-1", "r", 1, 1).VMState = "building" },
 			[]string{"hint instances building"}},
 		{"one in error comes back", nil, func(f *Facts) { f.Cloud.boot("compute-1", "e", 1, 1).VMState = "error" }, nil},

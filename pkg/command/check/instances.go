@@ -51,6 +51,7 @@ func (ck *checker) checkInstances(f Facts) {
 	inState := map[string][]string{}          // skipped because of their state
 	skipped := map[evacuate.Reason][]string{} // skipped for another reason
 	var hidden, amphorae []string             // without details in Nova; Octavia's
+	var resized []string                      // would have their resizes confirmed
 	var atRisk, atRiskHosts []string          // might lose the data on their disks; their hosts
 	var waitingHosts []string                 // have the instances in waiting
 	anySharedMoves := false                   // an instance would be evacuated with a shared disk
@@ -92,6 +93,9 @@ func (ck *checker) checkInstances(f Facts) {
 				if rules.IsAmphora(i) {
 					amphorae = append(amphorae, name)
 				}
+				if i.VMState == nova.VMResized {
+					resized = append(resized, name)
+				}
 				if f.Supervisor.Policy.Rules.Missing(i, facts) == rules.Aggregates {
 					undecided = true
 				} else if mayLoseDisk(i, facts, localDisks) {
@@ -117,6 +121,10 @@ func (ck *checker) checkInstances(f Facts) {
 			"Nova returns no details of "+describeInstances(hidden)+", which would keep their hosts powered off",
 			"check the cell's database, then: openstack server show ID")
 	}
+	ck.addForInstances(Hint, Instances, "resize-confirmed", resized,
+		"would be evacuated only if the host that they were resized from is another one, and up. "+
+			"nova-evac then confirms the resize (reset_states), and nobody can revert it",
+		"'nova-evac plan HOST' judges each one")
 	ck.addForInstances(Hint, Instances, "never-ran", skipped[evacuate.NeverRan],
 		"would not be evacuated: Nova neither evacuates nor starts an instance whose build has failed",
 		"its user has to delete it, and create it again")
@@ -207,7 +215,8 @@ func explainState(state string) (severity Severity, why, remedy string) {
 		return Warning, why, "reset_states=" + state + " evacuates them; their memory is lost with the host anyway"
 	case "resized":
 		return Warning, "Nova does not evacuate instances whose resize is not confirmed",
-			"openstack server resize confirm ID"
+			"reset_states=resized confirms and evacuates those on volumes, or whose disks an instance monitor finds. " +
+				"Otherwise: openstack server resize confirm ID"
 	case "building":
 		return Hint, "Nova does not evacuate instances that are being built", ""
 	}

@@ -202,6 +202,23 @@ func (c client) Stop(ctx context.Context, id string) error { return c.Reset(ctx,
 
 func (c client) Reboot(ctx context.Context, id string) error { return c.Reset(ctx, id, "active") }
 
+// LastResize assumes that a resized instance has come from another host that is up.
+func (c client) LastResize(_ context.Context, id string) (nova.Resize, error) {
+	return instanceRequest(c, id, func(i *instance) (resize nova.Resize) {
+		resize.Status = nova.StatusFinished
+		for _, h := range c.hosts {
+			if h.Host != i.Host && c.service(h).Up {
+				resize.Source = h.Host
+			}
+		}
+		return resize
+	})
+}
+
+func (c client) ConfirmResize(ctx context.Context, id string) error {
+	return c.Reset(ctx, id, "active")
+}
+
 // These methods return facts of the real cloud.
 
 func (c client) CanEvacuateStopped(context.Context) (bool, error) { return c.facts.StopsEvacuated, nil }

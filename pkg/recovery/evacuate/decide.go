@@ -130,6 +130,7 @@ func send(plan *Plan, s Situation, p settings.Policy, slots int) {
 			request := router.route(Send{
 				ID: i.ID, Reset: i.Reset, Stopped: i.Decision.Stopped && !starts, Retry: retryOf(inst),
 				Stop:           i.Decision.Stopped && starts || inst.Server.VMState == "stopped" && fromError,
+				Resize:         s.Resizes[i.ID].Status,
 				CheckStopped:   mayHaveBeenStopped(inst),
 				CheckCrashStop: inst.MayBeStoppedByCrash() && i.Decision.Rule.Action != rules.Stopped,
 			}, i, inst)

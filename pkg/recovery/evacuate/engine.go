@@ -38,6 +38,9 @@ type Nova interface {
 	CanEvacuateStopped(ctx context.Context) (bool, error)
 	EvacuateStopped(ctx context.Context, id, dest string) error
 	Reset(ctx context.Context, id, vmState string) error
+	Server(ctx context.Context, id string) (nova.Server, error)
+	LastResize(ctx context.Context, id string) (nova.Resize, error)
+	ConfirmResize(ctx context.Context, id string) error
 	Actions(ctx context.Context, id string) ([]nova.Action, error)
 	Stop(ctx context.Context, id string) error
 	AllocatedHosts(ctx context.Context, id string) ([]string, error)
@@ -158,9 +161,10 @@ type Engine struct {
 	inFlight            history.InFlightWindow // for an earlier owner's requests
 	poweredOnSince      map[string]time.Time   // see history.Snapshot
 	liveMigrations      fetchedMigrations
-	events              map[int]fetchedEvents   // by the ids of evacuation records
-	powers              map[string]fetchedPower // by instance
-	hasRefusal          bool                    // a destination has refused a disk
+	events              map[int]fetchedEvents    // by the ids of evacuation records
+	powers              map[string]fetchedPower  // by instance
+	resizes             map[string]fetchedResize // by instance
+	hasRefusal          bool                     // a destination has refused a disk
 	queryFailures       map[query]queryFailure
 	cloud               rules.CloudFacts
 	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
@@ -246,6 +250,7 @@ const (
 	queryAggregates
 	queryImage
 	queryRootDisk
+	queryResize
 )
 
 // queryFailure is the latest failure of a query.

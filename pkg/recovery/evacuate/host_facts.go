@@ -124,7 +124,7 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 	var needed []nova.Server
 	for _, s := range servers {
 		_, ifChecked := facts.HasDiskOf(s)
-		mayKeepDisk := e.hasRefusal || e.looker != nil
+		mayKeepDisk := e.hasRefusal || e.looker != nil || mayConfirm(s, e.Policy)
 		isMissing := e.Policy.Rules.Missing(s, facts) == rules.RootDisk || mayKeepDisk && ifChecked == rules.RootDisk
 		if isMissing && e.due(query{rootDiskKey(s.ID), queryRootDisk}) {
 			needed = append(needed, s)

@@ -40,7 +40,7 @@ func judge(inst history.Instance, s Situation, p settings.Policy) Verdict {
 	case s.InFlight.Open():
 		return i.because(MayBeInFlight)
 	}
-	return judgeIdle(i, inst, s, p)
+	return judgeResize(judgeIdle(i, inst, s, p), inst, s, p)
 }
 
 func (i Verdict) because(reason Reason) Verdict {
@@ -145,6 +145,9 @@ func mayForgetError(inst history.Instance, s Situation) bool {
 func SkipReason(server nova.Server, facts rules.HostFacts, p settings.Policy) Reason {
 	if reason := skipReason(history.Instance{Server: server}, p); reason != NoReason {
 		return reason
+	}
+	if staysResized(server, facts) {
+		return NotEvacuable
 	}
 	skip := p.Rules.Of(server, facts).Skip
 	mayHaveFailedToMove := server.VMState == "error" && facts.ForcedDown

@@ -95,7 +95,7 @@ func (l *Ledger) observePlan(plan Plan, s Situation) {
 		case states[i.State].holdsSlot:
 			l.slots[i.ID] = before[i.ID]
 		case !i.isReady(), taken, !plan.hasTurn(i), !plan.MaySend:
-		case l.firstAttempt(i) && !mayHaveBeenStopped(inst) &&
+		case l.firstAttempt(i) && !mayHaveBeenStopped(inst) && !isResized(inst.Server) &&
 			!inst.MayBeStoppedByCrash() && inst.Queries(history.Submit).IsZero():
 			l.queue = append(l.queue, router.route(Send{ID: i.ID, Stopped: i.Decision.Stopped}, i, inst))
 		}

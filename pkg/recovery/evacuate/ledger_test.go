@@ -38,6 +38,22 @@ func TestWhatHasToBeAskedAboutIsSentAtALookOnly(t *testing.T) {
 	}
 }
 
+func TestResizedInstanceIsNotSentBetweenTwoPolls(t *testing.T) {
+	confirming := policy
+	confirming.ResetStates = []string{nova.VMResized}
+	s := newScene(func(s *scene) {
+		s.ForcedDownConfirmed = true
+		s.Snapshot.Servers = []nova.Server{server("a"), server("b"), server("c"), server("d")}
+		s.Snapshot.Servers[2].VMState = nova.VMResized
+		s.Resizes = map[string]nova.Resize{"c": {Migration: nova.Migration{Source: "d1", Status: nova.StatusFinished}}}
+	}).situation()
+	l := NewLedger(confirming)
+	l.observePlan(Decide(s, confirming), s)
+	if got := queued(l); !slices.Equal(got, []string{"d"}) {
+		t.Errorf("the queue: got %v, want only d", got)
+	}
+}
+
 func TestASlotIsFreeWhenNovaRebuildsNoMore(t *testing.T) {
 	s := newScene(func(s *scene) {
 		s.ForcedDownConfirmed = true

@@ -266,6 +266,9 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s was in error when %s failed.", name, host), "It stays there (leave_error).")
 	case NotEvacuable:
+		if i.Unconfirmable != NoResizeBlocker {
+			return resizeKept(i, host)
+		}
 		return record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s stays on %s: Nova does not evacuate an instance that is %s.",
 				name, host, inst.Server.VMState),
@@ -359,6 +362,8 @@ func evacuateExplanation(i Verdict, inst history.Instance, s Situation) string {
 	switch state := inst.Server.VMState; {
 	case i.Reason != NoReason:
 		return instanceMessage(i, inst, s).Description()
+	case isResized(inst.Server):
+		return "resized, which is listed in reset_states: the resize is confirmed for good, then it is evacuated"
 	case i.Decision.Stopped:
 		return fmt.Sprintf("%s, and matches %q in instance_rules: evacuated, and stopped", state, i.Decision.Rule)
 	case state == "stopped" && inst.Server.Starting():

@@ -25,6 +25,8 @@ type Verdict struct {
 	Dest string
 	// Reset is the vm_state to which the instance must be reset before its evacuation, or empty for no reset.
 	Reset string
+	// Unconfirmable is why a resized instance is NotEvacuable although reset_states lists that state.
+	Unconfirmable ResizeBlocker
 	// SharedDisk is true if the instance has a disk that its requests must keep: one that is declared as shared, or that
 	// another host has found. NeedsPeer is true if the scheduler must not choose, so that a request names a host that has it.
 	SharedDisk, NeedsPeer bool
@@ -136,6 +138,8 @@ type Send struct {
 	CheckCrashStop bool
 	// Reset is as in Verdict. A reset also ends the instance's task.
 	Reset string
+	// Resize is the status of the instance's resize if that has yet to be confirmed, and otherwise empty.
+	Resize nova.Status
 	// Stopped is true if Nova is to stop the instance at its destination. Stop is true
 	// if nova-evac has to do that after the arrival, because Nova would start it.
 	Stopped, Stop bool

@@ -94,6 +94,7 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 // only its own instance.
 func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (Situation, error) {
 	e.addPowers(ctx, &s)
+	e.addResizes(ctx, &s)
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
 	queries := PendingQueries(s, e.Policy)
 	if len(queries.Allocations)+len(queries.Events)+len(queries.AllRecords) == 0 {

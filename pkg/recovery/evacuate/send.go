@@ -105,6 +105,9 @@ func (e *Engine) previousDestination(ctx context.Context, send Send, log *logrus
 // post makes the API requests for one instance, and stores Nova's id of the evacuation request in *request. A login or
 // a reset takes time, so each request is preceded by a recheck.
 func (e *Engine) post(ctx context.Context, send Send, request *string) error {
+	if send.Resize != "" {
+		return e.postResized(ctx, send, request)
+	}
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}

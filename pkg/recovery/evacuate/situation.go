@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // Situation is the complete input of Decide, apart from the Policy.
@@ -77,6 +78,8 @@ type Situation struct {
 	Powers map[string]history.Power
 	// Leftovers is what the monitors have said about leftover guests.
 	Leftovers Leftovers
+	// Resizes holds the last resize of each instance whose resize may be confirmed.
+	Resizes map[string]nova.Resize
 	// History is the interpreted snapshot of Nova. Attempts are this process's own requests, by instance.
 	History  history.History
 	Attempts map[string]Attempt

@@ -118,6 +118,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"an instance on a volume needs Cinder, and a retry works when that lets it", (*suite).volumes},
 		{"a server group that allows one per host is kept, and a retry works when there is room", (*suite).group},
 		{"a host without the disk refuses onSharedStorage, and a named host is forced", (*suite).diskCheck},
+		{"a resize is confirmed without its destination, but not without its source", (*suite).resizeConfirmed},
 		{"the course of an evacuation", (*suite).course},
 		{"a server deleted in flight takes its record with it", (*suite).deleted},
 		{"a destination that dies leaves its evacuation open for ever", (*suite).destinationDies},
