@@ -30,11 +30,11 @@ func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.R
 		return verify.ResetUnknown
 	case i.Remedy == remedy.ByWaiting, i.IsHeldByMonitors:
 		return verify.ResetPending
-	case i.Remedy != remedy.ByReset:
+	case i.Remedy != remedy.ByReset && i.Remedy != remedy.ByStop:
 		return verify.ResetRuledOut
 	}
 	log = log.WithField("project", i.Project)
-	switch err := s.resetToActive(ctx, host, i); {
+	switch err := s.endError(ctx, host, i); {
 	case errors.Is(err, errHeld):
 		return verify.ResetHeld
 	case err != nil:
@@ -54,9 +54,9 @@ func (s *Supervisor) inspectArrival(ctx context.Context, r record.Record, id str
 	return s.inspect(r, service.Host, s.facts.FencingTime(r, service), false).Arrival(ctx, id)
 }
 
-// resetToActive resets an instance that has arrived from a recorded host. Like the other steps of an evacuation that
-// has begun, it is stopped only by a hold. It returns errHeld then, and if the record is gone.
-func (s *Supervisor) resetToActive(ctx context.Context, host string, i remedy.Instance) error {
+// endError resets or stops an instance that has arrived from a recorded host. As with the other steps of an evacuation
+// that has begun, only a hold prevents that. It returns errHeld then, and if the record is gone.
+func (s *Supervisor) endError(ctx context.Context, host string, i remedy.Instance) error {
 	if err := s.facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
@@ -69,6 +69,9 @@ func (s *Supervisor) resetToActive(ctx context.Context, host string, i remedy.In
 	}
 	if err := s.facts.CheckQuorum(); err != nil {
 		return err
+	}
+	if i.Remedy == remedy.ByStop {
+		return s.Nova.Stop(ctx, i.ID)
 	}
 	return s.Nova.Reset(ctx, i.ID, "active")
 }

@@ -3,6 +3,7 @@ package supervisor_test
 import (
 	"context"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -111,6 +112,20 @@ func TestArrivalInErrorIsResetWhileItsOldHostStaysOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestArrivalInErrorIsStoppedIfItsUserHadStoppedIt(t *testing.T) {
+	newErringSite(t, func(s *erringSite) {
+		s.must(s.cloud.Stop(s.id, "req-user"))
+		time.Sleep(time.Hour)
+		s.supervise()
+		s.must(s.fakePower.fenceHost("compute-1"))
+		s.passQuietly(10 * time.Minute)
+		s.expect("stopped", "")
+		if got := s.world.requests(s.id); strings.Count(got, "stop") != 2 {
+			s.Errorf("requests: got %q, want its user's stop, and one that ends its error", got)
+		}
+	})
 }
 
 func TestArrivalInErrorIsResetAfterAllSupervisorsHaveRestarted(t *testing.T) {

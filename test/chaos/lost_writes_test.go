@@ -42,9 +42,6 @@ func (w *world) loseWritesOf(about string, instances []novasim.InstanceState, sh
 			continue
 		}
 		fault := pick(w, "which write "+about, healingFaults)
-		if fault == arrivesInError && i.VMState != "active" && w.day != nil {
-			continue // see stopped-arrival-in-error in docs/reference/known-problems.md
-		}
 		fault.Delay = delay
 		w.log("the next rebuild of %.8s has the fault %+v", i.ID, fault)
 		_ = w.cloud.FailWrites(i.ID, fault)

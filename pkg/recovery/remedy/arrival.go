@@ -15,8 +15,8 @@ import (
 // The evacuation's record usually stays pre-migrating. The source's nova-compute completes it like one that is done.
 
 // Arrival returns the remedy for an instance that an evacuation from the host has left in error on another host. It is
-// ByReset, ByWaiting or ByOperator if a lost write may be the cause, and otherwise 0. The host need not have returned.
-// An error means that the cause is unknown.
+// ByReset, ByStop, ByWaiting or ByOperator if a lost write may be the cause, and otherwise 0. The host need not have
+// returned. An error means that the cause is unknown.
 func (in Inspection) Arrival(ctx context.Context, id string) (Instance, error) {
 	i := touched{Server: nova.Server{ID: id}}
 	if err := in.read(ctx, &i); err != nil {
@@ -52,14 +52,18 @@ func (l leftover) hasLostWrite() bool {
 	return isInEvent || isInFault
 }
 
-// isResettableArrival reports whether an instance that has arrived in error is reset, if its guest runs and it has no
-// other one.
-func (l leftover) isResettableArrival() bool {
+// hasArrivedInError reports whether only a lost write keeps an instance in error, and it has no other guest. It is then
+// stopped if it is meant to be off, and otherwise reset if its guest runs.
+func (l leftover) hasArrivedInError() bool {
 	if !l.mayHaveArrivedInError() || !l.hasLostWrite() {
 		return false
 	}
 	hasEnded := !l.ownRebuild.Finished.IsZero() || !history.MayBeInTransit(l.Updated, l.now)
+	return hasEnded && l.staleGuestOn == ""
+}
+
+// shouldArriveStopped reports whether the evacuation would have stopped the guest, had it got that far.
+func (l leftover) shouldArriveStopped() bool {
 	power := history.ReadPower(history.WithoutLostRebuilds(l.actions, l.outage, false), l.outage)
-	mayBeWantedOff := power.StaysStopped() || l.stoppedByRule
-	return hasEnded && !mayBeWantedOff && l.staleGuestOn == ""
+	return power.StaysStopped() || l.stoppedByRule
 }

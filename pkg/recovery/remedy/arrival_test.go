@@ -19,7 +19,7 @@ func TestArrivalIsJudgedByItsFaultIfItsEventShowsNoCause(t *testing.T) {
 		want          Remedy
 	}{
 		{"Nova hides the event's cause", "Error", lostWrite, 0, false, ByReset},
-		{"a rule leaves it stopped", "Error", lostWrite, 0, true, ByOperator},
+		{"a rule leaves it stopped", "Error", lostWrite, 0, true, ByStop},
 		{"the event may still end", "", lostWrite, history.MaxTransitTime - time.Second, false, ByWaiting},
 		{"the event's end is lost", "", lostWrite, history.MaxTransitTime, false, ByReset},
 		{"the fault is lost too", "", nova.Exception{}, time.Hour, false, ByWaiting},

@@ -120,7 +120,7 @@ func (l leftover) isCutOffResize() bool {
 // needsHypervisor reports whether the remedy depends on whether the guest runs. The query is avoided otherwise, because
 // it replaces the fault of an instance in error.
 func (l leftover) needsHypervisor() bool {
-	return l.delivery == delivered && (l.isReplayed() || l.isCutOffResize() || l.isResettableArrival())
+	return l.delivery == delivered && (l.isReplayed() || l.isCutOffResize() || l.hasArrivedInError())
 }
 
 // decide returns the remedy for an instance that looks wrong, or 0 if the failure has no part in its state. The order of
@@ -139,7 +139,9 @@ func (l leftover) decide() (Remedy, record.Message) {
 		return l.decidePower()
 	case l.isReplayed():
 		return l.decideReplayed()
-	case l.isResettableArrival() && l.runs:
+	case l.hasArrivedInError() && l.shouldArriveStopped():
+		return ByStop, beingStopped(l.Server)
+	case l.hasArrivedInError() && l.runs:
 		return ByReset, arrivedInError(l.Server)
 	case l.isCutOffResize() && l.runs:
 		return ByReset, resizeCutOff(l.Server)

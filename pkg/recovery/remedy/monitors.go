@@ -8,13 +8,13 @@ func (in Inspection) heedMonitors(down []Instance) {
 	reports := in.GuestReports()
 	for n, i := range down {
 		others := reports.OtherGuests(i.ID, i.Host)
-		isResetOfArrival := i.Remedy == ByReset && i.hasArrivedInError
+		isResetOfArrival := (i.Remedy == ByReset || i.Remedy == ByStop) && i.hasArrivedInError
 		if !others.Exist() || (i.Remedy != ByReboot && !isResetOfArrival) {
 			continue
 		}
 		withheld := "starts it on " + i.Host
 		if isResetOfArrival {
-			withheld = "resets its error"
+			withheld = "ends its error"
 		}
 		why := others.Message(record.ReasonInstancesDown, i.QuotedName(), withheld)
 		down[n] = Instance{Server: i.Server, Remedy: ByWaiting, Why: why, Swept: i.Swept, IsHeldByMonitors: true}

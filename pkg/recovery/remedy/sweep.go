@@ -196,7 +196,7 @@ func (in Inspection) conclude(ctx context.Context, l leftover) (one Instance, er
 	if one.Remedy == 0 || one.Remedy == ByWaiting {
 		return one, nil
 	}
-	one.hasArrivedInError = l.isResettableArrival()
+	one.hasArrivedInError = l.hasArrivedInError()
 	advisesReboot := one.Remedy == ByOperator && l.isInUnexplainedError()
 	// A reset would hide the error of an instance that has a second guest.
 	if one.Remedy == ByReboot || advisesReboot || one.hasArrivedInError {

@@ -40,7 +40,7 @@ const (
 	ResetHeld
 	// ResetRuledOut: only an operator can end the error. It is tried again only if the instance changes.
 	ResetRuledOut
-	// ResetDone: the instance is active again.
+	// ResetDone: the instance is active again, or is being stopped as its user wants.
 	ResetDone
 )
 
