@@ -14,14 +14,22 @@ type NetworkAgent struct {
 	// Alive stays true for agent_down_time, 75 seconds, after the agent's last sign of life. OVN's agents give one when
 	// Neutron asks, every 37 seconds or more.
 	Alive bool
+	// IsForDevices is true for an agent that binds only ports with a device of their own, as with SR-IOV.
+	IsForDevices bool
 }
+
+// deletedChassis is the host of an ovn-controller that has stopped cleanly, and so has deleted its chassis with its
+// host's name (neutron/plugins/ml2/drivers/ovn/agent/neutron_agent.py, DeletedChassis).
+const deletedChassis = `("Chassis" register deleted)`
 
 // layer2Agents are the values of agent_type (neutron_lib/constants.py, neutron/common/ovn/constants.py). OVN lists the
 // ovn-controller of a host that is also a gateway under a type of its own.
 var layer2Agents = []string{
 	"OVN Controller agent", "OVN Controller Gateway agent", "Open vSwitch agent", "Linux bridge agent",
-	"NIC Switch agent", "Macvtap agent",
 }
+
+// deviceAgents are the layer-2 agents that bind no ordinary port.
+var deviceAgents = []string{"NIC Switch agent", "Macvtap agent"}
 
 // networkAgent is an agent in Neutron's JSON.
 type networkAgent struct {
@@ -44,30 +52,47 @@ func (c *Client) NetworkAgents(ctx context.Context) (NetworkAgents, error) {
 	listed, err := list[networkAgent](ctx, c, r, "agents")
 	var agents NetworkAgents
 	for _, a := range listed {
-		if slices.Contains(layer2Agents, a.Type) && a.Alive != nil {
-			agents = append(agents, NetworkAgent{Host: a.Host, Alive: *a.Alive})
+		isForDevices := slices.Contains(deviceAgents, a.Type)
+		if (isForDevices || slices.Contains(layer2Agents, a.Type)) && a.Alive != nil {
+			agents = append(agents, NetworkAgent{Host: a.Host, Alive: *a.Alive, IsForDevices: isForDevices})
 		}
 	}
 	return agents, err
 }
 
-// AreDeadOn reports whether a host has agents, and none of them is alive.
+// AreDeadOn reports whether a host has agents, and none of them is alive. An agent for devices counts only on a host
+// without another one. A host without any is taken to have the dead agents that have lost their host's name.
 func (all NetworkAgents) AreDeadOn(host string) bool {
-	isListed := false
-	for _, a := range all {
-		if !strings.EqualFold(a.Host, host) {
-			continue
-		}
-		if a.Alive {
-			return false
-		}
-		isListed = true
+	ordinary, forDevices := all.on(host)
+	own := ordinary
+	if len(own) == 0 {
+		own = forDevices
 	}
-	return isListed
+	if len(own) == 0 {
+		own, _ = all.on(deletedChassis)
+	}
+	return len(own) > 0 && !own.anyAlive()
+}
+
+func (all NetworkAgents) on(host string) (ordinary, forDevices NetworkAgents) {
+	for _, a := range all {
+		switch {
+		case !strings.EqualFold(a.Host, host):
+		case a.IsForDevices:
+			forDevices = append(forDevices, a)
+		default:
+			ordinary = append(ordinary, a)
+		}
+	}
+	return ordinary, forDevices
+}
+
+func (all NetworkAgents) anyAlive() bool {
+	return slices.ContainsFunc(all, func(a NetworkAgent) bool { return a.Alive })
 }
 
 // LacksNetwork reports whether a host's agents are dead while another host's agent is alive. If all are dead, the fault
 // is that of Neutron or of its broker.
 func (all NetworkAgents) LacksNetwork(host string) bool {
-	return all.AreDeadOn(host) && slices.ContainsFunc(all, func(a NetworkAgent) bool { return a.Alive })
+	return all.AreDeadOn(host) && all.anyAlive()
 }
