@@ -9,11 +9,11 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/urfave/cli/v2"
 
-	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/warnings"
 )
 
 // surveyMaxAge is how long `status --watch` reuses a survey, which costs a request for each host.
@@ -60,11 +60,11 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 	if err != nil {
 		return response, fmt.Errorf("check the compute hosts: %w", err)
 	}
-	within := conn.cfg.Supervisor.Flapping.Within
-	evacuations, _ := conn.nova.RecentEvacuations(ctx, within) // the account reports a Nova that fails
-	failures := status.Failures(lifecycle.FailureTimes(evacuations)).Among(&account.Census)
-	unstable := failures.UnstableHosts(time.Now().Add(conn.nova.Skew().Min), within)
-	return control.Response{Hosts: append(account.AddTo(nil, instances), unstable...), Census: &account.Census}, nil
+	past := warnings.Survey(ctx, conn.nova, &account.Census, conn.cfg.Supervisor.Flapping.Within)
+	return control.Response{
+		Hosts: append(account.AddTo(nil, instances), past.Unstable...), Census: &account.Census,
+		Unread: past.Unread, Warnings: past.Warnings,
+	}, nil
 }
 
 // rebooted returns the hosts whose guests a boot has left off, by their names in Nova.

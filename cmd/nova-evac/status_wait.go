@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
@@ -18,6 +21,10 @@ import (
 
 // waitFlag is the option of status that waits until hosts are protected, and allowFlag names exceptions to that.
 const waitFlag, allowFlag = "wait-protected", "allow-unfenceable"
+
+// disksPatience is how long the command waits for a supervisor that has just started to judge the hosts' disks. Their
+// warnings never make it fail, but would be missing from its output.
+const disksPatience = 2 * instancemonitor.MarkInterval
 
 // checkWaitFlags rejects what cannot be combined with waitFlag.
 func checkWaitFlags(c *cli.Context, format string) error {
@@ -43,23 +50,37 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 	ctx, cancel := context.WithTimeout(c.Context, limit)
 	defer cancel()
 	obstacle := error(&exitError{exitNotYet, errors.New("the cluster or Nova has not answered")})
+	var protected status.Protection
+	var disksAwaitedUntil time.Time
+	var lacksDisks bool
 	for range loop.Every(ctx, watchInterval, loop.Immediately) {
 		p, err := r.requireProtection(ctx, c.Args().Slice(), c.StringSlice(allowFlag))
-		if err == nil {
-			fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(p.Protected, hostname.MaxNamed))
-			for _, warning := range p.DiskWarnings {
-				fmt.Fprintln(c.App.Writer, "WARNING: "+strings.Join(record.Lines(warning), "\n  "))
-			}
-			return nil
+		if err != nil && ctx.Err() != nil { // the time limit itself has caused the error
+			break
 		}
-		if ctx.Err() == nil { // otherwise the time limit itself has caused the error
-			obstacle = err
+		protected, obstacle, lacksDisks = p, err, r.supervisor.Unread.Has(status.SourceDisks)
+		if err != nil {
+			continue
+		}
+		disksAwaitedUntil = cmp.Or(disksAwaitedUntil, time.Now().Add(disksPatience))
+		if !lacksDisks || time.Now().After(disksAwaitedUntil) {
+			break
 		}
 	}
-	if c.Context.Err() != nil {
+	switch {
+	case c.Context.Err() != nil:
 		return &exitError{exitNotYet, errInterrupted}
+	case obstacle != nil:
+		return fmt.Errorf("status: gave up after %v: %w", limit, obstacle)
 	}
-	return fmt.Errorf("status: gave up after %v: %w", limit, obstacle)
+	fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(protected.Protected, hostname.MaxNamed))
+	for _, warning := range protected.DiskWarnings {
+		fmt.Fprintln(c.App.Writer, "WARNING: "+strings.Join(record.Lines(warning), "\n  "))
+	}
+	if lacksDisks {
+		fmt.Fprintln(c.App.Writer, "WARNING: "+status.Unread{status.SourceDisks}.String())
+	}
+	return nil
 }
 
 // requireProtection returns the named hosts, or all, if they are protected now. Otherwise the error says why not.

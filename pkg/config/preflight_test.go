@@ -76,7 +76,7 @@ func TestStartupChecksEveryParameter(t *testing.T) {
 			project_domain project_domain_id application_credential_id application_credential_name
 			application_credential_secret region_name`,
 		"the daemon's preflight, which queries Nova": "reserve",
-		"nova-evac check, against Nova's host names": "domain",
+		"nova-evac check, against Nova's host names": "domain ignore_outside_hosts",
 		"the agent that reads it":                    "action plug host state_dir log_file nova_timeout on_wait record_only",
 	}
 	exempt := strings.Fields(strings.Join(slices.Collect(maps.Values(checkedElsewhere)), " "))

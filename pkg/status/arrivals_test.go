@@ -60,7 +60,7 @@ func TestArrivalsInTheHeadline(t *testing.T) {
 	}{
 		{"all work", evacuatedHost(), []verify.Result{working}, "Nothing to do. No instances are down.", ""},
 		{"one is booting", evacuatedHost(), []verify.Result{working, starting}, "Nothing to do. No sign of life yet from 1 instance.", ""},
-		{"returned, and nothing is open", nil, []verify.Result{working, unknown}, nobody, ""},
+		{"returned, and nothing is open", nil, []verify.Result{working, unknown}, nothingToDo + " " + noneDown, ""},
 		{"returned, and one is booting", nil, []verify.Result{starting}, "Nothing to do. No sign of life yet from 1 instance.", record.ReasonVerifying},
 		{"a suspicion", nil, []verify.Result{suspect}, "CHECK THE INSTANCES BELOW. Problems were found with 1 instance after the evacuation.", record.ReasonInstanceSuspect},
 		{"a certain finding", nil, []verify.Result{suspect, broken}, "YOU HAVE TO ACT for compute-1. Problems were found with 2 instances after the evacuation.", record.ReasonInstanceBroken},

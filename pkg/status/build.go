@@ -23,6 +23,9 @@ type Sources struct {
 	// View must be fresh: an old one would show a member that has just been fenced as on.
 	View     cluster.View
 	NoQuorum bool
+	// Unread and Warnings add no entry.
+	Unread   Unread
+	Warnings Warnings
 }
 
 // sources is the order of precedence, with one row for each kind of entry. A row gets the entries of the rows above
@@ -38,7 +41,7 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.drains,         // replaces nothing
 	Sources.verifications,  // adds the arrivals to a listed host
 	Sources.unstable,       // adds its warning to a listed host
-	Sources.stoppedMembers, // replaces a cause in the setting of disks
+	Sources.stoppedMembers, // replaces a cause in the setting of disks, and a mere verification
 	Sources.noSupervisor,   // is listed first
 	Sources.membership,     // only corrects the power of a listed member
 }
@@ -49,5 +52,5 @@ func Build(s Sources) Snapshot {
 	for _, add := range sources {
 		hosts = add(s, hosts)
 	}
-	return Snapshot{Hosts: hosts, Census: s.Census, NoQuorum: s.NoQuorum}
+	return Snapshot{Hosts: hosts, Census: s.Census, NoQuorum: s.NoQuorum, Unread: s.Unread, Warnings: s.Warnings}
 }

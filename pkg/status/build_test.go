@@ -42,9 +42,13 @@ func TestBuildListsAHostOnceWithItsFirstEntry(t *testing.T) {
 			first.add(&s)
 			before := slices.Clone(s.Known)
 			got := Build(s).Hosts
-			if len(got) != 1 || got[0].Phase != first.phase || got[0].Cause != first.cause {
-				t.Errorf("%s %s beside %s %s: got %+v, want only the first", first.phase, first.cause, later.phase,
-					later.cause, got)
+			want := first
+			if first.phase == Verifying && later.cause == NotMonitored { // a verification hides no fault
+				want = later
+			}
+			if len(got) != 1 || got[0].Phase != want.phase || got[0].Cause != want.cause {
+				t.Errorf("%s %s beside %s %s: got %+v, want only %s", first.phase, first.cause, later.phase,
+					later.cause, got, want.phase)
 			}
 			if !reflect.DeepEqual(s.Known, before) {
 				t.Errorf("%s beside %s: the supervisor's entries were modified", first.phase, later.phase)

@@ -3,6 +3,7 @@ package status
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
@@ -56,8 +57,11 @@ type Waiting struct {
 // isComplete reports whether the census proves that no host without an entry has instances that are down. A nil census
 // claims nothing else: without a cluster there are only records.
 func (c *Census) isComplete() bool {
-	return c == nil || !c.NovaUnavailable && !c.Starting && len(c.Pending)+len(c.Maintenance) == 0
+	return c == nil || c.isChecked() && len(c.Pending)+len(c.Maintenance) == 0
 }
+
+// isChecked reports whether the hosts have been compared with Nova's services. It is true for a nil census.
+func (c *Census) isChecked() bool { return c == nil || !c.NovaUnavailable && !c.Starting }
 
 // gaps returns a sentence for each reason why the census is not complete, each with a leading space.
 func (c *Census) gaps() (text string) {
@@ -77,28 +81,33 @@ func (c *Census) gaps() (text string) {
 	return text
 }
 
-// quietHeadline returns the headline if no host has an entry.
-func (c *Census) quietHeadline() string {
-	switch {
-	case c == nil:
-		return nobody
-	case c.NovaUnavailable, c.Starting:
-		return "No host has a record." + c.gaps()
+// quietHeadline returns the headline if no host has an entry. verdict is its beginning.
+func (v Viewer) quietHeadline(verdict string) string {
+	c := v.Census
+	if c == nil && v.hasReadAll() {
+		return verdict + " " + noneDown
 	}
-	text := fmt.Sprintf("%d of %d hosts are protected.", c.Protected, c.Hosts)
+	if c == nil || !c.isChecked() {
+		return verdict + v.gaps()
+	}
+	count := fmt.Sprintf("%d of %d hosts are protected.", c.Protected, c.Hosts+len(v.Warnings.Outside))
+	sentences := []string{verdict, count}
 	switch {
 	case c.Hosts == 0:
-		text = "No host is protected: the cluster has no compute hosts."
+		sentences[1] = "No host is protected: the cluster has no compute hosts."
 	case c.Protected == 0 && len(c.Maintenance)+len(c.Unused) == c.Hosts:
-		text = "No host is protected."
+		sentences[1] = "No host is protected."
 	case c.Protected == 0:
-		text = "No host is known to be protected yet."
-	case c.isComplete() && len(c.Unused) == 0:
-		text = nobody + " " + text
-	default:
-		text = "Nothing to do. " + text
+		sentences[1] = "No host is known to be protected yet."
+	case v.Unread.mayHideUnprotected():
+		sentences = []string{verdict}
+	case v.hasReadAll() && c.isComplete() && len(c.Unused)+len(v.Warnings.Outside) == 0:
+		sentences = []string{verdict, noneDown, count}
 	}
-	text += c.gaps()
+	if c.Protected == 0 && verdict == nothingToDo {
+		sentences = sentences[1:]
+	}
+	text := strings.Join(sentences, " ") + v.gaps()
 	if len(c.Unused) > 0 {
 		text += " Out of use: " + hostname.Few(c.Unused) + "."
 	}

@@ -14,9 +14,9 @@ func TestHeadlineClaimsOnlyWhatTheCensusProves(t *testing.T) {
 		want  string
 	}{
 		"the supervisor has just started": {nil, Viewer{Census: &Census{Starting: true}},
-			"No host has a record. The hosts have not been checked yet."},
+			notKnown + " The hosts have not been checked yet."},
 		"Nova has just failed": {nil, Viewer{Census: &Census{Hosts: 2, NovaUnavailable: true}},
-			"No host has a record. Nova does not answer, so it is unknown whether instances are down."},
+			notKnown + " Nova does not answer, so it is unknown whether instances are down."},
 		"evidence is awaited": {nil, Viewer{Census: &Census{Hosts: 2, Protected: 1, Pending: []string{"compute-2"}}},
 			"Nothing to do. 1 of 2 hosts are protected. Being checked: compute-2."},
 		"evidence is awaited for all": {nil, Viewer{Census: &Census{Hosts: 2, Pending: []string{"compute-1", "compute-2"}}},
@@ -30,6 +30,8 @@ func TestHeadlineClaimsOnlyWhatTheCensusProves(t *testing.T) {
 			"WARNING. " + noneEvacuates + " No host has a record."},
 		"all other hosts are fine": {evacuated, Viewer{Census: &Census{Hosts: 2, Protected: 1}},
 			"Nothing to do. No instances are down."},
+		"Nova has failed since": {evacuated, Viewer{Census: &Census{Hosts: 2, NovaUnavailable: true}, Unread: Unread{SourceNova}},
+			notKnown + " Nova does not answer, so it is unknown whether instances are down."},
 		"another host is off for maintenance": {evacuated, Viewer{Census: &Census{Hosts: 2, Maintenance: []string{"compute-2"}}},
 			"Nothing to do. Not monitored, as configured: compute-2."},
 	} {

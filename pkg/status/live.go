@@ -44,6 +44,9 @@ func (l *Live) Picture(view Viewer) string {
 	for _, h := range l.gone {
 		parts = append(parts, screen.Note(gone(h), view.Terminal))
 	}
+	if notes := Notes(l.hosts, view); notes != "" {
+		parts = append(parts, notes)
+	}
 	return strings.Join(parts, "\n")
 }
 

@@ -78,8 +78,11 @@ type pageData struct {
 	Headline banner
 	Tone     tone
 	Cards    []card
+	Notes    []note
 
-	HasCensus        bool
+	HasCensus bool
+	// IsCounted is false while it is unknown how many hosts are protected.
+	IsCounted        bool
 	Protected, Total int
 	Groups           []hostGroup
 	// Storages say which hosts share their disks.
@@ -88,6 +91,12 @@ type pageData struct {
 
 // banner is a text whose first sentence is a heading.
 type banner struct{ Lead, Rest string }
+
+// note is a warning or a remark that belongs to no entry.
+type note struct {
+	Tone  tone
+	Lines []string
+}
 
 // card is a host's entry.
 type card struct {
@@ -119,9 +128,11 @@ func (p Page) data() pageData {
 	d := pageData{
 		Style: screen.PageStyle, Script: template.JS(pageScript), Node: screen.OneLine(p.Node),
 		Time: p.Now.UTC().Format("2006-01-02 15:04:05 UTC"), Tone: p.tone(), HasCensus: p.Census != nil,
+		IsCounted: !p.Unread.mayHideUnprotected(),
 	}
-	d.Headline.Lead = Summary(p.Hosts, Pace{},
-		Viewer{Now: p.Now, Census: p.Census, NoQuorum: p.NoQuorum, Degraded: p.hasFault()})
+	view := p.Viewer(p.Now)
+	view.Degraded = p.hasFault()
+	d.Headline.Lead = Summary(p.Hosts, Pace{}, view)
 	if lead, rest, found := strings.Cut(d.Headline.Lead, ". "); found {
 		d.Headline = banner{lead + ".", rest}
 	}
@@ -140,6 +151,12 @@ func (p Page) data() pageData {
 	})
 	for _, h := range withoutRepetitions(hosts) {
 		d.Cards = append(d.Cards, h.card(p.Now))
+	}
+	for _, w := range p.Warnings.Open() {
+		d.Notes = append(d.Notes, note{warning, record.Lines(w.Text)})
+	}
+	for _, text := range p.Warnings.remarks(p.Hosts) {
+		d.Notes = append(d.Notes, note{neutral, record.Lines(text)})
 	}
 	if p.Census != nil {
 		d.Groups, d.Storages = p.hostGroups(), p.Census.storageLines(p.Census.Hosts)
@@ -165,11 +182,11 @@ func (p Page) tone() tone {
 	if p.NoQuorum {
 		tones = append(tones, urgent)
 	}
-	if p.hasFault() {
+	if p.hasFault() || len(p.Warnings.Open()) > 0 {
 		tones = append(tones, warning)
 	}
 	noneProtected := p.Census != nil && p.Census.Protected == 0
-	if !p.Census.isComplete() || noneProtected {
+	if !p.Census.isComplete() || noneProtected || len(p.Unread) > 0 {
 		tones = append(tones, neutral)
 	}
 	return slices.MinFunc(tones, compareTones)

@@ -59,7 +59,11 @@ func (p Page) hostGroups() []hostGroup {
 	if allDisarmed {
 		add(capitalized(string(Disarmed)), warning, p.Census.Names...)
 	}
+	if p.Unread.mayHideUnprotected() {
+		add("Being checked", neutral, p.Census.ProtectedNames...)
+	}
 	add("Protected", good, p.Census.ProtectedNames...)
+	add("Outside the cluster", warning, p.Warnings.Outside...)
 	add("Being checked", neutral, p.Census.Pending...)
 	add("Not monitored", neutral, p.Census.Maintenance...)
 	add("Out of use", neutral, p.Census.Unused...)

@@ -9,9 +9,17 @@ type Snapshot struct {
 	Census *Census
 	// NoQuorum is true if the controller's partition of the cluster has no quorum.
 	NoQuorum bool
+	// Unread are the sources for which the rest may be incomplete.
+	Unread   Unread
+	Warnings Warnings
+}
+
+// Viewer returns the circumstances of the snapshot at a moment.
+func (s Snapshot) Viewer(now time.Time) Viewer {
+	return Viewer{Now: now, Census: s.Census, NoQuorum: s.NoQuorum, Unread: s.Unread, Warnings: s.Warnings}
 }
 
 // Headline returns the first line of `nova-evac status`.
 func (s Snapshot) Headline(now time.Time) string {
-	return Summary(s.Hosts, Pace{}, Viewer{Now: now, Census: s.Census, NoQuorum: s.NoQuorum})
+	return Summary(s.Hosts, Pace{}, s.Viewer(now))
 }

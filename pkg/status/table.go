@@ -29,6 +29,9 @@ type Viewer struct {
 	Degraded bool
 	// Census accounts for the hosts without an entry. It is nil if only the records are known.
 	Census *Census
+	// Unread and Warnings are as in Snapshot.
+	Unread   Unread
+	Warnings Warnings
 }
 
 // column is one of the table's columns.

@@ -39,7 +39,7 @@ func (h Host) overdue(now time.Time) time.Duration {
 	case limit > 0, h.Urgency != record.NoAction:
 	case h.WaitingFor == "" && h.inProgress():
 		limit = silenceTimeout
-	case down > 0, !counted:
+	case down > 0, !counted, h.GuestsRunning > 0:
 		limit = history.MaxOverdue
 	}
 	if now.Sub(h.Updated) <= limit {

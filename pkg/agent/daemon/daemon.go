@@ -76,8 +76,8 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.Observer = events
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	s = supervisor.New(options)
-	failures := &failureWatch{nova: d.Nova, within: options.Flapping.Within, log: log}
-	events.snapshots.supervisorState = withFailures{s, failures, events.Census}
+	state := d.withWarnings(s)
+	events.snapshots.supervisorState = state
 
 	group, ctx := errgroup.WithContext(ctx)
 	defer onSIGHUP(func() { reloadCredentials(ctx, d.Nova, log) })()
@@ -101,7 +101,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		attributes.Go(func() { cluster.UnparksAttribute.Keep(ctx, node, yes, s.Changes) })
 		attributes.Go(func() { cluster.VersionAttribute.Keep(ctx, node, func() string { return d.Version }, s.Changes) })
 	}
-	go failures.run(ctx, s.Status)
+	go state.watcher.Run(ctx)
 	go d.preflight(ctx) // a file system or a cloud that hangs must not delay the supervisor
 	group.Go(func() error { events.run(ctx); return nil })
 	group.Go(func() error { return s.Run(ctx) })
@@ -130,7 +130,7 @@ func (d Daemon) Run(ctx context.Context) error {
 			}
 		}()
 	}
-	group.Go(func() error { return d.serveControl(ctx, s, failures) })
+	group.Go(func() error { return d.serveControl(ctx, state) })
 	return group.Wait()
 }
 
@@ -169,17 +169,13 @@ func (d Daemon) forwardNotices(ctx context.Context, s *supervisor.Supervisor, on
 }
 
 // serveControl handles requests on the control socket until ctx ends.
-func (d Daemon) serveControl(ctx context.Context, s *supervisor.Supervisor, failures *failureWatch) error {
+func (d Daemon) serveControl(ctx context.Context, s withWarnings) error {
 	return control.Serve(ctx, control.Socket(d.StateDir), func(ctx context.Context, r control.Request) control.Response {
 		if r.Op == control.OpReload {
 			setVerbose(d.Supervisor.Log.Logger, r.Verbose)
 			return control.Response{OK: true, Node: s.Owner}
 		}
-		response := s.Handle(ctx, r)
-		if r.Op == control.OpStatus {
-			response.Hosts = append(response.Hosts, failures.unstableHosts(response.Census)...)
-		}
-		return response
+		return s.Handle(ctx, r)
 	})
 }
 

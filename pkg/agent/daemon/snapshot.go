@@ -22,6 +22,8 @@ const (
 // supervisorState is what a supervisor knows without a query.
 type supervisorState interface {
 	Status() []status.Host
+	Unread() status.Unread
+	Warnings() status.Warnings
 	Healthy() error
 	Degraded() string
 }
@@ -44,13 +46,18 @@ type snapshots struct {
 	mu sync.Mutex
 	// queried has the results of the queries.
 	queried status.Sources
+	// knowsWindows and knowsQuorum are true if the last of those queries has been answered.
+	knowsWindows, knowsQuorum bool
 }
 
 // Snapshot returns the current state. It does not block.
 func (s *snapshots) Snapshot() status.Snapshot {
+	unread := s.Unread() // first, so that the entries are at least as new
 	s.mu.Lock()
 	sources := s.queried
+	sources.Unread = unread.With(status.SourceRecords, !s.knowsWindows).With(status.SourceCluster, !s.knowsQuorum)
 	s.mu.Unlock()
+	sources.Warnings = s.Warnings()
 	sources.Known, sources.KnownHasRecords, sources.Census = s.Status(), true, s.census()
 	if sources.Census == nil && s.inCluster() {
 		sources.Census = &status.Census{Starting: true}
@@ -98,7 +105,7 @@ func (s *snapshots) refresh(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.queried.Asked = asked
+	s.queried.Asked, s.knowsWindows, s.knowsQuorum = asked, disarmedErr == nil, quorumErr == nil
 	if disarmedErr == nil {
 		s.queried.Disarmed = disarmed
 	}

@@ -30,6 +30,10 @@ func (c *fakeCluster) do(change func()) { c.mu.Lock(); defer c.mu.Unlock(); chan
 
 func (c *fakeCluster) Status() (known []status.Host) { c.do(func() { known = c.known }); return known }
 
+func (c *fakeCluster) Unread() status.Unread { return nil }
+
+func (c *fakeCluster) Warnings() status.Warnings { return status.Warnings{} }
+
 func (c *fakeCluster) Census() (census *status.Census) {
 	c.do(func() { census = &status.Census{Pending: c.pending} })
 	return census
@@ -52,6 +56,9 @@ func TestSnapshots(t *testing.T) {
 
 			members: stoppedMembers{query: func(context.Context) ([]string, bool) { return nil, true }},
 		}
+		if got := s.Snapshot().Unread; !got.Has(status.SourceRecords) || !got.Has(status.SourceCluster) {
+			t.Errorf("before the first query: got %q, want the records and the cluster to be unread", got)
+		}
 		go s.run(t.Context())
 		synctest.Wait()
 		for _, step := range []struct {
@@ -64,7 +71,7 @@ func TestSnapshots(t *testing.T) {
 			{"idle", func() {}, false, "c1 unprotected", 0},
 			{"disarmed", func() { c.disarmed = []record.Disarmed{{Host: "c1"}} }, true, "c1 disarmed", 1},
 			{"failing queries end nothing", func() { c.disarmed, c.noQuorum, c.err = nil, true, errors.New("down") },
-				true, "c1 disarmed", 12},
+				true, "c1 disarmed, unread: [records cluster]", 12},
 			{"no quorum", func() { c.known, c.err = nil, nil }, false, "no quorum", 12},
 			{"quorum returns unnoticed", func() { c.noQuorum = false }, false, "", 1},
 			{"a grace period begins unnoticed", func() {
@@ -84,6 +91,9 @@ func TestSnapshots(t *testing.T) {
 			}
 			if now.NoQuorum {
 				got += "no quorum"
+			}
+			if len(now.Unread) > 0 {
+				got += fmt.Sprint(", unread: ", []status.Source(now.Unread))
 			}
 			c.do(func() {
 				if got != step.want || c.queries != step.queries {

@@ -138,7 +138,8 @@ const (
 	// Hosts: hosts without a record whose instances may be down, or that Pacemaker does not monitor or cannot
 	// fence, as in status.
 	Hosts Topic = "hosts"
-	// Unstable: hosts that were evacuated three times or more within flapping_time, whatever flapping is set to.
+	// Unstable: hosts that were evacuated three times or more within flapping_time, whatever flapping is set to; three
+	// or more hosts that were evacuated within that time, with any instance that was on three of them.
 	Unstable Topic = "unstable"
 	// Health: a name in health_attributes that no node has, or that no resource sets; a [probe](../health.md) that is
 	// paused or failing, or can get its host fenced.

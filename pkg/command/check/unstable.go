@@ -23,4 +23,5 @@ func (ck *checker) checkUnstableHosts(f Facts) {
 			ck.add(Warning, Unstable, h.Host, h.WaitingFor, "to see its failures: nova-evac report")
 		}
 	}
+	ck.checkFailureSeries(f, failures)
 }

@@ -26,6 +26,8 @@ type Settings struct {
 	AbsenceTimeout time.Duration
 	// Reserve is the aggregate of the reserved hosts (see package rules). Optional.
 	Reserve string
+	// IgnoredOutsideHosts are the hosts and aggregates that may have instances outside the cluster without a warning.
+	IgnoredOutsideHosts []string
 	// VerifyTimeout is how long an evacuated guest may show no sign of life. Zero disables the verification.
 	VerifyTimeout time.Duration
 	Health        Health

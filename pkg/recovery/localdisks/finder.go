@@ -51,6 +51,8 @@ type Finder struct {
 	// since has the time from which each trouble has lasted, or zero once it is reported.
 	since map[suspect]time.Time
 	known map[suspect]finding
+	// judgedFrom is the time of the first request for which Nova has answered.
+	judgedFrom time.Time
 }
 
 // suspect is a host with a kind of trouble.
@@ -87,6 +89,9 @@ type Findings struct {
 	// Troubles are by Nova's name of the host.
 	Troubles map[string]Trouble
 	Groups   []shareddisks.Group
+	// IsComplete is false after a failed query, and while a trouble is still waited out that the Finder has found from
+	// the start. Such a trouble may have been reported before a restart.
+	IsComplete bool
 }
 
 // Find returns the troubles that have lasted. A host whose query fails keeps its last result, so the findings are valid
@@ -98,7 +103,11 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 		f.hasFailed = err != nil
 	}
 	a := assess(r.Site, f.aggregates, f.cloud, f.Policy)
-	lasting := f.lasting(a, r)
+	now := f.Now()
+	if !f.hasFailed && !r.OnlyMarks {
+		f.judgedFrom = cmp.Or(f.judgedFrom, now)
+	}
+	lasting := f.lasting(a, r, now)
 	facts := map[suspect]rules.HostFacts{} // of those that need an instance
 	hasNewSuspect := false
 	for _, h := range r.Hosts {
@@ -112,7 +121,7 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 		err = f.renewWitnesses(ctx, facts)
 		f.hasFailed = err != nil
 	}
-	found := Findings{Troubles: map[string]Trouble{}, Groups: a.view.Groups}
+	found := Findings{Troubles: map[string]Trouble{}, Groups: a.view.Groups, IsComplete: f.isComplete()}
 	for host, troubles := range lasting {
 		counts := func(t Trouble) bool { return !t.Kind.needsInstance() || f.known[suspect{host, t.Kind}].witness != "" }
 		if n := slices.IndexFunc(troubles, counts); n >= 0 {
@@ -122,9 +131,18 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 	return found, err
 }
 
+func (f *Finder) isComplete() bool {
+	for _, since := range f.since {
+		if !since.IsZero() && !since.After(f.judgedFrom) {
+			return false
+		}
+	}
+	return !f.hasFailed && !f.judgedFrom.IsZero()
+}
+
 // lasting returns, by host, the troubles that have outlasted their patience, and notes since when the others last.
-func (f *Finder) lasting(a assessment, r Request) map[string][]Trouble {
-	now, before, lasting := f.Now(), f.since, map[string][]Trouble{}
+func (f *Finder) lasting(a assessment, r Request, now time.Time) map[string][]Trouble {
+	before, lasting := f.since, map[string][]Trouble{}
 	f.since = map[suspect]time.Time{}
 	for _, h := range r.Hosts {
 		for _, t := range a.troublesOf(h) {

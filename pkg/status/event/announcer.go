@@ -69,7 +69,12 @@ func (a *Announcer) Observe(s status.Snapshot, degraded string, now time.Time) {
 		}
 	}
 	for _, t := range a.sortedTopics() {
-		if last := a.topics[t].announced; current[t] == nil && last.ID != "" {
+		last := a.topics[t].announced
+		switch {
+		case current[t] != nil, last.ID == "":
+		case s.Unread.MayHideEntries(): // it is not known to be over
+			current[t] = a.topics[t]
+		default:
 			if end, wanted := endOf(last, s, now); wanted {
 				news = append(news, end)
 			}

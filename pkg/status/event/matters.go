@@ -37,6 +37,10 @@ const (
 	waitsFor
 	// keepsFailing: whether a host is unstable. That outlasts its records and its other entries.
 	keepsFailing
+	// warnedOf: the warning that belongs to no entry, if a host has one.
+	warnedOf
+	// notKnown: whether sources of the status are unread.
+	notKnown
 )
 
 // matter is something that status shows, and that operators are notified of.
@@ -94,7 +98,7 @@ func mattersOf(s status.Snapshot, degraded, machine string, now time.Time) []mat
 			})
 		}
 	}
-	return all
+	return append(all, mattersOfWarnings(s, now)...)
 }
 
 // eventOfPhase has the events of the entries that stand for no record.

@@ -44,6 +44,9 @@ func TestAlerts(t *testing.T) {
 	heard := func(cluster, host, values string) samples {
 		return onAll(cluster, fmt.Sprintf(`nova_evac_unfenced_host_instances{host=%q,cause="not_monitored"}`, host), values)
 	}
+	unread := func(source, values string) samples {
+		return onAll("", fmt.Sprintf(`nova_evac_source_unread{source=%q}`, source), values)
+	}
 	var tests []object
 	for name, c := range map[string]struct {
 		series []samples
@@ -105,6 +108,22 @@ func TestAlerts(t *testing.T) {
 			[]samples{up("a"), up("b"), onAll("a", "nova_evac_quorum", "1x20"), onAll("b", "nova_evac_quorum", "0x20"),
 				finding("b", "quorum", "1x20")},
 			firing{"10m": "NoQuorum/b"}},
+		"a host has failed, and the controllers forget it": {
+			[]samples{onAll("", "up", "1x1500"), onAll("", "nova_evac_check_timestamp_seconds", "0+60x1500"),
+				onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "_x5 300x60 stale")},
+			firing{"4m": "", "5m": "HostFailed", "1440m": "HostFailed", "1446m": ""}},
+		"the warnings that are no entries": {
+			[]samples{up(""), onAll("", `nova_evac_warning{host="ctl4",cause="controller_down"}`, "1x30"),
+				onAll("", `nova_evac_warning{host="*",cause="failure_series"}`, "1x30"),
+				onAll("", `nova_evac_warning{host="c4",cause="outside_cluster"}`, "1x30")},
+			firing{"10m": "ControllerDown FailureSeries", "20m": "ControllerDown FailureSeries HostsOutsideCluster"}},
+		"a page stays open until restarted supervisors have read its source": {
+			[]samples{up(""), onAll("", needs, "1x4 stale"), unread("verifications", "0x4 1x2 0x20")},
+			firing{"6m": "NeedsOperator", "9m": ""}},
+		"an upgrade restarts all supervisors, and stops Nova": {
+			[]samples{up(""), unread("nova", "1x39 0x20"), unread("disks", "1x43 0x20")}, firing{"30m": "", "43m": ""}},
+		"a source stays unread": {
+			[]samples{up(""), unread("nova", "0x30"), unread("disks", "1x30")}, firing{"10m": "", "20m": "StatusIncomplete"}},
 		"a need pages without a second wait": {
 			[]samples{up(""), onAll("", needs, "0x4 1x10")}, firing{"4m": "", "5m": "NeedsOperator"}},
 		"two clusters have a host of one name": {
@@ -184,13 +203,44 @@ func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
 		onAll("b", "nova_evac_healthy", "0x9"), onAll("b", "nova_evac_degraded", "1x9"))}})
 }
 
+func TestTheAlertOfASeriesNamesTheInstanceThatWasOnEachHost(t *testing.T) {
+	const alert = "NovaEvacFailureSeries"
+	rules := allRules(t)
+	annotations := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations
+	annotations["summary"] = "three or more hosts have failed within flapping_time; instance 8d7e was on 4 of them"
+	evaluateRules(t, []object{{"interval": "1m",
+		"input_series": inputOf(onAll("", `nova_evac_warning{host="*",cause="failure_series"}`, "1x9"),
+			onAll("", `nova_evac_failure_series_instance_hosts{instance_id="8d7e"}`, "4x9"),
+			onAll("b", `nova_evac_failure_series_instance_hosts{instance_id="other"}`, "3x9")),
+		"alert_rule_test": []object{{"alertname": alert, "eval_time": "1m", "exp_alerts": []object{
+			{"exp_labels": object{"severity": "warning"}, "exp_annotations": annotations},
+		}}}}})
+}
+
+func TestTheAlertForAnOperatorHasTheReasonAndTheInstances(t *testing.T) {
+	const alert = "NovaEvacNeedsOperator"
+	rules := allRules(t)
+	annotations := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations
+	annotations["summary"] = "c1 or its instances need an operator: storm; instances down: 8; broken: 2"
+	annotations["description"] = strings.ReplaceAll(annotations["description"], "{{ $labels.host }}", "c1")
+	evaluateRules(t, []object{{"interval": "1m",
+		"input_series": inputOf(onAll("", `nova_evac_host_needs_operator{host="c1"}`, "1x9"),
+			onAll("", `nova_evac_host_status{host="c1",reason="storm",urgency="action_required"}`, "1x9"),
+			onAll("", `nova_evac_host_arrivals{host="c1",state="broken"}`, "2x9"),
+			onAll("", `nova_evac_host_instances_down{host="c1"}`, "8x9"),
+			onAll("", `nova_evac_host_instances_down{host="c2"}`, "9x9")),
+		"alert_rule_test": []object{{"alertname": alert, "eval_time": "1m", "exp_alerts": []object{
+			{"exp_labels": object{"severity": "critical", "host": "c1"}, "exp_annotations": annotations},
+		}}}}})
+}
+
 // Routes and silences match on an alert's name.
 func TestAlertsKeepTheirNames(t *testing.T) {
 	rules := allRules(t)
 	for _, name := range strings.Fields(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
 		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
-		CannotFence GuestsMayHang HostsCutOff`) {
+		CannotFence GuestsMayHang HostsCutOff HostFailed FailureSeries ControllerDown HostsOutsideCluster StatusIncomplete`) {
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
 			t.Errorf("NovaEvac%s is gone", name)
 		}

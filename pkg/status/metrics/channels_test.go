@@ -186,7 +186,22 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 	census := func(c status.Census) status.Snapshot { c.Hosts = 3; return status.Snapshot{Census: &c} }
 	const brief = "it ends, or becomes an entry, within two minutes"
 	one := []string{"compute-1"}
-	examples("field", append(fieldsOf[status.Snapshot](), fieldsOf[status.Census]()...), map[string]state{
+	warned := func(w status.Warnings) status.Snapshot { return status.Snapshot{Warnings: w} }
+	fields := slices.Concat(fieldsOf[status.Snapshot](), fieldsOf[status.Census](), fieldsOf[status.Warnings]())
+	examples("field", fields, map[string]state{
+		"Unread": {cluster: status.Snapshot{Unread: status.Unread{status.SourceDisks}}, event: event.Unprotected,
+			sample: `nova_evac_source_unread{source="disks"} 1`},
+		"Warnings": {sample: `nova_evac_quorum 1`, silent: "all is well"},
+		"Failed": {cluster: warned(status.Warnings{Failed: []status.Failure{{Host: "compute-1", At: time.Unix(60, 0)}}}),
+			sample: `nova_evac_host_failed_timestamp_seconds{host="compute-1"} 60`, silent: "fenced has reported it"},
+		"Series": {cluster: warned(status.Warnings{Series: status.Series{Hosts: one}}), event: event.Unprotected,
+			sample: `nova_evac_warning{cause="failure_series",host="*"} 1`},
+		"DeadControllers": {cluster: warned(status.Warnings{DeadControllers: []string{"ctl3"}}), event: event.Unprotected,
+			sample: `nova_evac_warning{cause="controller_down",host="ctl3"} 1`},
+		"OfflineControllers": {cluster: warned(status.Warnings{OfflineControllers: []string{"ctl3"}}),
+			sample: `nova_evac_quorum 1`, silent: "that is part of each reboot"},
+		"Outside": {cluster: warned(status.Warnings{Outside: one}), event: event.Unprotected,
+			sample: `nova_evac_warning{cause="outside_cluster",host="compute-1"} 1`},
 		"Hosts": {cluster: census(status.Census{}), sample: `nova_evac_compute_hosts{state="all"} 3`,
 			silent: "all is well"},
 		"Census": {cluster: census(status.Census{}), sample: `nova_evac_compute_hosts_checked 1`,
@@ -302,6 +317,9 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 	if s.entry.Cause == status.Parked { // a normal reboot is not announced
 		lasts += timing.NormalBoot
 	}
+	if len(shown.Unread)+len(shown.Warnings.Outside) > 0 {
+		lasts += timing.MaxBoot
+	}
 	var sent []event.Notification
 	var notifications event.Notifications
 	start := func(notify func(event.Notification)) (*event.Observer, *event.Announcer) {
@@ -339,7 +357,8 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 		return
 	}
 	first, found := find(sent, s.event)
-	if !found || !strings.Contains(first.Text, first.Host) || strings.Contains(first.Text, "%!") {
+	if !found || !strings.Contains(first.Text, strings.TrimPrefix(first.Host, record.AllHosts)) ||
+		strings.Contains(first.Text, "%!") {
 		t.Errorf("the webhook lacks a proper %q: %+v", s.event, sent)
 	}
 	if again, _ := find(standing, s.event); again.ID != first.ID {
@@ -355,7 +374,8 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 		t.Errorf("an operator had to act: %t, and the webhook gets resolved: %t", mustAct, resolved)
 	}
 	hasOwnEvent := s.entry.Host != "" && s.entry.Phase != status.Guests // that phase always pages
-	if _, cleared := find(sent, event.Cleared); cleared != (hasOwnEvent || s.event == event.Maintenance) {
+	isCleared := hasOwnEvent || s.event == event.Maintenance || s.event == event.Unprotected
+	if _, cleared := find(sent, event.Cleared); cleared != isCleared {
 		t.Errorf("the webhook gets cleared: %t", cleared)
 	}
 }
@@ -364,8 +384,9 @@ func checkWebhook(t *testing.T, s state, mustAct bool, now time.Time) {
 func checkPage(t *testing.T, page string, shown status.Snapshot, degraded string, now time.Time) {
 	squeeze := func(text string) string { return strings.Join(strings.Fields(text), "") }
 	page = squeeze(html.UnescapeString(regexp.MustCompile(`(?s)<style>.*</style>|<[^>]*>`).ReplaceAllString(page, "")))
-	view := status.Viewer{Now: now, Census: shown.Census, NoQuorum: shown.NoQuorum, Degraded: degraded != ""}
-	want := []string{status.Summary(shown.Hosts, status.Pace{}, view), degraded}
+	view := shown.Viewer(now)
+	view.Degraded = degraded != ""
+	want := []string{status.Summary(shown.Hosts, status.Pace{}, view), degraded, status.Notes(shown.Hosts, view)}
 	for _, h := range shown.Hosts {
 		want = append(want, h.Host, string(h.Phase), h.Arrivals.String())
 		if c := h.ConcernAt(now); !c.OfArrivals {
@@ -425,7 +446,7 @@ func prometheusCase(t *testing.T, s state, metrics, sample string, mustAct bool)
 		return object{"expr": expr, "eval_time": "6m", "exp_samples": []object{{"labels": "{}", "value": value}}}
 	}
 	return []object{{"name": s.name, "interval": "1m",
-		"input_series": steadySeries(metrics, "nova_evac_(?:host|compute|quorum|degraded|un)"),
+		"input_series": steadySeries(metrics, "nova_evac_(?:host|compute|quorum|degraded|un|warning|source)"),
 		"promql_expr_test": []object{
 			expect("count("+strings.Join(shows, " or ")+")", 1),
 			expect(`count(ALERTS{alertstate="firing",severity="critical"}) or vector(0)`, pages),

@@ -36,7 +36,12 @@ func (s fakeSupervisor) Snapshot() status.Snapshot { s.cluster.Hosts = s.hosts; 
 func (s fakeSupervisor) Healthy() error            { return s.sick }
 func (s fakeSupervisor) Degraded() string          { return s.refused }
 
-var threeHosts = fakeSupervisor{cluster: status.Snapshot{Census: &status.Census{Hosts: 3}}, hosts: []status.Host{
+var troubled = status.Snapshot{Census: &status.Census{Hosts: 3}, Warnings: status.Warnings{
+	Failed: []status.Failure{{Host: "compute-1", At: at}},
+	Series: status.Series{Hosts: []string{"compute-1"}, Suspects: []status.Suspect{{ID: "8d7e", Hosts: 3}}},
+}}
+
+var threeHosts = fakeSupervisor{cluster: troubled, hosts: []status.Host{
 	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2},
 		Arrivals: status.Arrivals{Working: 2, Starting: 1, NeedsLook: 1,
 			ReplacedDisks: []status.ReplacedDisk{{Accepted: true}}}},

@@ -39,7 +39,22 @@ var (
 		"Compute hosts: all, protected, pending (being checked), maintenance and unused. Absent without a cluster.",
 		[]string{"state"}, nil)
 	checkedDesc = prometheus.NewDesc("nova_evac_compute_hosts_checked",
-		"0 until the compute hosts have been checked, and while Nova does not list them, otherwise 1.", nil, nil)
+		"0 until the compute hosts have been checked, and while any source of the status is unread, otherwise 1.",
+		nil, nil)
+	unreadDesc = prometheus.NewDesc("nova_evac_source_unread",
+		"1 for each source of the status that has not been read yet or is out of date, otherwise 0. "+
+			"While one is 1, other metrics may lack a host.",
+		[]string{"source"}, nil)
+	failedDesc = prometheus.NewDesc("nova_evac_host_failed_timestamp_seconds",
+		"When a compute host or a controller has last failed, as Unix time. Absent after a day.", []string{"host"}, nil)
+	warningDesc = prometheus.NewDesc("nova_evac_warning",
+		"1 for each warning that is no entry of nova-evac status, by cause: controller_down, outside_cluster, "+
+			"and failure_series with the host *.",
+		[]string{"host", "cause"}, nil)
+	suspectDesc = prometheus.NewDesc("nova_evac_failure_series_instance_hosts",
+		"In a series of failures, on how many of the failed hosts an instance was. Absent below three, "+
+			"and beyond ten instances.",
+		[]string{"instance_id"}, nil)
 	quorumDesc = prometheus.NewDesc("nova_evac_quorum",
 		"0 while the controller's partition of the cluster has no quorum, otherwise 1.", nil, nil)
 	instancesDesc = prometheus.NewDesc("nova_evac_host_instances",
@@ -103,12 +118,16 @@ func (w stateCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(degradedDesc, is[w.Degraded() != ""])
 	gauge(quorumDesc, is[!s.NoQuorum])
 	if c := s.Census; c != nil {
-		gauge(checkedDesc, is[!c.Starting && !c.NovaUnavailable])
+		gauge(checkedDesc, is[!c.Starting && !c.NovaUnavailable && len(s.Unread) == 0])
 		for state, n := range map[string]int{"all": c.Hosts, "protected": c.Protected, "pending": len(c.Pending),
 			"maintenance": len(c.Maintenance), "unused": len(c.Unused)} {
 			gauge(censusDesc, float64(n), state)
 		}
 	}
+	for _, source := range status.SupervisorSources {
+		gauge(unreadDesc, is[s.Unread.Has(source)], string(source))
+	}
+	collectWarnings(gauge, s.Warnings)
 	count := map[record.Phase]int{}
 	for _, h := range s.Hosts {
 		count[h.Phase]++
@@ -125,6 +144,21 @@ type gaugeFunc func(d *prometheus.Desc, value float64, labels ...string)
 
 // is gives the value of a gauge that is 1 while something holds.
 var is = map[bool]float64{true: 1}
+
+// collectWarnings emits the gauges of the warnings that belong to no entry.
+func collectWarnings(gauge gaugeFunc, w status.Warnings) {
+	for _, f := range w.Failed {
+		gauge(failedDesc, float64(f.At.Unix()), f.Host)
+	}
+	for _, open := range w.Open() {
+		for _, host := range open.Hosts {
+			gauge(warningDesc, 1, host, string(open.Cause))
+		}
+	}
+	for _, suspect := range w.Series.Named() {
+		gauge(suspectDesc, float64(suspect.Hosts), suspect.ID)
+	}
+}
 
 // collectHost emits the gauges of one entry of status.
 func collectHost(gauge gaugeFunc, h status.Host, now time.Time) {

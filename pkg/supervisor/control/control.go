@@ -51,6 +51,9 @@ type Response struct {
 	Hosts    []status.Host `json:"hosts,omitempty"`
 	// Census is nil if the supervisor has no cluster, or is too old to report one.
 	Census *status.Census `json:"census,omitempty"`
+	// Unread and Warnings are as in status.Snapshot. A supervisor of release 0.8.0 sends neither.
+	Unread   status.Unread   `json:"unread,omitempty"`
+	Warnings status.Warnings `json:"warnings,omitzero"`
 }
 
 // Errors returned by Call and Notify.

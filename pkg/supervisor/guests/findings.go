@@ -35,6 +35,8 @@ type Findings struct {
 	LastMarks map[string]instancemonitor.Marks
 	// Marks has a report for each host that Nova has listed.
 	Marks shareddisks.Reports
+	// IsSettled is false after the Watcher's start, while Entries may lack a trouble that has lasted for long.
+	IsSettled bool
 }
 
 // Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
@@ -69,7 +71,7 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
-	f := &Findings{GuestReports: m.guestReports(), Leftovers: m.runningLeftovers()}
+	f := &Findings{GuestReports: m.guestReports(), Leftovers: m.runningLeftovers(), IsSettled: m.isSettled()}
 	m.addMarks(f)
 	pages := m.secondGuestPages()
 	paused := m.hostsWithIOErrors()

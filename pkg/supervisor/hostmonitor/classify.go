@@ -86,6 +86,7 @@ type Account struct {
 	Heard map[string]bool
 
 	decisions map[string]decision // by node
+	disks     localdisks.Findings // as in Facts
 }
 
 // AddTo adds the named hosts to the recorded ones. It lists their instances only if instances is true.
@@ -102,7 +103,7 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, decisions: map[string]decision{},
-		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}}
+		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}, disks: f.Disks}
 	if f.NovaErr != nil {
 		a.NovaFailedAt = f.NovaFailedAt
 	}

@@ -69,6 +69,14 @@ func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r localdisks
 	return err
 }
 
+// HasJudgedDisks reports whether the account has all that is wrong with the hosts' disks.
+func (m *Monitor) HasJudgedDisks() bool { return m.Account().hasJudgedDisks(*m.disks.Load()) }
+
+// hasJudgedDisks compares the latest findings with those of the poll. Only a change of the troubles starts a poll.
+func (a Account) hasJudgedDisks(latest localdisks.Findings) bool {
+	return latest.IsComplete && (a.disks.IsComplete || maps.Equal(a.disks.Troubles, latest.Troubles))
+}
+
 // diskConditions has the condition for each kind of trouble.
 var diskConditions = map[localdisks.Kind]condition{
 	localdisks.Departed:     storageLost,

@@ -146,6 +146,8 @@ type Monitor struct {
 	urgent, changed chan struct{}
 	// fencingEnded is set by an alert. coverageStale is true until the configuration is read again.
 	fencingEnded, coverageStale atomic.Bool
+	// hasObserved is the result of HasObserved.
+	hasObserved atomic.Bool
 	// changes counts the calls of OnChange.
 	changes atomic.Uint64
 	// powerQueries has an element for each query of power devices that is running.
@@ -238,6 +240,9 @@ func (m *Monitor) Account() Account {
 	defer m.mu.Unlock()
 	return m.account
 }
+
+// HasObserved reports whether the last poll could read the cluster. Otherwise Account is out of date.
+func (m *Monitor) HasObserved() bool { return m.hasObserved.Load() }
 
 // AwaitFirstPoll returns when there is a result, or with the error of ctx.
 func (m *Monitor) AwaitFirstPoll(ctx context.Context) error {
@@ -396,6 +401,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	}
 	fencings, err := m.observe(ctx, age)
 	if err != nil {
+		m.hasObserved.Store(false)
 		m.fail(began)
 		return err
 	}
@@ -409,6 +415,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	a := m.classify(fencings)
 	m.logChanges(a)
 	m.publish(a, began)
+	m.hasObserved.Store(true)
 	return err
 }
 

@@ -59,6 +59,8 @@ type Options struct {
 type Watcher struct {
 	Options
 	entries atomic.Pointer[[]status.Host]
+	// isSettled is the result of IsSettled.
+	isSettled atomic.Bool
 
 	mu sync.Mutex
 	// services is Nova's last list, by host.
@@ -85,6 +87,9 @@ func New(o Options) *Watcher {
 
 // Entries returns the entries of status for the hosts without a network. The caller must not modify them.
 func (w *Watcher) Entries() []status.Host { return *w.entries.Load() }
+
+// IsSettled is false after the start while Entries may lack a host that has long been without its network.
+func (w *Watcher) IsSettled() bool { return w.isSettled.Load() }
 
 // OnServices takes a list of Nova's services. It does not block.
 func (w *Watcher) OnServices(list []nova.Service) {
@@ -179,10 +184,12 @@ func (w *Watcher) list(ctx context.Context, services []nova.Service) error {
 // publish renews the entries, and logs the new ones.
 func (w *Watcher) publish(services []nova.Service) {
 	var entries []status.Host
+	isInDoubt := !w.hasListed
 	for _, s := range services {
 		since, lacks := w.lacking[s.Host]
 		isOverdue := lacks && s.InUse() && w.Now().Sub(since) >= agentStartTime
 		if !isOverdue && !w.awaitsNetwork(s) {
+			isInDoubt = isInDoubt || lacks && s.InUse()
 			continue
 		}
 		e := status.Host{Host: s.Host, Phase: status.Unprotected, Cause: status.NoNetwork, Since: w.Now(), Updated: w.Now()}
@@ -196,6 +203,9 @@ func (w *Watcher) publish(services []nova.Service) {
 		entries = append(entries, e)
 	}
 	w.entries.Store(&entries)
+	if !isInDoubt || w.Now().Sub(w.began) >= watchTime {
+		w.isSettled.Store(true)
+	}
 }
 
 func noNetwork(s nova.Service) record.Message {

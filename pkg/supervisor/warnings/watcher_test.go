@@ -1,0 +1,317 @@
+package warnings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
+
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/status"
+)
+
+// site is Nova and a supervisor. The cluster has the compute hosts c1 and c2, and the controllers ctl1 and ctl2.
+type site struct {
+	*testing.T
+	watcher *Watcher
+	stop    context.CancelFunc
+	options Options
+
+	mu          sync.Mutex
+	evacuations []nova.Migration
+	records     []record.Stored
+	windows     []record.Disarmed
+	controllers map[string]cluster.Node
+	fencings    []history.ControllerFencing
+	// instances has the ID of each of Nova's hosts' instance, or "".
+	instances map[string]string
+	inCluster []string
+	err       error
+	// lists counts the lists of evacuations, and serverLists those of a host's instances.
+	lists, serverLists int
+}
+
+var online = cluster.Node{Online: true}
+
+func newSite(t *testing.T, test func(s *site)) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		s := &site{
+			T: t, controllers: map[string]cluster.Node{"ctl1": online, "ctl2": online},
+			instances: map[string]string{"c1": "", "c2": ""}, inCluster: []string{"c1", "c2"},
+		}
+		logger, _ := logtest.NewNullLogger()
+		s.options = Options{
+			Settings: settings.Settings{Flapping: settings.Flapping{Within: 3 * time.Hour}},
+			Nova:     s, Site: s.site, Windows: s.readWindows, StateDir: dir, Log: logrus.NewEntry(logger),
+		}
+		s.restart()
+		test(s)
+	})
+}
+
+func (s *site) restart() {
+	if s.stop != nil {
+		s.stop()
+		synctest.Wait()
+	}
+	var ctx context.Context
+	ctx, s.stop = context.WithCancel(s.Context())
+	s.watcher = New(s.options)
+	go s.watcher.Run(ctx)
+	time.Sleep(time.Second)
+}
+
+func (s *site) do(change func()) { s.mu.Lock(); defer s.mu.Unlock(); change() }
+
+// expect makes a change, lets it last, and compares the findings with a description.
+func (s *site) expect(change func(), lasts time.Duration, want string) {
+	s.Helper()
+	s.do(change)
+	time.Sleep(lasts)
+	found, got := s.watcher.Findings(), []string{}
+	add := func(what string, names ...string) {
+		for _, name := range names {
+			got = append(got, name+" "+what)
+		}
+	}
+	for _, f := range found.Warnings.Failed {
+		add("failed", f.Host)
+	}
+	add("dead", found.Warnings.DeadControllers...)
+	add("offline", found.Warnings.OfflineControllers...)
+	add("outside", found.Warnings.Outside...)
+	for _, source := range found.Unread {
+		add("unread", string(source))
+	}
+	if text := strings.Join(got, ", "); text != want {
+		s.Errorf("got %q, want %q", text, want)
+	}
+}
+
+func noChange() {}
+
+func (s *site) site() (site Site) {
+	s.do(func() {
+		var services []nova.Service
+		for _, host := range slices.Sorted(maps.Keys(s.instances)) {
+			services = append(services, nova.Service{Host: host, Up: true})
+		}
+		site = Site{
+			Records: s.records, Directory: hostname.NewDirectory(services, "", history.Clock{}),
+			Census: &status.Census{Names: s.inCluster}, Controllers: maps.Clone(s.controllers), Fencings: s.fencings,
+		}
+	})
+	return site
+}
+
+func (s *site) readWindows(context.Context) (all []record.Disarmed, _ error) {
+	s.do(func() { all = s.windows })
+	return all, nil
+}
+
+func (s *site) Skew() nova.Skew { return nova.Skew{} }
+
+func (s *site) RecentEvacuations(context.Context, time.Duration) (all []nova.Migration, err error) {
+	s.do(func() { all, err, s.lists = slices.Clone(s.evacuations), s.err, s.lists+1 })
+	return all, err
+}
+
+func (s *site) Aggregates(context.Context) ([]nova.Aggregate, error) {
+	return []nova.Aggregate{{Name: "rack west", Hosts: []string{"w1", "w2"}}}, nil
+}
+
+func (s *site) Hypervisor(_ context.Context, host string) (nova.Hypervisor, error) {
+	if host == "metal" {
+		return nova.Hypervisor{Type: nova.Ironic}, nil
+	}
+	return nova.Hypervisor{}, nil
+}
+
+func (s *site) Servers(_ context.Context, host string) (all []nova.Server, err error) {
+	s.do(func() {
+		err, s.serverLists = s.err, s.serverLists+1
+		if id := s.instances[host]; id != "" && err == nil {
+			all = []nova.Server{{ID: id, Host: host}}
+		}
+	})
+	return all, err
+}
+
+func (s *site) Server(_ context.Context, id string) (server nova.Server, err error) {
+	s.do(func() {
+		err = s.err
+		for host, other := range s.instances {
+			if other == id && err == nil {
+				server = nova.Server{ID: id, Host: host}
+				return
+			}
+		}
+		if err == nil {
+			err = nova.ErrNotFound
+		}
+	})
+	return server, err
+}
+
+func (s *site) fence(cause record.Cause) {
+	s.records = []record.Stored{{Record: record.NewlyFenced("c1", "", record.Stamp{At: time.Now()}).WithCause(cause)}}
+}
+
+func (s *site) failAndEvacuate() {
+	s.fence(record.HasFailed)
+	s.records[0].Phase, s.records[0].Done = record.Evacuated, 1
+	s.evacuations = append(s.evacuations, nova.Migration{Source: "c1", Status: nova.StatusDone, Created: time.Now()})
+}
+
+func (s *site) boot() {
+	last := &s.evacuations[len(s.evacuations)-1]
+	last.Status, last.Updated, s.records = nova.StatusCompleted, time.Now(), nil
+}
+
+func (s *site) fenceController() {
+	s.controllers["ctl2"] = cluster.Node{}
+	s.fencings = append(slices.Clone(s.fencings), history.ControllerFencing{Names: []string{"ctl2"}, At: time.Now()})
+}
+
+func TestAHostIsUnstableFromItsThirdEvacuationUntilOneIsOld(t *testing.T) {
+	newSite(t, func(s *site) {
+		for _, step := range []struct {
+			name       string
+			change     func()
+			lasts      time.Duration
+			isUnstable bool
+			lists      int
+		}{
+			{"idle", noChange, 50 * time.Minute, false, 0},
+			{"the first failure", s.failAndEvacuate, time.Minute, false, 1}, {"its boot", s.boot, time.Minute, false, 1},
+			{"the second", s.failAndEvacuate, time.Minute, false, 1}, {"its boot", s.boot, time.Minute, false, 1},
+			{"the third", s.failAndEvacuate, time.Minute, true, 1},
+			{"Nova fails", func() { s.boot(); s.err = errors.New("down") }, time.Minute, true, 4},
+			{"Nova is back", func() { s.err = nil }, 170 * time.Minute, true, 3},
+			{"the first is old", noChange, 5 * time.Minute, false, 0},
+		} {
+			s.do(func() { step.change(); s.lists = 0 })
+			time.Sleep(step.lasts)
+			got := s.watcher.Findings().Unstable
+			s.do(func() {
+				if (len(got) == 1) != step.isUnstable || s.lists != step.lists {
+					s.Errorf("%s: got %+v after %d lists, want unstable: %v after %d",
+						step.name, got, s.lists, step.isUnstable, step.lists)
+				}
+			})
+		}
+	})
+}
+
+func TestAFailureWithoutAnEvacuationIsReportedForADayAcrossRestarts(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() { s.fence(record.HasFailed) }, time.Minute, "c1 failed")
+		s.expect(func() { s.records = nil }, time.Hour, "c1 failed")
+		s.restart()
+		s.expect(noChange, 22*time.Hour, "c1 failed")
+		s.expect(noChange, time.Hour, "")
+	})
+}
+
+func TestAnEvacuationIsReportedWithoutAnyMemory(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(s.failAndEvacuate, time.Minute, "c1 failed")
+		s.expect(s.boot, time.Minute, "c1 failed")
+		if err := os.WriteFile(filepath.Join(s.options.StateDir, seenFile), []byte("\x00"), 0o600); err != nil {
+			s.Fatal(err)
+		}
+		s.restart()
+		s.expect(noChange, time.Minute, "c1 failed")
+		s.expect(func() { s.inCluster = []string{"c2"} }, time.Minute, "") // it is another cluster's
+	})
+}
+
+func TestAFencingIsNoFailureWithoutEvidence(t *testing.T) {
+	for name, change := range map[string]func(s *site){
+		"the host had shut down":      func(s *site) { s.fence(record.HadLeft) },
+		"it was late at a cold start": func(s *site) { s.fence(record.WasLate) },
+		"the cause is not known yet":  func(s *site) { s.fence(record.CauseUnknown) },
+		"it was disarmed":             func(s *site) { s.fence(record.HasFailed); s.windows = []record.Disarmed{{Host: "c1"}} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			newSite(t, func(s *site) {
+				s.expect(func() { change(s) }, time.Minute, "")
+				s.expect(func() { s.windows = nil }, time.Minute, "")
+			})
+		})
+	}
+}
+
+func TestAControllerIsDeadFromItsFencingUntilItJoins(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(s.fenceController, time.Minute, "ctl2 failed, ctl2 dead")
+		s.restart()
+		s.expect(noChange, 25*time.Hour, "ctl2 dead")
+		s.expect(func() { s.controllers["ctl2"] = online }, time.Minute, "")
+		s.expect(func() { s.controllers["ctl2"] = cluster.Node{} }, time.Hour, "ctl2 offline") // a clean shutdown
+	})
+}
+
+func TestAControllerThatCannotBeFencedIsDeadUntilItIsRemoved(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() { s.controllers["ctl2"] = cluster.Node{Unclean: true} }, time.Minute, "ctl2 failed, ctl2 dead")
+		s.expect(func() { delete(s.controllers, "ctl2") }, time.Minute, "ctl2 failed")
+	})
+}
+
+func TestAControllerThatIsFencedAtAColdStartHasNotFailed(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.stop()
+		s.do(s.fenceController)
+		s.restart()
+		s.expect(noChange, time.Minute, "ctl2 offline")
+		s.expect(func() { s.controllers["ctl2"] = online }, time.Minute, "")
+	})
+}
+
+func TestAHostOutsideTheClusterIsReportedWhileItHasInstances(t *testing.T) {
+	newSite(t, func(s *site) {
+		const noticed = outsideInterval + time.Minute
+		s.expect(func() { s.instances["c1"], s.instances["c3"], s.instances["metal"] = "a", "", "b" }, noticed, "")
+		s.expect(func() { s.instances["c3"] = "c" }, noticed, "c3 outside")
+		s.expect(func() { s.serverLists = 0 }, time.Hour, "c3 outside")
+		s.do(func() {
+			if s.serverLists > 0 {
+				s.Errorf("lists of instances in an hour: got %d, want none", s.serverLists)
+			}
+		})
+		s.expect(func() { s.err = errors.New("down") }, noticed, "c3 outside, outside_hosts unread")
+		s.expect(func() { s.err, s.instances["c3"] = nil, "" }, time.Minute, "")
+		s.expect(func() { s.instances["c3"] = "d" }, noticed, "c3 outside")
+		s.expect(func() { s.inCluster = []string{"c1", "c2", "c3"} }, roundInterval, "")
+	})
+}
+
+func TestNamedHostsAndAggregatesMayBeOutsideTheCluster(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.options.IgnoredOutsideHosts = []string{"gpu", "rack west", "misspelt"}
+		s.restart()
+		s.expect(func() {
+			for n, host := range []string{"gpu.example.org", "w1", "w2", "c3"} {
+				s.instances[host] = fmt.Sprint(n)
+			}
+		}, time.Minute, "c3 outside")
+	})
+}
