@@ -123,7 +123,7 @@ func circumstances(h Host, now time.Time) []string {
 	var parts []string
 	switch {
 	case h.Owner != "":
-		parts = append(parts, "evacuated by "+h.Owner)
+		parts = append(parts, "handled by "+h.Owner)
 	case h.inProgress():
 		parts = append(parts, "not claimed by a controller yet")
 	}

@@ -19,6 +19,8 @@ type fencing struct {
 type sample struct {
 	at   time.Time
 	done int
+	// wasHeld is true if the evacuation was seen to be held, then or earlier.
+	wasHeld bool
 }
 
 const (
@@ -34,25 +36,31 @@ func (p Pace) Saw(hosts []Host, now time.Time) Pace {
 	for _, h := range hosts {
 		key := fencing{h.Host, h.Gen}
 		seen := p.seen[key]
+		wasHeld := h.Phase == Held || len(seen) > 0 && seen[0].wasHeld
 		if n := len(seen); n > 0 && h.Done < seen[n-1].done {
 			seen = nil // the samples include instances that are no longer counted
+		}
+		if h.Phase == Held { // that time is no work
+			seen = nil
 		}
 		for len(seen) > 1 && now.Sub(seen[1].at) >= paceWindow {
 			seen = seen[1:]
 		}
-		next.seen[key] = append(seen[:len(seen):len(seen)], sample{now, h.Done})
+		next.seen[key] = append(seen[:len(seen):len(seen)], sample{now, h.Done, wasHeld})
 	}
 	return next
 }
 
 // perMinute returns how many of a host's instances move per minute, or 0 if unknown. They arrive in batches, so the
-// average since the fencing is used until the samples span minPaceSpan.
+// average since the fencing is used until the samples span minPaceSpan, unless a hold is part of that time.
 func (p Pace) perMinute(h Host, now time.Time) float64 {
 	moved, took := h.Done, now.Sub(h.Since)
 	if seen := p.seen[fencing{h.Host, h.Gen}]; len(seen) > 0 {
 		first, last := seen[0], seen[len(seen)-1]
 		if watched := last.at.Sub(first.at); watched >= minPaceSpan {
 			moved, took = last.done-first.done, watched
+		} else if first.wasHeld {
+			return 0
 		}
 	}
 	if moved <= 0 || took <= 0 || h.Since.IsZero() {

@@ -103,7 +103,9 @@ type card struct {
 	Name, Anchor, Phase string
 	Tone                tone
 	// Verdict puts Tone into words.
-	Verdict         string
+	Verdict string
+	// Hosts are those that share the card, if there are several.
+	Hosts           []hostLink
 	Bar             []segment
 	Progress, Facts string
 	// The card shows Advice, Findings, Hints and Rest, in this order.
@@ -132,7 +134,7 @@ func (p Page) data() pageData {
 	}
 	view := p.Viewer(p.Now)
 	view.Degraded = p.hasFault()
-	d.Headline.Lead = Summary(p.Hosts, Pace{}, view)
+	d.Headline.Lead = Summary(p.Hosts, p.Pace, view)
 	if lead, rest, found := strings.Cut(d.Headline.Lead, ". "); found {
 		d.Headline = banner{lead + ".", rest}
 	}
@@ -149,9 +151,11 @@ func (p Page) data() pageData {
 	slices.SortStableFunc(hosts, func(a, b Host) int {
 		return cmp.Or(compareTones(a.tone(p.Now), b.tone(p.Now)), compareNames(a.Host, b.Host))
 	})
+	d.Cards, hosts = sharedHolds(hosts, p.Now)
 	for _, h := range withoutRepetitions(hosts) {
-		d.Cards = append(d.Cards, h.card(p.Now))
+		d.Cards = append(d.Cards, h.card(p.Pace, p.Now))
 	}
+	slices.SortStableFunc(d.Cards, func(a, b card) int { return compareTones(a.Tone, b.Tone) })
 	for _, w := range p.Warnings.Open() {
 		d.Notes = append(d.Notes, note{warning, record.Lines(w.Text)})
 	}
@@ -218,13 +222,13 @@ func (h Host) verdict(now time.Time) string {
 	return "No action needed"
 }
 
-func (h Host) card(now time.Time) card {
+func (h Host) card(pace Pace, now time.Time) card {
 	c := card{
 		Name: h.displayName(), Anchor: anchor(h.Host), Phase: h.label(), Tone: h.tone(now), Verdict: h.verdict(now),
 		Facts:  capitalized(strings.Join(circumstances(h, now), ", ")),
 		Advice: h.displayLines(now),
 	}
-	progress := Pace{}.progress(h, now)
+	progress := pace.progress(h, now)
 	switch {
 	case h.Total == 0:
 	case h.Phase == Unfenced, h.Phase == Unprotected:

@@ -1,5 +1,9 @@
 "use strict";
 
+// A selection keeps the cards as they are for at most this many milliseconds. The banners never pause.
+const maxPause = 30000;
+let shownAt = Date.now();
+
 // Replaces the page's content every five seconds. A reload would drop a selection, and would end at the first error.
 async function refresh() {
   try {
@@ -8,10 +12,10 @@ async function refresh() {
     const main = next.querySelector("main");
     if (!response.ok || !main) throw new Error(response.statusText);
     document.title = next.title;
-    const inUse = !getSelection().isCollapsed || document.querySelector("button:focus-visible");
-    if (!inUse) document.querySelector("main").replaceWith(main);
-    document.body.className = inUse ? "paused" : "";
-    addButtons();
+    const isPaused = !getSelection().isCollapsed && Date.now() - shownAt < maxPause;
+    if (isPaused) document.querySelector("#banners").replaceWith(main.querySelector("#banners"));
+    else show(main);
+    document.body.className = isPaused ? "paused" : "";
   } catch {
     document.title = "No answer · nova-evac";
     document.body.className = "stale";
@@ -19,8 +23,18 @@ async function refresh() {
   setTimeout(refresh, 5000);
 }
 
+// Replaces the content, and keeps the keyboard's focus on the button of the same command.
+function show(main) {
+  const commandOf = button => button?.previousSibling.textContent;
+  const focused = commandOf(document.querySelector(".command > button:focus"));
+  document.querySelector("main").replaceWith(main);
+  shownAt = Date.now();
+  addButtons();
+  [...document.querySelectorAll(".command > button")].find(b => commandOf(b) === focused)?.focus({preventScroll: true});
+}
+
 function addButtons() {
-  for (const code of document.querySelectorAll("main > section code:not(.command > code)")) {
+  for (const code of document.querySelectorAll("main > section code")) {
     const command = document.createElement("span"), button = document.createElement("button");
     command.className = "command";
     button.textContent = "Copy";

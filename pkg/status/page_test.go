@@ -143,6 +143,46 @@ func TestPageListsEachHostOnce(t *testing.T) {
 	}
 }
 
+func TestPageShowsASharedHoldOnceAndFirst(t *testing.T) {
+	hosts := []Host{withFindings("compute-1", broken)}
+	for _, name := range []string{"compute-10", "compute-2", "compute-3"} {
+		storm := record.Message{Reason: record.ReasonStorm, Problem: "4 of 6 compute hosts are down."}
+		hosts = append(hosts, Host{Host: name, Phase: Held, Gen: 1, Power: "off", Since: now, Updated: now}.
+			WithStatus(record.Join(storm.WithCommand("start now", "nova-evac resume "+name))))
+	}
+	page := render(t, pageOf(10, hosts...))
+	if got, want := textsOf(page, `<div class="title">(.*)`), []string{"3 hosts held", "compute-1 evacuated"}; !slices.Equal(got, want) {
+		t.Errorf("cards: %q\nwant: %q", got, want)
+	}
+	if got, want := textsOf(page, `<code>(.*?)</code>`)[0], "nova-evac resume compute-2 compute-3 compute-10"; got != want {
+		t.Errorf("the first command: got %q, want %q", got, want)
+	}
+	const banner = "YOU HAVE TO ACT for compute-1, compute-2, compute-3 and 1 more. The evacuations of 3 hosts are held."
+	if got := textsOf(page, `<div class="banner urgent">(.*)`)[0]; !strings.HasPrefix(got, banner) {
+		t.Errorf("the banner: got %q, want it to begin with %q", got, banner)
+	}
+	if !strings.Contains(page, `href="#host-compute-10"`) || !strings.Contains(page, `id="host-compute-10"`) {
+		t.Error("the link to compute-10 leads nowhere")
+	}
+}
+
+func TestPageDoesNotCountAHoldAsWork(t *testing.T) {
+	h := evacuating("compute-1")
+	h.Since, h.Phase, h.Done = now.Add(-time.Hour), Held, 0
+	var pace Pace
+	for second := -600; second <= 0; second += 5 {
+		if second > -30 {
+			h.Phase, h.Done = record.Evacuating, 30+second
+		}
+		pace = pace.Saw([]Host{h}, now.Add(time.Duration(second)*time.Second))
+	}
+	page := pageOf(2, h)
+	page.Pace = pace
+	if got := render(t, page); !strings.Contains(got, "about 10s left") {
+		t.Errorf("30 instances have moved in 30 s, and 10 remain: got %q", textsOf(got, `<p>(\d+ of 40.*)`))
+	}
+}
+
 func TestPageCountsNoDisarmedHostAsProtected(t *testing.T) {
 	for host, want := range map[string]string{"compute-1": "2 of 3", record.AllHosts: "0 of 3"} {
 		p := pageOf(3)

@@ -12,6 +12,8 @@ type Snapshot struct {
 	// Unread are the sources for which the rest may be incomplete.
 	Unread   Unread
 	Warnings Warnings
+	// Pace has the reader's earlier samples of the hosts, if it has any.
+	Pace Pace
 }
 
 // Viewer returns the circumstances of the snapshot at a moment.

@@ -48,13 +48,15 @@ type snapshots struct {
 	queried status.Sources
 	// knowsWindows and knowsQuorum are true if the last of those queries has been answered.
 	knowsWindows, knowsQuorum bool
+	// pace has a sample of each round, for the page's estimates.
+	pace status.Pace
 }
 
 // Snapshot returns the current state. It does not block.
 func (s *snapshots) Snapshot() status.Snapshot {
 	unread := s.Unread() // first, so that the entries are at least as new
 	s.mu.Lock()
-	sources := s.queried
+	sources, pace := s.queried, s.pace
 	sources.Unread = unread.With(status.SourceRecords, !s.knowsWindows).With(status.SourceCluster, !s.knowsQuorum)
 	s.mu.Unlock()
 	sources.Warnings = s.Warnings()
@@ -63,7 +65,9 @@ func (s *snapshots) Snapshot() status.Snapshot {
 		sources.Census = &status.Census{Starting: true}
 	}
 	sources.Controllers.WithoutPacemaker = unexpectedlyStopped(sources)
-	return status.Build(sources)
+	snapshot := status.Build(sources)
+	snapshot.Pace = pace
+	return snapshot
 }
 
 func (s *snapshots) inCluster() bool { return s.asked != nil }
@@ -72,8 +76,12 @@ func (s *snapshots) inCluster() bool { return s.asked != nil }
 func (s *snapshots) run(ctx context.Context) {
 	var refreshed time.Time
 	for range loop.Every(ctx, refreshInterval, loop.Immediately) {
+		current := s.Snapshot()
+		s.mu.Lock()
+		s.pace = s.pace.Saw(current.Hosts, time.Now())
+		s.mu.Unlock()
 		isDue := s.stale.Swap(false) || !s.inCluster() || time.Since(refreshed) >= idleRefreshInterval ||
-			changesWithoutNotice(s.Snapshot())
+			changesWithoutNotice(current)
 		if isDue {
 			s.refresh(ctx)
 			refreshed = time.Now()

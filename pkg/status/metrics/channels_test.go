@@ -191,6 +191,7 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 	examples("field", fields, map[string]state{
 		"Unread": {cluster: status.Snapshot{Unread: status.Unread{status.SourceDisks}}, event: event.Unprotected,
 			sample: `nova_evac_source_unread{source="disks"} 1`},
+		"Pace":     {sample: `nova_evac_quorum 1`, silent: "it only improves an estimate"},
 		"Warnings": {sample: `nova_evac_quorum 1`, silent: "all is well"},
 		"Failed": {cluster: warned(status.Warnings{Failed: []status.Failure{{Host: "compute-1", At: time.Unix(60, 0)}}}),
 			sample: `nova_evac_host_failed_timestamp_seconds{host="compute-1"} 60`, silent: "fenced has reported it"},

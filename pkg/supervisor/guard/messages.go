@@ -34,7 +34,7 @@ func tooManyDown(o downCount, limit string) record.Message {
 	return record.Message{
 		Reason:  record.ReasonStorm,
 		Problem: fmt.Sprintf("%d of %d compute hosts are down%s; the limit is %s.", o.down(), o.all, names, limit),
-		Next: "Check the network. If they only lost power, run 'nova-evac admit --all'. " +
+		Next: "Check the network. If they only lost power, run nova-evac admit --all. " +
 			"Evacuation starts automatically when fewer are down.",
 	}
 }
