@@ -138,7 +138,7 @@ func Classify(f Facts) Account {
 	case f.Coverage.FencingOff && !isDisarmed(f.Disarmed, record.AllHosts, record.AllHosts, ""):
 		a.Named = append(a.Named, entryForAll(status.FencingOff, f.Now, fencingIsOff(f.Coverage.Option)))
 	case f.NovaErr != nil && (f.Final || f.Now.Sub(f.NovaFailedAt) >= gracePeriod/2):
-		a.Named = append(a.Named, entryForAll(status.NovaUnavailable, f.NovaFailedAt, novaIsUnavailable()))
+		a.Named = append(a.Named, entryForAll(status.NovaUnavailable, f.NovaFailedAt, novaIsUnavailable(f.NovaErr)))
 	}
 	return a
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
@@ -342,13 +343,17 @@ func fencingIsOff(option string) record.Message {
 	}
 }
 
-func novaIsUnavailable() record.Message {
-	return record.Message{
+func novaIsUnavailable(err error) record.Message {
+	m := record.Message{
 		Reason:  record.ReasonNovaUnavailable,
 		Problem: "Nova does not list its compute services.",
 		Next:    "A host that fails is fenced, and evacuated when Nova answers again.",
 		Action:  "To see what fails: nova-evac check",
 	}
+	if d, isUnusable := nova.Diagnose(err); isUnusable && d.Step != "" {
+		m.Problem, m.Action = d.Problem+".", d.Action()
+	}
+	return m
 }
 
 func clusterIsStarting() record.Message {

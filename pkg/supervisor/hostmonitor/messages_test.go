@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/support/wording"
@@ -28,7 +29,7 @@ func TestEachNamedConditionHasAMessage(t *testing.T) {
 			}
 		}
 	}
-	for _, m := range []record.Message{fencingIsOff("stonith-enabled"), novaIsUnavailable(), clusterIsUnavailable()} {
+	for _, m := range []record.Message{fencingIsOff("stonith-enabled"), novaIsUnavailable(nil), clusterIsUnavailable()} {
 		wording.CheckMessage(t, m)
 	}
 }
@@ -69,5 +70,13 @@ func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
 				t.Errorf("%s: %s", c.name, text)
 			}
 		}
+	}
+}
+
+func TestUnavailableNovaIsExplainedByTheStepThatHasFailed(t *testing.T) {
+	m := novaIsUnavailable(&nova.Error{Kind: nova.ErrNotSent, Step: nova.StepLookup, Message: "the name cannot be resolved"})
+	wording.CheckMessage(t, m)
+	if !strings.Contains(m.Problem, "cannot be resolved") || !strings.Contains(m.Action, "name servers") {
+		t.Errorf("got %q, want the lookup and its advice", m)
 	}
 }
