@@ -40,7 +40,9 @@ func checkCommand() *cli.Command {
 				return err
 			}
 			if facts.Cluster != nil && facts.Cloud.Reached {
-				account := (&accountant{c: c}).query(c.Context, false)
+				accountant := &accountant{c: c}
+				account := accountant.query(c.Context, false)
+				facts.StatusErr = accountant.surveyErr
 				facts.StatusHosts, facts.Unhealthy = account.Hosts, unhealthyHosts(account)
 			}
 			findings := check.Findings(facts)

@@ -79,7 +79,7 @@ func TestScripts(t *testing.T) {
 			"log_has": logHas, "hangup": hangup, "until": until, "password": password,
 			"cluster": startCluster, "edit": edit, "instances": moreInstances, "room": room, "force_down": forceDown, "disable": disable, "quoted": quoted,
 			"defect": defect, "webhook": startWebhook, "free_address": freeAddress, "get": get, "until_stdout": untilStdout, "later": later,
-			"untouched": untouched, "policy": policy,
+			"untouched": untouched, "policy": policy, "fencer": startFencer,
 		},
 	})
 }
@@ -304,6 +304,15 @@ cat "$CIB_dir/clocks" 2>/dev/null || exit 78
 	for _, name := range []string{"OS_AUTH_URL", "OS_USERNAME", "OS_PASSWORD", "OS_PROJECT_NAME"} {
 		ts.Setenv(name, "") // the command reads them from the cluster's resource
 	}
+}
+
+// startFencer gives the cluster a fencing history, so that a command can survey the hosts. That probes those which seem
+// down, so it moves them to loopback.
+func startFencer(ts *testscript.TestScript, _ bool, _ []string) {
+	const history = "#!/bin/sh\necho '<pacemaker-result><list/></pacemaker-result>'\n"
+	ts.Check(os.WriteFile(ts.MkAbs("tools/stonith_admin"), []byte(history), 0o755))
+	text := strings.ReplaceAll(ts.ReadFile("cib.xml"), "10.77.0.", "127.0.0.")
+	ts.Check(os.WriteFile(ts.MkAbs("cib.xml"), []byte(text), 0o600))
 }
 
 func edit(ts *testscript.TestScript, _ bool, args []string) {

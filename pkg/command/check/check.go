@@ -232,6 +232,8 @@ type Facts struct {
 	Records []record.Stored
 	// StatusHosts are the entries of status, which lists the hosts that are not proven to be protected.
 	StatusHosts []status.Host
+	// StatusErr is why they are unknown.
+	StatusErr error
 	// Unhealthy are the hosts with a bad health attribute.
 	Unhealthy []string
 	// Disarmed are the operators' maintenance windows.

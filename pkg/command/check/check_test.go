@@ -311,6 +311,8 @@ func TestFindings(t *testing.T) {
 		{"a webhook suffices, also as a secret", edits{metrics, `<nvpair name="webhook" value="lrm://"/>`}, nil, nil},
 		{"the webhook cannot be used", nil, func(f *Facts) { f.Webhook.Err = errors.New("no such host") },
 			[]string{"warning alerts webhook"}},
+		{"the hosts' protection is unknown", nil, func(f *Facts) { f.StatusErr = errors.New("no answer") },
+			[]string{"warning hosts "}},
 		{"the scheduler does not say where resources may run", nil,
 			func(f *Facts) { f.Cluster.MayRunErr = errors.New("no answer") }, []string{"hint resources "}},
 		{"a host that is mapped to no cell cannot be judged", nil,

@@ -14,6 +14,10 @@ var unprotectedCauses = []status.Cause{status.NotMonitored, status.Unknown, stat
 // checkUnrecordedHosts reports the hosts that status lists although they have no record. A single host is only a
 // warning, because the supervisors' own alerts page for instances that are down.
 func (ck *checker) checkUnrecordedHosts(f Facts) {
+	if f.StatusErr != nil {
+		ck.add(Warning, Hosts, "", "It is unknown whether the hosts are protected: "+oneLine(f.StatusErr),
+			"run nova-evac check on a controller whose supervisor runs")
+	}
 	var texts []string
 	hosts := map[string][]string{}
 	for _, h := range f.StatusHosts {
