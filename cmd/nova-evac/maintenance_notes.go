@@ -59,7 +59,11 @@ func notesAtEnd(host maintenance.InNova) []string {
 	case s.DisabledByUs(), s.WhyDisabled() == nova.ForMaintenance:
 		return []string{"it stays disabled in Nova until it has returned to service: see 'nova-evac status'"}
 	}
-	return []string{fmt.Sprintf("it stays disabled in Nova, with the reason %q", host.Service.OperatorReason())}
+	return []string{stillDisabled(host.Service)}
+}
+
+func stillDisabled(s nova.Service) string {
+	return fmt.Sprintf("it stays disabled in Nova, with the reason %q", s.OperatorReason())
 }
 
 func describeServers(servers []nova.Server) string {

@@ -105,7 +105,7 @@ func (c *claim) returnToService() error {
 // removeMarker removes the trace of the fencing from a host that is up, and returns its service after that. A host that
 // nova-evac has disabled is enabled, unless it is in maintenance, or lacks its network.
 func (c *claim) removeMarker(service nova.Service) (nova.Service, error) {
-	isAdmitted := c.stored().Request == record.RequestAdmit && service.MayEnable(nova.Admit)
+	isAdmitted := c.stored().Request == record.RequestAdmit && service.IsEnabledByAdmit()
 	switch {
 	case isAdmitted, service.MayEnable(nova.ReturnToService):
 	case service.Marked():

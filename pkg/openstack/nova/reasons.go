@@ -102,7 +102,7 @@ var reasonRules = []reasonRule{
 		forget | anyMaintenance},
 	{ForReserve, exactly(ReserveReason), setAside, UseReserve, 0},
 	{ForOperatorsReserve, mentionsReserve, vetoed, UseReserve, 0},
-	{ByForget, exactly(DisownedReason), vetoed, 0, 0},
+	{ByForget, exactly(DisownedReason), vetoed, Admit, 0},
 	{ByOperator, beginsWith(""), vetoed, 0, 0},
 }
 
@@ -147,6 +147,13 @@ func (s Service) MayEnable(actors Actor) bool {
 		return allowed&ReturnToService != 0
 	}
 	return allowed&^ReturnToService != 0 && !s.ForcedDown
+}
+
+// IsEnabledByAdmit reports whether the return of an admitted host may enable its service. By then forced_down is cleared.
+// The supervisors append a marker to the reason of a forgotten host while they carry the request out.
+func (s Service) IsEnabledByAdmit() bool {
+	unmarked := Service{Enabled: s.Enabled, DisabledReason: s.OperatorReason()}
+	return s.MayEnable(ReturnToService) || unmarked.MayEnable(Admit)
 }
 
 // MayReplace reports whether actor may disable the service with its own reason. That must not erase a marker, which may
