@@ -70,17 +70,6 @@ func neverRanMessage(name string) record.Message {
 		name+" has never run, so Nova neither evacuates nor starts it.", "Its user has to create it again.")
 }
 
-// dependencyMessage reports a request to Nova that has failed while another service is away.
-func dependencyMessage(e *nova.Error) record.Message {
-	return record.Message{
-		Reason: record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("%s fails (%s), and so does a request to Nova (%s).",
-			e.DependencyFailure.Service, record.Foreign(e.DependencyFailure.Message), record.Foreign(e.Op)),
-		Next:   "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-		Action: fmt.Sprintf("Check %s and its database.", e.DependencyFailure.Service),
-	}
-}
-
 // waitsAfterFailures returns the message for an instance that waits for its own host because of problem, and has been
 // failing for the given time.
 func waitsAfterFailures(problem string, inst history.Instance, host string, failing time.Duration) record.Message {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -542,17 +541,6 @@ func queryFailedMessage(problem string, err error) record.Message {
 	})
 }
 
-// TransientIf marks the message about an error as transient if a service of the cloud has failed or is unreachable. A
-// refusal does not end by itself.
-func TransientIf(err error, m record.Message) record.Message {
-	var e *nova.Error
-	if !errors.As(err, &e) || e.Code == http.StatusUnauthorized || nova.IsDenied(err) ||
-		errors.Is(err, nova.ErrNotFound) {
-		return m
-	}
-	return m.Transient()
-}
-
 // returnedMessage explains why a host that came back up after its fencing is not evacuated.
 func returnedMessage(plan Plan, s Situation) record.Message {
 	service := plan.Service
@@ -583,67 +571,6 @@ func returnedMessage(plan Plan, s Situation) record.Message {
 	}
 	return record.NoActionNeeded(record.ReasonBooting, fmt.Sprintf("%s is up again.", service.Host),
 		"nova-evac waits briefly to see whether it stays up.")
-}
-
-// ErrorMessage returns the status message for an error of Nova, Keystone or the cluster that blocks an evacuation.
-func ErrorMessage(err error) record.Message { return TransientIf(err, errorMessage(err)) }
-
-func errorMessage(err error) record.Message {
-	var e *nova.Error
-	switch {
-	case !errors.As(err, &e):
-		return record.Message{
-			Reason:  record.ReasonClusterUnavailable,
-			Problem: fmt.Sprintf("This controller cannot act in the cluster (%s).", record.Foreign(err.Error())),
-			Next:    "nova-evac keeps retrying.",
-			Action:  "If this persists, check the cluster: crm_mon -1",
-		}
-	case e.Proxy != "":
-		return record.Message{
-			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova is unreachable through the proxy %s (%s).", e.Proxy, record.Foreign(e.Message)),
-			Next:    "nova-evac keeps retrying.",
-			Action:  "Add the hosts of the cloud's APIs to no_proxy, or check the proxy. Then: nova-evac check",
-		}
-	case e.Code == http.StatusUnauthorized:
-		return record.Message{
-			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Keystone rejects the credentials (%s).", record.Foreign(e.Message)),
-			Next:    "nova-evac keeps retrying.",
-			Action:  "Check username, password and project. Then: nova-evac check",
-		}
-	case errors.Is(err, nova.ErrRefused), errors.Is(err, nova.ErrNotFound):
-		return record.Message{
-			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova refuses a request that nova-evac depends on (%s).", record.Foreign(e.Error())),
-			Next:    "nova-evac keeps retrying.",
-			Action:  "To see what is missing: nova-evac check",
-		}
-	case e.DependencyFailure.Service != "":
-		return dependencyMessage(e)
-	case strings.Contains(e.Message, "neutronclient."), strings.Contains(e.Message, "keystoneauth1."):
-		// Both services have answered nova-evac. Nova may reach them by another way, or one has just returned.
-		return record.Message{
-			Reason: record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova returns an error, because its call to Keystone or Neutron fails (%s).",
-				record.Foreign(e.Error())),
-			Next:   "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-			Action: "Check that nova-api reaches Neutron and Keystone.",
-		}
-	case e.Code != 0:
-		return record.Message{
-			Reason:  record.ReasonNovaUnavailable,
-			Problem: fmt.Sprintf("Nova returns an error (%s).", record.Foreign(e.Error())),
-			Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-			Action:  "Check nova-api and its database.",
-		}
-	}
-	return record.Message{
-		Reason:  record.ReasonNovaUnavailable,
-		Problem: fmt.Sprintf("Nova is unreachable (%s).", record.Foreign(e.Message)),
-		Next:    "nova-evac keeps retrying, with up to 10 seconds between attempts.",
-		Action:  "Check nova-api and Keystone.",
-	}
 }
 
 // deleted reports that a user deleted an instance during its rebuild.
