@@ -2,6 +2,7 @@ package evacuate
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"time"
 
@@ -141,7 +142,7 @@ func send(plan *Plan, s Situation, p settings.Policy, slots int) {
 
 // sendingOrder returns the indexes of the plan's waiting instances, in the order of their requests. In a narrowed wave
 // those with fewer failures go first. Otherwise a few that always fail could take all its slots. An instance whose guest
-// nova-evac has removed precedes them all.
+// nova-evac has removed precedes them all, and one whose leftover guest still exists comes last.
 func sendingOrder(plan Plan, s Situation, p settings.Policy) (order []int) {
 	for n, i := range plan.Instances {
 		if i.isReady() {
@@ -152,6 +153,8 @@ func sendingOrder(plan Plan, s Situation, p settings.Policy) (order []int) {
 		switch i := plan.Instances[n]; {
 		case i.IsInterrupted:
 			return -1
+		case s.Leftovers.Sightings[i.ID].Exists:
+			return math.MaxInt
 		case plan.Width > 0:
 			return s.Attempts[i.ID].Failures
 		}
