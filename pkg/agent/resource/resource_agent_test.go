@@ -394,7 +394,7 @@ func TestBadParametersAreErrConfigured(t *testing.T) {
 		case can && p.Name != "verbose": // no fencing must ever fail on that
 			values[p.Name] = value
 		case !can && p.Kind != config.Text && p.Kind != config.Password && p.Kind != config.File &&
-			p.Kind != config.Files:
+			p.Kind != config.Files && p.Kind != config.Names:
 			t.Errorf("%s: say here what is wrong for it", p.Name)
 		}
 	}
