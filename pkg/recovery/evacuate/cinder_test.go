@@ -135,7 +135,8 @@ func TestACinderVolumeThatIsDownIsReportedForASlowOrFailedRebuild(t *testing.T) 
 }
 
 func TestTheServiceThatIsAwayIsReportedWhenNovasListFails(t *testing.T) {
-	for service, kinds := range map[string][]string{"Neutron": {"ports"}, "Keystone": {"ports", "projects"}, "nova-api": nil} {
+	for service, kinds := range map[string][]string{"Neutron": {"ports"}, "Keystone": {"ports", "projects"},
+		"Nova's API": nil} {
 		t.Run(service, func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
 				w.addFault(api.Fault{Match: api.Match{Kind: "servers"}, Status: 500, For: "1m"})

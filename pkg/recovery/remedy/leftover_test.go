@@ -67,7 +67,7 @@ func TestTheRemedyForALeftover(t *testing.T) {
 		{"its arrival has lost a write", "error", "", true, ops{lostOn("new")}, ByReset, "lost the end"},
 		{"and it was locked since", "error", "", true, ops{op("lock", 5), lostOn("new")}, ByReset, "lost the end"},
 		{"and its guest is off", "error", "", false, ops{lostOn("new")}, ByOperator, ""},
-		{"and it was stopped", "error", "", true, ops{lostOn("new"), stop}, ByOperator, "openstack server stop"},
+		{"and it was stopped", "error", "", true, ops{lostOn("new"), stop}, ByStop, "stops it again"},
 		{"and it has a task", "error", "rebuilding", true, ops{lostOn("new")}, ByOperator, ""},
 		{"and an operator has set the error", "error", "", true, ops{op(resetState, 5), lostOn("new")}, ByOperator, ""},
 		{"and a reboot has failed since", "error", "", true,
