@@ -72,7 +72,7 @@ func (d *drawnDay) play() {
 		if slices.ContainsFunc(s.Down, func(id string) bool { return d.had[id] != "" }) {
 			d.Errorf("an operator is needed for %v; want none of those that were to heal: %v", s.Ends, d.had)
 			d.followAdvice()
-			return
+			continue
 		}
 		d.retryIfAsked(s)
 		d.changed = time.Now()

@@ -73,7 +73,7 @@ func (hypervisor) CheckAccess(context.Context) error { return nil }
 // PressPowerButton is ignored by one guest in sixteen.
 func (h hypervisor) PressPowerButton(ctx context.Context, id string) error {
 	pressed, err := h.Inspect(ctx, id)
-	if err != nil || strings.HasPrefix(id, "0") {
+	if err != nil || strings.HasSuffix(id, "0") {
 		return err
 	}
 	time.AfterFunc(shutdownTime, func() {
