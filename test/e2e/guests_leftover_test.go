@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,7 +36,7 @@ func TestGuestsOutliveLostWrites(t *testing.T) {
 	c.loseLastWrite(arrives)
 
 	c.cutPower(host)
-	c.watchHealing(host, guests)
+	c.watchHealing(host)
 	c.awaitReturnUnaided(host) // a returning host deletes the disks that it takes for its own
 
 	if c.sql("select id from instance_faults where instance_uuid = '"+arrives.ID+"'") == "" {
@@ -98,9 +99,9 @@ func (c *cluster) sql(statement string) string {
 
 // watchHealing logs what Nova and status say until all instances are active on other hosts. status has to say that
 // they heal, and no host may need an operator.
-func (c *cluster) watchHealing(host string, guests []guest) {
+func (c *cluster) watchHealing(host string) {
 	c.Helper()
-	api, began, said := c.nova(), time.Now(), map[string]string{}
+	began, said := time.Now(), map[string]string{}
 	note := func(topic, text string) (isNews bool) {
 		isNews = said[topic] != text
 		if isNews {
@@ -126,12 +127,12 @@ func (c *cluster) watchHealing(host string, guests []guest) {
 				saysHealing = c.listsAsHealing(host)
 			}
 		}
-		for _, g := range guests {
-			s := api.server(c, g.ID)
-			note(g.Name, s.Status+" on "+s.Host)
-			if s.Status != "ACTIVE" || s.Host == host {
-				err = fmt.Errorf("%s is %s on %s", g.Name, s.Status, s.Host)
-			}
+		// Requests to the API would slow down the retries whose time is measured.
+		down := c.sql(fmt.Sprintf(`select concat_ws('/', display_name, host, vm_state, task_state) from instances
+			where deleted = 0 and (host = '%s' or vm_state != 'active') order by 1`, host))
+		note("not yet recovered", fmt.Sprint(strings.Fields(down)))
+		if down != "" {
+			return fmt.Errorf("not yet: %v", strings.Fields(down))
 		}
 		return err
 	}))
