@@ -143,6 +143,9 @@ func (s *scene) take(words []string) {
 // fenced reads a line about the fencing of src.
 func (s *scene) fenced(since string, facts map[string]string) {
 	s.record.Since, s.appeared.Before = s.moment(since), s.look.Now
+	if first := facts["first"]; first != "" {
+		s.record.Gen, s.record.ID = 2, strconv.FormatInt(s.moment(first).UnixNano(), 36)
+	}
 	if by := facts["by"]; by != "" {
 		s.record.StampedBy = by
 	}

@@ -213,7 +213,14 @@ func (r *reader) mayBeCurrent(e Evacuation, i Instance) bool {
 	}
 	// Nova changes the instance's host before it marks the record done, and the instance may have moved back since. So
 	// a done record from before the fencing proves nothing.
-	return i.Last == nil && e.Status != nova.StatusDone && (i.mayBeRebuilt() || r.mayStillStart(e) || r.justClaimed(e))
+	mayGoOn := i.mayBeRebuilt() || r.mayStillStart(e) || r.justClaimed(e) || r.outlastsFencing(e)
+	return i.Last == nil && e.Status != nova.StatusDone && mayGoOn
+}
+
+// outlastsFencing reports whether a destination has claimed e for an earlier fencing in the host's record, and has not
+// ended it. That the host was fenced again says nothing about that destination, which may be waiting for a write.
+func (r *reader) outlastsFencing(e Evacuation) bool {
+	return e.Status == nova.StatusPreMigrating && r.fenced.repeated && r.fenced.FirstPossiblyBefore(e.Created)
 }
 
 // mayStillStart reports whether a destination may still start an evacuation although the instance has no task. A failed
