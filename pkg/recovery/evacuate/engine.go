@@ -204,7 +204,7 @@ type Engine struct {
 	// sighter is nil unless leftover guests are removed. sighting is the context of its requests, which end with Run.
 	sighter     *sighter
 	sighting    context.Context
-	leftovers   Leftovers
+	proofs      Proofs
 	interrupted map[string]bool // whether each has a volume, by instance; see Verdict.IsInterrupted
 	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
 	purging context.Context

@@ -51,26 +51,24 @@ func (e *Engine) addLeftovers(s *Situation) {
 	if e.sighter == nil {
 		return
 	}
-	hosts := map[string]string{}
-	e.leftovers.Vetoes = map[string]permit.Vetoes{}
+	hosts, vetoes := map[string]string{}, map[string]permit.Vetoes{}
 	for _, inst := range s.History.Instances {
 		if host := s.leftoverHost(inst); host != "" {
 			hosts[inst.Server.ID] = host
-			if _, isKnown := e.leftovers.Vetoes[host]; !isKnown {
-				e.leftovers.Vetoes[host] = e.Guests.Vetoes(host)
+			if _, isKnown := vetoes[host]; !isKnown {
+				vetoes[host] = e.Guests.Vetoes(host)
 			}
 		}
 	}
 	for id, hasVolume := range e.interrupted {
 		if !s.History.HasInstance(id) && s.History.HasRecordsOf(id) { // a deleted instance has none
-			e.leftovers.Rebuilt = s.Now
+			e.proofs.Rebuilt = s.Now
 			if hasVolume {
-				e.leftovers.RebuiltWithVolume = s.Now
+				e.proofs.RebuiltWithVolume = s.Now
 			}
 		}
 	}
-	e.leftovers.Sightings = e.sighter.track(hosts)
-	s.Leftovers = e.leftovers
+	s.Leftovers = Leftovers{Sightings: e.sighter.track(hosts), Vetoes: vetoes, Proofs: e.proofs}
 }
 
 // observeLeftovers is addLeftovers for an observer, which asks the monitors once, and waits for them.
@@ -97,7 +95,7 @@ func (e *Engine) heal(plan Plan, s Situation) (isHastened bool) {
 		plan.Remove = nil
 	}
 	e.sighter.ask(e.sighting, plan.Remove)
-	for _, id := range awaitingTurn(plan, s) {
+	for _, id := range plan.Postpone {
 		if a := e.Ledger.attempts[id]; a.Finished {
 			a.NotBefore = timing.Later(a.NotBefore, s.Now.Add(proofLifetime))
 			e.Ledger.attempts[id] = a

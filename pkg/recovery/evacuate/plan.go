@@ -81,6 +81,9 @@ type Plan struct {
 	// guest is gone, or a retry has to find it first.
 	Remove []Removal
 	Hasten []string
+	// Postpone lists the instances whose leftover guests only wait for their turn. Their retries could only fail, and
+	// would load Nova while the user of a removed guest waits for it.
+	Postpone []string
 	// MarkError lists the skipped instances whose guests a live migration may have switched over to another host.
 	// nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the host would start a
 	// second copy (nova/compute/manager.py, _init_instance).

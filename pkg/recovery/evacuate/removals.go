@@ -36,9 +36,11 @@ type Leftovers struct {
 	Sightings map[string]Sighting
 	// Vetoes are by host.
 	Vetoes map[string]permit.Vetoes
-	// Rebuilt is when a retry after a removal last succeeded, and RebuiltWithVolume when one with a volume did.
-	Rebuilt, RebuiltWithVolume time.Time
+	Proofs
 }
+
+// Proofs are the last times at which a retry after a removal has succeeded: of any instance, and of one with a volume.
+type Proofs struct{ Rebuilt, RebuiltWithVolume time.Time }
 
 // Removal names one guest that its monitor is to remove.
 type Removal struct {
@@ -169,7 +171,7 @@ func (l leftover) isCandidate(plan Plan, s Situation) bool {
 		s.Obstacles[l.ID] == Obstacle{}
 }
 
-// planRemovals sets Plan.Remove and Plan.Hasten, and the verdicts' fields about leftover guests.
+// planRemovals sets Plan.Remove, Plan.Hasten and Plan.Postpone, and the verdicts' fields about leftover guests.
 func planRemovals(plan *Plan, s Situation, p settings.Policy) {
 	all := leftoversOf(plan, s)
 	hasFailure := slices.ContainsFunc(all, leftover.hasFailedAgain)
@@ -203,6 +205,18 @@ func planRemovals(plan *Plan, s Situation, p settings.Policy) {
 	isUnanswered := func(l leftover) bool { return l.guest.Since.IsZero() && l.guest.Err == nil }
 	if len(candidates) > 0 && !slices.ContainsFunc(all, isUnanswered) && !mayTakeRoom(*plan, s) {
 		chooseRemovals(plan, s, p, candidates, interrupted, hasFailure)
+	}
+	plan.postpone(candidates)
+}
+
+// postpone sets Plan.Postpone to the candidates that a retry has found, and that are not chosen.
+func (p *Plan) postpone(candidates []leftover) {
+	for _, l := range candidates {
+		isChosen := slices.Contains(p.Hasten, l.ID) ||
+			slices.ContainsFunc(p.Remove, func(r Removal) bool { return r.ID == l.ID })
+		if l.State == record.InstanceFailed && l.inst.Guest.Exists && !isChosen && !l.BlocksLaterTiers {
+			p.Postpone = append(p.Postpone, l.ID)
+		}
 	}
 }
 

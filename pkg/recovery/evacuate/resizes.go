@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -155,10 +157,10 @@ func (e *Engine) addResizes(ctx context.Context, s *Situation) {
 }
 
 // postResized is post for an instance with an unconfirmed resize. It first requests the evacuation, for Nova to refuse.
-func (e *Engine) postResized(ctx context.Context, send Send, request *string) error {
+func (e *Engine) postResized(ctx context.Context, send Send, request *string, log *logrus.Entry) error {
 	isUndecided := send.Resize == nova.StatusFinished
 	send.Resize = ""
-	if err := e.post(ctx, send, request); !nova.IsRefusedAsResized(err) {
+	if err := e.post(ctx, send, request, log); !nova.IsRefusedAsResized(err) {
 		return err
 	}
 	*request = ""
@@ -166,7 +168,7 @@ func (e *Engine) postResized(ctx context.Context, send Send, request *string) er
 		if err := e.recheck(ctx); err != nil {
 			return notSent(send.ID, err)
 		}
-		e.Log.WithField("instance", send.ID).Warn("confirming its resize (reset_states): it can no longer be reverted")
+		log.Warn("confirming its resize (reset_states): it can no longer be reverted")
 		// If the response is lost, the instance's state shows the result. Nova refuses a second confirmation.
 		if err := e.Nova.ConfirmResize(ctx, send.ID); err != nil && !errors.Is(err, nova.ErrUnknownOutcome) {
 			return err
@@ -175,7 +177,7 @@ func (e *Engine) postResized(ctx context.Context, send Send, request *string) er
 	if err := e.awaitConfirmation(ctx, send.ID); err != nil {
 		return notSent(send.ID, err)
 	}
-	return e.post(ctx, send, request)
+	return e.post(ctx, send, request, log)
 }
 
 // awaitConfirmation waits until an instance has left the state resized. It leaves half of the request's time to the

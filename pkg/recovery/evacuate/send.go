@@ -73,7 +73,7 @@ func (e *Engine) send(send Send) {
 		}
 		response := reply{id: send.ID, dest: send.Dest, guestOn: e.findDomain(ctx, send)}
 		if response.guestOn == "" {
-			response.err = e.post(ctx, send, &response.request)
+			response.err = e.post(ctx, send, &response.request, log)
 		} else {
 			response.err = notSent(send.ID, fmt.Errorf("its failed rebuild has left a domain on %s", response.guestOn))
 		}
@@ -104,9 +104,9 @@ func (e *Engine) previousDestination(ctx context.Context, send Send, log *logrus
 
 // post makes the API requests for one instance, and stores Nova's id of the evacuation request in *request. A login or
 // a reset takes time, so each request is preceded by a recheck.
-func (e *Engine) post(ctx context.Context, send Send, request *string) error {
+func (e *Engine) post(ctx context.Context, send Send, request *string, log *logrus.Entry) error {
 	if send.Resize != "" {
-		return e.postResized(ctx, send, request)
+		return e.postResized(ctx, send, request, log)
 	}
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
