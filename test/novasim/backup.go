@@ -10,7 +10,7 @@ func (c *Cloud) Backup() (restore func()) {
 		host, vmState, taskState, fault string
 		deleted                         bool
 		launched, updated               time.Time
-		actions                         int
+		actions                         []action
 	}
 	type service struct {
 		enabled, forced bool
@@ -19,7 +19,7 @@ func (c *Cloud) Backup() (restore func()) {
 	defer c.look()()
 	instances, services := map[*instance]row{}, map[*host]service{}
 	for _, i := range c.instances {
-		instances[i] = row{i.host, i.vmState, i.taskState, i.fault, i.deleted, i.launched, i.updated, len(i.actions)}
+		instances[i] = row{i.host, i.vmState, i.taskState, i.fault, i.deleted, i.launched, i.updated, copyActions(i)}
 	}
 	for _, h := range c.hosts {
 		services[h] = service{h.enabled, h.forced, h.reason}
@@ -38,7 +38,10 @@ func (c *Cloud) Backup() (restore func()) {
 			}
 			i.host, i.vmState, i.taskState, i.fault = was.host, was.vmState, was.taskState, was.fault
 			i.deleted, i.launched, i.updated = was.deleted, was.launched, was.updated
-			i.actions = i.actions[:min(was.actions, len(i.actions))]
+			i.actions = i.actions[:min(len(was.actions), len(i.actions))]
+			for n, a := range i.actions {
+				*a = was.actions[n]
+			}
 		}
 		for _, h := range c.hosts {
 			if was, known := services[h]; known {
@@ -50,4 +53,17 @@ func (c *Cloud) Backup() (restore func()) {
 			m.Migration = migrations[n]
 		}
 	}
+}
+
+// copyActions returns an instance's actions with their events as they are now.
+func copyActions(i *instance) (copies []action) {
+	for _, a := range i.actions {
+		c := *a
+		c.events = nil
+		for _, e := range a.events {
+			c.events = append(c.events, new(*e))
+		}
+		copies = append(copies, c)
+	}
+	return copies
 }

@@ -1,8 +1,12 @@
 package novasim
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 func TestARestoredDatabase(t *testing.T) {
@@ -20,4 +24,23 @@ func TestARestoredDatabase(t *testing.T) {
 	s.is("one that was deleted since", s.server(gone), "ACTIVE active - compute-2")
 	s.is("one that was made since", s.server(later), "404")
 	s.is("which runs nowhere", s.breaches(), Lost)
+}
+
+func TestARestoredDatabaseForgetsTheEndOfARebuild(t *testing.T) {
+	s := newSim(t, nil)
+	id := s.boot("compute-1")
+	s.down("compute-1")
+	s.is("the fault", said(s.cloud.FailWrites(id, WriteFault{At: AfterSpawn, Loses: NoWrite, Delay: time.Hour})), "ok")
+	s.accepted(id, "compute-2")
+	s.pass(2 * time.Minute)
+	hasEnded := func() string {
+		actions, _ := s.cloud.Actions(id, false)
+		isOpen := func(e nova.ActionEvent) bool { return e.Finished.IsZero() }
+		return fmt.Sprint(!slices.ContainsFunc(actions[0].Events, isOpen))
+	}
+	restore := s.cloud.Backup()
+	s.pass(2 * time.Hour)
+	s.is("its events have ended", hasEnded(), "true")
+	restore()
+	s.is("they have after the restore", hasEnded(), "false")
 }

@@ -59,7 +59,9 @@ type instance struct {
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.
 	moved *move
 	// writeFaults are those of FailWrites that no rebuild has had yet.
-	writeFaults  []WriteFault
+	writeFaults []WriteFault
+	// wakes is when the last rebuild that such a fault has delayed goes on.
+	wakes        time.Time
 	shutdownTime time.Duration
 }
 

@@ -82,7 +82,15 @@ func (c *Cloud) reach(a *attempt, step Step, write func()) {
 		goOn()
 		return
 	}
+	i.wakes = c.now.Add(fault.Delay)
 	c.later(a, fault.Delay, goOn)
+}
+
+// IsDelayed reports whether a rebuild of an instance waits for a WriteFault's Delay. Only its destination's log shows
+// that.
+func (c *Cloud) IsDelayed(id string) bool {
+	defer c.look()()
+	return c.byID[id].wakes.After(c.now)
 }
 
 // loseWrites ends a rebuild as Nova's error path does (nova/compute/manager.py, rebuild_instance).

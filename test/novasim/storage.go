@@ -171,6 +171,13 @@ func (h *host) carryDisk(i *instance, to *host) {
 	to.storage.used[i.id] = d
 }
 
+// hasOtherDisk reports whether a host has files of an instance that are not those in use on from. It then refuses a live
+// migration (nova/virt/libvirt/driver.py, pre_live_migration: DestinationDiskExists).
+func (h *host) hasOtherDisk(i *instance, from *host) bool {
+	s, used := h.storage.visible(), from.storage.used[i.id]
+	return s.kind == instancemonitor.Files && used != nil && s.disks[i.id] != nil && s.disks[i.id] != used
+}
+
 // deleteOldDisk is what a returning host does with the files of an instance that was evacuated. It keeps them if the
 // instance's host finds a file that it puts beside them, or does not answer. It leaves Ceph alone
 // (nova/compute/manager.py, _is_instance_storage_shared).

@@ -112,3 +112,12 @@ func TestAReportHasTheMarksOfTheLastRound(t *testing.T) {
 	s.pass(70 * time.Second)
 	s.is("after the next round", seen(), "[compute-2] 10s")
 }
+
+func TestALiveMigrationOverwritesNoDisk(t *testing.T) {
+	s := newSim(t, nil)
+	id := s.onStorage(HostChange{}, HostChange{})
+	s.is("the copy", said(s.cloud.LeaveStaleCopy("compute-1", "compute-2", time.Hour)), "ok")
+	s.is("the request", said(s.cloud.LiveMigrate(id, "compute-2", "")), "ok")
+	s.pass(5 * time.Minute)
+	s.is("its guests", s.guests(id), "compute-1")
+}
