@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -18,7 +19,8 @@ const (
 	lostWrites = "writes"
 	// rpcTimeout is how long a nova-compute waits for the answer to a write.
 	rpcTimeout = time.Minute
-	// healLimit is how long an instance may stay in error although nothing keeps it from healing.
+	// healLimit is how long an instance may stay in error although nothing keeps it from healing. It counts from the
+	// last departure from its host: the instances that are down go first, and then one guest after the other.
 	healLimit = 12 * time.Minute
 )
 
@@ -148,7 +150,36 @@ func (w *world) hasRemovableGuest(i novasim.InstanceState) bool {
 // isLeftToHeal reports whether nova-evac has to get an instance out of its error without an operator.
 func (w *world) isLeftToHeal(i novasim.InstanceState) bool {
 	isAtRest := i.VMState == "error" && i.TaskState == "" && !i.Deleted
-	return isAtRest && w.machines[i.Host] != nil && (w.hasArrivedInError(i) || w.hasRemovableGuest(i))
+	// A restored database may have forgotten the rebuild that has started a guest, which then must not be removed.
+	if !isAtRest || w.machines[i.Host] == nil || w.mayHaveOtherGuest(i) || w.restoresNova() {
+		return false
+	}
+	return w.hasArrivedInError(i) || w.hasRemovableGuest(i)
+}
+
+// mayHaveOtherGuest reports whether Nova shows a move that may have left a guest besides the one that runs: a live
+// migration without an end, or a rebuild on another host without a result or with a guest. docs/recovery.md leaves such
+// an instance to the operator, because Nova cannot show that the other guest has died with its host.
+func (w *world) mayHaveOtherGuest(i novasim.InstanceState) bool {
+	return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
+		if m.Instance != i.ID || !m.Succeeded.IsZero() {
+			return false
+		}
+		isElsewhere := m.Kind == novasim.Evacuation && m.Dest != "" && !slices.Contains(i.GuestsOn, m.Dest)
+		mayHaveSpawned := m.Status == nova.StatusPreMigrating || slices.Contains(i.RanOn, m.Dest)
+		return isElsewhere && mayHaveSpawned || m.Kind == novasim.LiveMigration && m.Status == "running"
+	})
+}
+
+// sinceDeparture returns for how long no evacuation has moved an instance off a host.
+func (w *world) sinceDeparture(host string) time.Duration {
+	var last time.Time
+	for _, m := range w.cloud.Migrations("") {
+		if m.Source == host && m.Kind == novasim.Evacuation && m.Succeeded.After(last) {
+			last = m.Succeeded
+		}
+	}
+	return w.cloud.Now().Sub(last)
 }
 
 // hasPatientOperator reports whether the operator leaves such instances alone. The others act on any advice at once,
@@ -174,7 +205,8 @@ func (w *world) watchHealing() {
 			since = time.Now()
 		}
 		now[i.ID] = since
-		if time.Since(since) > healLimit && !isRetried && w.actedAt["unhealed "+i.ID].IsZero() {
+		hasStalled := time.Since(since) > healLimit && w.sinceDeparture(i.Host) > healLimit
+		if hasStalled && !isRetried && w.actedAt["unhealed "+i.ID].IsZero() {
 			w.actedAt["unhealed "+i.ID] = time.Now()
 			w.violate("%.8s has lost only a write, and needs an operator", i.ID)
 		}

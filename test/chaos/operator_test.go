@@ -207,6 +207,9 @@ func (w *world) admit(about, host string, o operator.Commands) error {
 		w.cloud.Undefine(guest[2], guest[1])
 	case strings.Contains(err.Error(), "nova-evac host --fence") && w.chance(w.nth("gives in "+about)) < 0.5:
 		return w.evacuateAfterAll(about, host, o)
+	case strings.Contains(err.Error(), "resume --give-up-disks") && w.chance(w.nth("gives up "+about)) < 0.3:
+		r, _ := w.recordOf(host)
+		w.giveUpDisks(r, host, nil)
 	case peerWanted.MatchString(err.Error()) && !strings.HasPrefix(about, "peer "): // two may name each other
 		peer := peerWanted.FindStringSubmatch(err.Error())[1]
 		w.log("an operator admits %s first: %v", peer, w.admit("peer "+about, peer, o))
