@@ -50,6 +50,9 @@ func JoinAfter(previous Status, now time.Time, messages ...Message) Status {
 	return s
 }
 
+// TroubleSince returns when the troubles began that are getting their Patience, or the zero time if there are none.
+func (s Status) TroubleSince() time.Time { return s.troubleSince }
+
 // duringPatience returns a transient message as it reads at first. With its timeout, a reader pages even if the
 // supervisor has stopped writing.
 func (m Message) duringPatience() Message {

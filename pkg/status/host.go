@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // Host is the status of one host, as `status --output json` prints it.
@@ -193,6 +194,9 @@ func OfRecord(r record.Record, malformed error) Host {
 		Host: r.Host, Node: r.Node, Phase: phase, Cause: cause, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
 		Counts: r.Counts, Since: r.Since, Updated: r.Updated,
 	}.WithStatus(r.Status)
+	// An owner's status may be unwritten, as while Pacemaker does not answer. Its timeout must not count from the last
+	// write, which may be minutes old.
+	h.Updated = timing.Later(h.Updated, r.Status.TroubleSince())
 	// The text of a hold advises resume, and may have been written while the host was off.
 	awaitsResume := r.Unfinished() && r.OnHold() && r.Hold != record.HeldByName
 	if awaitsResume && r.Power != record.PowerOff {

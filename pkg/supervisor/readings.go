@@ -47,6 +47,7 @@ func (s *Supervisor) Unread() (u status.Unread) {
 	hasHosts := len(s.account().Hosts) > 0
 	u = u.With(status.SourceRecords, !s.readings.hasRecords.Load() || s.Healthy() != nil)
 	u = u.With(status.SourceCluster, s.monitor != nil && !s.monitor.HasObserved())
+	u = u.With(status.SourceCluster, s.facts.HasLeaseLapsed())
 	u = u.With(status.SourceNova, !hasServices)
 	u = u.With(status.SourceVerifications, s.verifier != nil && s.verifications.Load() == &beforeVerifying)
 	u = u.With(status.SourceMonitors, hasHosts && s.guests != nil && !s.guestFindings().IsSettled)

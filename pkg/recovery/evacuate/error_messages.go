@@ -21,9 +21,11 @@ func ErrorMessage(err error) record.Message {
 		m.Problem = fmt.Sprintf("Nova refuses a request that nova-evac depends on (%s).", record.Foreign(err.Error()))
 		m.Action = "To see what is missing: nova-evac check"
 	default:
+		// On a busy controller, Pacemaker's answer may be seconds late. A loss of quorum has an alert of its own.
 		m.Reason = record.ReasonClusterUnavailable
 		m.Problem = fmt.Sprintf("This controller cannot act in the cluster (%s).", record.Foreign(err.Error()))
-		m.Action = "If this persists, check the cluster: crm_mon -1"
+		m.Action = "Check the cluster: crm_mon -1"
+		return m.Transient()
 	}
 	return TransientIf(err, m)
 }

@@ -48,6 +48,12 @@ func (f *Facts) CheckQuorum() error {
 	return nil
 }
 
+// HasLeaseLapsed reports whether this supervisor has claims, and the cluster does not say whether it has quorum.
+func (f *Facts) HasLeaseLapsed() bool {
+	err := f.CheckQuorum()
+	return err != nil && !errors.Is(err, ErrNoQuorum) && f.Claims() > 0
+}
+
 // EnsureQuorum is like CheckQuorum, but queries the cluster if the lease is not valid. It is for work without a claim.
 func (f *Facts) EnsureQuorum(ctx context.Context) error {
 	if f.CheckQuorum() == nil {
