@@ -205,8 +205,8 @@ func TestPageOffersOnlyOurCommands(t *testing.T) {
 		t.Errorf("a name is markup:\n%s", page)
 	}
 	want := []string{
-		"nova-evac admit compute-1", "openstack console log show id-1", "rbd lock ls POOL/id-1_disk",
-		"nova-evac forget --findings compute-1",
+		"nova-evac admit compute-1", "openstack console log show id-1", "virsh domblklist id-1",
+		"rbd lock ls POOL/id-1_disk", "openstack server reboot --hard id-1", "nova-evac forget --findings compute-1",
 	}
 	if got := textsOf(page, `<code>(.*?)</code>`); !slices.Equal(got, want) {
 		t.Errorf("commands: %q\nwant: %q", got, want)

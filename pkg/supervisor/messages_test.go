@@ -43,8 +43,12 @@ func TestMessages(t *testing.T) {
 	c.Add("notRefenced", notRefenced("compute-1", bmc))
 	c.Add("neverOff", neverOff("compute-1"))
 	c.Add("wasPoweredOn", wasPoweredOn("compute-1"))
-	c.Add("powerOnError, a dead BMC", powerOnError("ctl1", errors.Join(cluster.ErrNoDeviceSucceeded, errors.New("No data available"))))
-	c.Add("powerOnError", powerOnError("compute-1", bmc))
+	c.Add("powerOnError, a dead BMC",
+		powerOnError(record.Record{Host: "ctl1"}, errors.Join(cluster.ErrNoDeviceSucceeded, errors.New("No data available"))))
+	evacuated := record.Record{Host: "compute-1", Phase: record.Evacuated}
+	c.Add("powerOnError, nothing is down", powerOnError(evacuated, bmc))
+	evacuated.Skipped = 1
+	c.Add("powerOnError", powerOnError(evacuated, bmc))
 	c.Add("notFencedForNoBoot", notFencedForNoBoot(burnt, "the supervisors run different versions", "Finish the upgrade."))
 	c.Add("noBootFencingFailed", noBootFencingFailed(burnt, bmc))
 	c.Add("staysOff", staysOff(burnt))

@@ -50,7 +50,7 @@ func (c *claim) powerOn(host string, ifOff record.Message) {
 	message, interrupted := wasPoweredOn(node), err != nil && c.ctx.Err() != nil
 	if err != nil {
 		c.log.Warnf("power the host on: %v", err)
-		message = powerOnError(node, err)
+		message = powerOnError(c.stored().Record, err)
 	}
 	// If the host's fencing level includes the hook, the hook has already recorded that the host is on.
 	c.release(sameGeneration, func(r *record.Record) {

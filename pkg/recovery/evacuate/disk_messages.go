@@ -95,7 +95,7 @@ func localDiskMessage(i Verdict, inst history.Instance, s Situation, stays recor
 	case len(reach.Hosts[rules.Unknown]) == 0 && stays.NeedsOperator():
 		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))
 	case len(reach.Hosts[rules.Unknown]) == 0:
-		return stays.WithCommand("give up its data, and evacuate it", giveUpDisksCommand(host))
+		return orGiveUpDisks(stays, "wait for the host", host)
 	case s.Facts.Looks.HasMarked: // the site has monitors, so a silent one is a fault
 		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
 	}
@@ -125,12 +125,12 @@ func unseenDiskMessage(i Verdict, inst history.Instance, s Situation) record.Mes
 		Reason: record.ReasonInstancesSkipped,
 		Problem: fmt.Sprintf("No host can take %s with its disk (%s).",
 			name, s.whoSaidWhat(inst.Server, s.History.Destinations())),
-		Next: fmt.Sprintf("It is started on %s when that host returns.", host),
+		Next: "Its disk is untouched. " + s.restartOutlook(),
 	}
 	remedy := checkMonitors
 	switch {
 	case !s.asksMonitors():
-		remedy = "Check their mounts, or install the instance monitors."
+		remedy = "Check their mounts, or install the instance monitors: nova-evac check"
 	case !s.Facts.Looks.HasMarked && !s.Facts.SharesDisks():
 		remedy = "If they share its storage, declare that: " + rules.DeclareShared
 	}

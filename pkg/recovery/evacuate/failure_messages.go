@@ -136,7 +136,8 @@ func isLockedBySource(inst history.Instance, s Situation) bool {
 
 // explainLock adds to the message about a failed rebuild that the dead host's locks are the cause.
 func explainLock(m record.Message, host string) record.Message {
-	m.Next = fmt.Sprintf("An NFSv3 server keeps the locks of %s until it boots. nova-evac retries every minute.", host)
+	m.Next = fmt.Sprintf("The storage has the locks of %s, and nova-evac retries. "+
+		"NFSv4 usually ends them after 90 seconds, NFSv3 only when that host boots.", host)
 	if !m.NeedsOperator() {
 		return m
 	}

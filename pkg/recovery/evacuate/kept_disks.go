@@ -33,5 +33,12 @@ func withWaysOut(m record.Message, host string) record.Message {
 		m.Next = "It waits for its host."
 		return m.Requiring(record.Steps(m.Action, WaysOut(host, false)))
 	}
-	return m.WithCommand("evacuate it instead, declare its storage as shared, or give up its data", giveUpDisksCommand(host))
+	return orGiveUpDisks(m, "wait for the host, or declare its storage as shared", host)
+}
+
+// orGiveUpDisks adds the choices to a message that needs no action: first the harmless one, which begins with a verb.
+func orGiveUpDisks(m record.Message, harmless, host string) record.Message {
+	m.Action = record.Steps("to keep its data, "+harmless+".",
+		"Only if the host is lost, give up that data: "+giveUpDisksCommand(host))
+	return m
 }

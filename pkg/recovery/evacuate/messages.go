@@ -47,7 +47,8 @@ func forceDownMessage(plan Plan, host string) record.Message {
 	switch {
 	case plan.ForceDown:
 		return record.NoActionNeeded(record.ReasonNotForcedDown,
-			fmt.Sprintf("%s is being forced down in Nova.", host), "Evacuation starts after that.")
+			fmt.Sprintf("%s is being forced down in Nova.", host),
+			"Evacuation starts after that, usually within seconds.")
 	case !plan.Service.ForcedDown:
 		// Somebody has cleared forced_down, and so believes that the host is alive. Its instances may be running there,
 		// so nothing is submitted until forced_down is set again.
@@ -137,7 +138,8 @@ func lostHostsMessage(plan Plan, s Situation) record.Message {
 	}
 	return record.NoActionNeeded(record.ReasonDestinationLost,
 		fmt.Sprintf("The cluster has lost %s, where Nova would still schedule instances.", hostname.Few(s.LostHosts)),
-		"The evacuation continues when Nova has detected that.")
+		fmt.Sprintf("The evacuation continues when Nova has detected that, within %.0f seconds.",
+			timing.DownDetection.Seconds()))
 }
 
 // progressMessage reports how many instances are in progress, and how many are queued.
@@ -201,7 +203,7 @@ func tierMessage(plan Plan, s Situation) record.Message {
 		fmt.Sprintf("%s for tier %d to be running: %s.",
 			screen.Plural(n, "instance of a later tier waits", "instances of later tiers wait"), plan.Tier,
 			s.few(first)),
-		"",
+		fmt.Sprintf("A rebuild holds later tiers back for %.0f minutes at most.", history.MaxOverdue.Minutes()),
 	)
 }
 
@@ -228,8 +230,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	name, host := displayName(i), s.History.Host
 	// A skipped instance runs again when its host does.
 	skipped := func(problem string, args ...any) record.Message {
-		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...),
-			fmt.Sprintf("It is started on %s when that host returns.", host))
+		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), s.restartOutlook())
 		if !s.CanReturn {
 			// The host may have been shut down for a repair.
 			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. "+
@@ -283,9 +284,9 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case LocalDisk:
 		return localDiskMessage(i, inst, s, skipped(""))
 	case OffWithDisk:
-		return record.NoActionNeeded(record.ReasonInstancesSkipped,
+		return orGiveUpDisks(record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s was off when %s failed, and an evacuation might replace its local disk.", name, host),
-			"It waits for its host.").WithCommand("evacuate it anyway", giveUpDisksCommand(host))
+			"It stays there."), "wait for the host", host)
 	case DiskUnseen, DiskAtRisk:
 		return unseenDiskMessage(i, inst, s)
 	case DiskInDoubt:
@@ -329,6 +330,19 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 		)
 	}
 	return failureMessage(i, inst, s)
+}
+
+// usualReturn is how long after its evacuation a host is usually back: the purge of its queue, and its boot.
+const usualReturn = timing.BrokerDisconnect + timing.NormalBoot
+
+// restartOutlook says how, and about when, an instance runs again that waits for its host. It has to stay true while
+// that host boots, because the record keeps the last status of the evacuation.
+func (s Situation) restartOutlook() string {
+	if !s.CanReturn || s.Source.On() {
+		return fmt.Sprintf("It is started on %s when that host returns.", s.History.Host)
+	}
+	return fmt.Sprintf("nova-evac powers %s on and starts it there, usually within %.0f minutes of the evacuation.",
+		s.History.Host, usualReturn.Minutes())
 }
 
 // mayHaveMigrated is the problem of an instance whose guest a live migration may have left on dest.

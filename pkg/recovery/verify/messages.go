@@ -61,7 +61,8 @@ func (r Result) Explain() Explanation {
 		return Explanation{fmt.Sprintf("DANGER: beside its guest on %s, an evacuation may have started one on %s.",
 			host, other),
 			"A request has arrived after its retry, or twice. Two guests corrupt their disk.",
-			[]string{fmt.Sprintf("To end the one that Nova does not know, on %s: virsh destroy %s", other, id), console}}
+			[]string{fmt.Sprintf("To see whether it runs, on %s: virsh domstate %s", other, id),
+				fmt.Sprintf("To end the one that Nova does not know, on %s: virsh destroy %s", other, id), console}}
 	case PortUnbound:
 		return Explanation{fmt.Sprintf("No network: port %s is not bound to %s.", subject, host),
 			"Likely cause: the host's network agent is down, or the host lacks the port's physical network.",
@@ -91,7 +92,10 @@ func (r Result) Explain() Explanation {
 		return Explanation{"The guest has not written to any disk.",
 			"Likely causes: Ceph still has the disk locked for the dead host, " +
 				"or the guest is stuck in its boot. Some guests never write.",
-			[]string{console, "To look for a lock: rbd lock ls POOL/" + disk}}
+			[]string{console, fmt.Sprintf("To find its disk's POOL, on %s: virsh domblklist %s", host, id),
+				"To look for a lock: rbd lock ls POOL/" + disk,
+				"Only if the lock has the dead host's address, remove it with 'rbd lock rm'. " +
+					"Then: openstack server reboot --hard " + id}}
 	case NoPackets:
 		return Explanation{"The guest has exchanged no packets with its network.",
 			"Likely causes: " + host + " has no uplink to that network, or the guest has not configured its interface. " +

@@ -71,7 +71,8 @@ func (m *memory) pauseMessage(p *pause) record.Message {
 		Reason:  record.ReasonGuestPaused,
 		Problem: fmt.Sprintf("The guest of %s is paused on %s.", nameOf(id, p.server), p.host.name),
 		Next:    "Nova still shows it as active. QEMU's log on the host may have the cause, such as an error of KVM.",
-		Action:  "To boot it again, which discards its memory: openstack server reboot --hard " + id,
+		Action: record.Steps(fmt.Sprintf("To resume it, on %s: virsh resume %s", p.host.name, id),
+			"If that fails, boot it again, which discards its memory: openstack server reboot --hard "+id),
 	}
 	others := m.hostsWhere(func(h *host) bool {
 		isUnknown := !h.answers && !h.Off

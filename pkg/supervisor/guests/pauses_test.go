@@ -20,7 +20,7 @@ func TestAPauseBehindNovaPagesUntilTheGuestRuns(t *testing.T) {
 		s.pauseBehindNova(s.ids[0])
 		s.watchQuietly(grace)
 		s.watch(roundInterval)
-		e := s.entry("a", status.GuestPaused, "reboot --hard "+s.ids[0])
+		e := s.entry("a", status.GuestPaused, "virsh resume "+s.ids[0]+" | If that fails, boot it again")
 		if !e.NeedsOperator(time.Now()) || e.GuestsDown != 1 || s.starts.Load() > 0 {
 			t.Errorf("%d starts, and the entry %+v", s.starts.Load(), e)
 		}

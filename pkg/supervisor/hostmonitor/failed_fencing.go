@@ -133,7 +133,8 @@ func (h host) whyNotOff() string {
 	case !wasSpared:
 		return "The cluster could not power off " + h.name
 	case h.verdict.Outcome == sparing.SparedNoDevice, h.verdict.Power == cluster.PowerSilent:
-		return "The cluster has not tried to power off " + h.name + ", because its power devices were silent"
+		return fmt.Sprintf("%s and its BMC fell silent at %s UTC: it may have lost its power. "+
+			"The cluster has not tried to switch it off", h.name, h.verdict.Since.UTC().Format("15:04"))
 	}
 	return "The cluster has not tried to power off " + h.name
 }

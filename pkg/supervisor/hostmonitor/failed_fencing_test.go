@@ -241,7 +241,7 @@ func TestHeartbeatsFromBeforeAnOutageOfNovaProveNothing(t *testing.T) {
 }
 
 func TestASparingIsNoAttemptToPowerOff(t *testing.T) {
-	const couldNot, notTried = "could not power off", "has not tried to power off"
+	const couldNot, notTried = "could not power off", "node-1 and its BMC fell silent at 22:46 UTC"
 	for name, c := range map[string]struct {
 		isMember bool
 		outcome  sparing.Outcome
@@ -255,7 +255,8 @@ func TestASparingIsNoAttemptToPowerOff(t *testing.T) {
 		"a member's cut has failed":    {true, sparing.Cut, "F30", couldNot},
 	} {
 		h := host{Memory: &Memory{fencings: tried(t, c.fencings)}, name: "node-1", cover: cluster.Cover{Member: c.isMember}}
-		h.verdict = sparing.Verdict{Outcome: c.outcome, Power: cluster.PowerSilent}
+		h.verdict = sparing.Verdict{Outcome: c.outcome, Power: cluster.PowerSilent,
+			Since: time.Date(2026, 3, 1, 22, 46, 10, 0, time.UTC)}
 		m := unconfirmed.fencingMessage(h.name, h.name, 12, h.whyNotOff())
 		wording.CheckMessage(t, m)
 		if !strings.Contains(m.Problem, c.want) {

@@ -194,8 +194,9 @@ func (c condition) message(s subject) record.Message {
 		return with(warning, "nova-compute is down on %s.",
 			"The machine is on, and no instance is known to be down.", checkCompute)
 	case emptyAndDown:
-		return with(warning, "Down, without running instances: %s.", "There is nothing to evacuate.",
-			"If that is intended: openstack compute service set --disable "+subject{s[0]}.arguments()+" nova-compute")
+		return with(warning, "Down, without running instances: %s.", "There is nothing to evacuate.", record.Steps(
+			s.howToPowerOn(),
+			"If it is meant to be down: openstack compute service set --disable "+s[:1].arguments()+" nova-compute"))
 	case unknownToNova:
 		return with(warning, "No single host in Nova matches %s.", "If it fails, it is not evacuated.",
 			"To see what is missing: nova-evac check")
@@ -237,7 +238,7 @@ func (s subject) waitOrEvacuate(offerPowerOn bool) string {
 	}
 	steps := []string{"To wait: " + wait, "Once it is back: nova-evac arm " + s.arguments()}
 	if offerPowerOn {
-		steps = append(steps, "To power it on: nova-evac admit "+s.arguments())
+		steps = append(steps, s.powerOnAdvice())
 	}
 	return record.Steps(append(steps,
 		"To evacuate, cutting its power even in firmware: nova-evac host --fence "+s.arguments())...)
@@ -247,6 +248,16 @@ func (s subject) waitOrEvacuate(offerPowerOn bool) string {
 func (h host) mayBePoweredOn() bool {
 	return (h.isParked() || !h.node.Remote) && h.attempt.veto != vetoPowerOn
 }
+
+// howToPowerOn returns the advice for hosts that are off, as after a maintenance, or "" if admit would not follow it.
+func (s subject) howToPowerOn() string {
+	if slices.ContainsFunc(s, func(h host) bool { return !h.mayBePoweredOn() }) {
+		return ""
+	}
+	return s.powerOnAdvice()
+}
+
+func (s subject) powerOnAdvice() string { return "To power it on: nova-evac admit " + s.arguments() }
 
 // isParked reports that hosts are parked, while no instance is known to be down.
 func (s subject) isParked() record.Message {

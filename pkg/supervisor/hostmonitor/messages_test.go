@@ -34,6 +34,18 @@ func TestEachNamedConditionHasAMessage(t *testing.T) {
 	}
 }
 
+func TestAnEmptyHostThatIsParkedAndOffCanBePoweredOn(t *testing.T) {
+	for _, isParked := range []bool{true, false} {
+		h := host{Memory: &Memory{}, name: "c1", node: cluster.Node{Remote: true}, cover: cluster.Cover{Plug: "c1"}}
+		if isParked {
+			h.cover.Connection.Parked = cluster.Left
+		}
+		if m := emptyAndDown.message(subject{h}); strings.Contains(m.Action, "nova-evac admit c1") != isParked {
+			t.Errorf("parked: %v: got %q", isParked, m.Action)
+		}
+	}
+}
+
 func TestTheAdviceToWaitStopsTheConnectionsFirst(t *testing.T) {
 	const disarm = "nova-evac disarm c1 --until 2h --reason REASON"
 	left, online, member := cluster.Node{Remote: true}, cluster.Node{Remote: true, Online: true}, cluster.Node{}

@@ -18,13 +18,14 @@ func rebuildQueuedOnHost(instance, source, host string) record.Message {
 func migrationToHost(instance, from, host string) record.Message {
 	return record.NoActionNeeded(record.ReasonInboundInstance,
 		fmt.Sprintf("Instance %s was migrating from %s to %s when the destination failed.", instance, from, host),
-		"The host stays out of service until Nova has ended that migration.")
+		"The host stays out of service until Nova has ended that migration, which usually takes a minute or two.")
 }
 
 // evacuationTargetsHost reports that an open evacuation from another host has this host as its destination.
 func evacuationTargetsHost(instance, source string) record.Message {
 	return record.NoActionNeeded(record.ReasonInboundInstance, inboundProblem(instance, source),
-		"The host returns to service when that instance has been evacuated elsewhere.",
+		fmt.Sprintf("The host returns to service when that instance has been evacuated elsewhere, "+
+			"or after %.0f minutes.", EvacuationTimeout.Minutes()),
 	)
 }
 

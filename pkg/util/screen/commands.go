@@ -18,7 +18,8 @@ const program = `(?:nova-evac (?:admit|arm|check|disarm|forget|hold|host|mainten
 	`|openstack (?:-|(?:aggregate|compute|console|network|port|resource|server|volume) )` +
 	`|(?:crm_[a-z]+|cibadmin|stonith_admin|attrd_updater|journalctl) -` +
 	`|(?:crm|pcs) (?:configure|node|property|resource|stonith) ` +
-	`|systemctl (?:enable|restart|start|status|stop) |virsh (?:destroy|domstate|dumpxml|resume|shutdown|undefine) ` +
+	`|systemctl (?:enable|restart|start|status|stop) ` +
+	`|virsh (?:destroy|domblklist|domstate|dumpxml|resume|shutdown|undefine) ` +
 	`|rabbitmqctl (?:-|list_queues|purge_queue|set_permissions)|nova-manage volume_attachment |rbd lock |ovs-vsctl show)`
 
 var (
