@@ -52,8 +52,8 @@ func (l *Live) Picture(view Viewer) string {
 
 func (l *Live) picture(h Host, view Viewer) string {
 	host, head := screen.OneLine(h.Host), ""
-	if both := host + " " + phase(h); view.Width == 0 || screen.Width(both) <= view.Width {
-		head = view.Paint(screen.Bold, host) + " " + view.Paint(phaseStyle(h), phase(h)) + "\n"
+	if both := host + " " + view.phase(h); view.Width == 0 || screen.Width(both) <= view.Width {
+		head = view.Paint(screen.Bold, host) + " " + view.Paint(phaseStyle(h), view.phase(h)) + "\n"
 	} else {
 		head = screen.Note(both, view.Terminal)
 	}

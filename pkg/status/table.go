@@ -37,31 +37,39 @@ type Viewer struct {
 // column is one of the table's columns.
 type column struct {
 	title string
-	cell  func(h Host, now time.Time) screen.Cell
+	cell  func(h Host, v Viewer) screen.Cell
 }
 
 func plain(text string) screen.Cell { return screen.Cell{Text: text} }
 
 // columns are all columns but DETAILS.
 var columns = []column{
-	{"HOST", func(h Host, _ time.Time) screen.Cell {
+	{"HOST", func(h Host, _ Viewer) screen.Cell {
 		return screen.Cell{Text: screen.OneLine(h.Host), Style: screen.Bold}
 	}},
-	{"PHASE", func(h Host, _ time.Time) screen.Cell { return screen.Cell{Text: phase(h), Style: phaseStyle(h)} }},
-	{"GEN", func(h Host, _ time.Time) screen.Cell { return plain(fmt.Sprint(h.Gen)) }},
-	{"OWNER", func(h Host, _ time.Time) screen.Cell { return plain(cmp.Or(screen.OneLine(h.Owner), "-")) }},
-	{"POWER", func(h Host, _ time.Time) screen.Cell { return plain(cmp.Or(screen.OneLine(h.Power), "-")) }},
-	{"DONE", func(h Host, _ time.Time) screen.Cell { return plain(done(h)) }},
-	{"FAILED", func(h Host, _ time.Time) screen.Cell { return count(h.Failed, screen.Red) }},
-	{"STAY", func(h Host, _ time.Time) screen.Cell { return count(h.Skipped, screen.Yellow) }},
-	{"SINCE", func(h Host, now time.Time) screen.Cell { return plain(ago(now, h.Since)) }},
-	{"UPDATED", func(h Host, now time.Time) screen.Cell { return plain(ago(now, h.Updated)) }},
+	{"PHASE", func(h Host, v Viewer) screen.Cell { return screen.Cell{Text: v.phase(h), Style: phaseStyle(h)} }},
+	{"GEN", func(h Host, _ Viewer) screen.Cell { return plain(fmt.Sprint(h.Gen)) }},
+	{"OWNER", func(h Host, _ Viewer) screen.Cell { return plain(cmp.Or(screen.OneLine(h.Owner), "-")) }},
+	{"POWER", func(h Host, _ Viewer) screen.Cell { return plain(cmp.Or(screen.OneLine(h.Power), "-")) }},
+	{"DONE", func(h Host, _ Viewer) screen.Cell { return plain(done(h)) }},
+	{"FAILED", func(h Host, _ Viewer) screen.Cell { return count(h.Failed, screen.Red) }},
+	{"STAY", func(h Host, _ Viewer) screen.Cell { return count(h.Skipped, screen.Yellow) }},
+	{"SINCE", func(h Host, v Viewer) screen.Cell { return plain(ago(v.Now, h.Since)) }},
+	{"UPDATED", func(h Host, v Viewer) screen.Cell { return plain(ago(v.Now, h.Updated)) }},
 }
 
 // dropped is the order in which columns are dropped on a narrow terminal. Their values move below the row.
 var dropped = []string{"UPDATED", "GEN", "SINCE", "POWER", "STAY", "FAILED", "OWNER"}
 
 func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
+
+// phase returns the host's label on a terminal, and otherwise the phase that scripts know.
+func (v Viewer) phase(h Host) string {
+	if v.Width == 0 {
+		return phase(h)
+	}
+	return h.label()
+}
 
 func phaseStyle(h Host) screen.Style {
 	switch h.Phase {
@@ -127,7 +135,7 @@ func Table(hosts []Host, view Viewer) string {
 	for _, h := range withoutRepetitions(urgentFirst(hosts, view.Now)) {
 		var cells []screen.Cell
 		for _, c := range shown {
-			cells = append(cells, c.cell(h, view.Now))
+			cells = append(cells, c.cell(h, view))
 		}
 		if text := h.WaitingFor; oneLine {
 			if h.overdue(view.Now) > 0 {
@@ -138,7 +146,7 @@ func Table(hosts []Host, view Viewer) string {
 			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))
-		b.WriteString(screen.Indented(rest(h, shown, view.Now), screen.Plain, view.Terminal))
+		b.WriteString(screen.Indented(rest(h, shown, view), screen.Plain, view.Terminal))
 		own := instances(h, view)
 		if !oneLine {
 			own = advice(h, view) + own
@@ -157,7 +165,7 @@ func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
 		for _, c := range shown {
 			width := screen.Width(c.title)
 			for _, h := range hosts {
-				width = max(width, min(screen.Width(c.cell(h, view.Now).Text), screen.Widest))
+				width = max(width, min(screen.Width(c.cell(h, view).Text), screen.Widest))
 			}
 			if view.Width > 0 {
 				width = min(width, view.Width)
@@ -177,10 +185,10 @@ func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
 }
 
 // rest formats the values of the columns that are not shown.
-func rest(h Host, shown []column, now time.Time) string {
+func rest(h Host, shown []column, view Viewer) string {
 	var parts []string
 	for _, c := range columns {
-		text := c.cell(h, now).Text
+		text := c.cell(h, view).Text
 		isShown := slices.ContainsFunc(shown, func(s column) bool { return s.title == c.title })
 		if !isShown && text != "-" && text != "0" {
 			parts = append(parts, strings.ToLower(c.title)+" "+text)

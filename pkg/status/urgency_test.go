@@ -23,15 +23,15 @@ func TestHeadline(t *testing.T) {
 		host Host
 		want string
 	}{
-		"an instance waits for its host": {host(record.Evacuated, skipped, 20*time.Minute, moving), "Nothing to do. Down: 1 instance of h; see below for how long."},
+		"an instance waits for its host": {host(record.Evacuated, skipped, 20*time.Minute, moving), "Nothing to do. Down: 1 instance of h; it waits for its host."},
 		"it is overdue":                  {host(record.Evacuated, skipped, 21*time.Minute, moving), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"it is overdue without a text":   {host(record.Returning, skipped, time.Hour, record.Status{}), "YOU HAVE TO ACT for h. Down: 1 instance of h."},
 		"nothing is down":                {host(record.Evacuated, moved, time.Hour, moving), "Nothing to do. No instances are down."},
 		"its nova-compute is down":       {Host{Host: "h", Phase: Unprotected, Cause: ComputeDown}.WithStatus(window), "WARNING for h."},
-		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below for how long."},
+		"it died during maintenance":     {host(Held, record.Counts{}, time.Hour, window), "Waiting, as configured. The instances of h are down; see below why."},
 		"a window, and nothing has died": {host(Disarmed, record.Counts{}, time.Hour, window), "Nothing to do. No instances are down."},
 		"nobody has counted":             {host(record.Returning, record.Counts{}, 0, moving), "Nothing to do."},
-		"a row has more than the counts": {withRow, "Nothing to do. Down: 1 instance of h; see below for how long."},
+		"a row has more than the counts": {withRow, "Nothing to do. Down: 1 instance of h; see below why."},
 		"it is probed before fencing":    {host(Asked, record.Counts{}, 0, moving), "Nothing to do. Unreachable, and probed before fencing: h; instances there may still run."},
 	} {
 		if got := Summary([]Host{c.host}, Pace{}, Viewer{Now: now}); got != c.want {
@@ -43,6 +43,32 @@ func TestHeadline(t *testing.T) {
 	}
 	if got := Summary(nil, Pace{}, Viewer{NoSupervisor: true}); strings.Contains(got, "Nothing to do") {
 		t.Error(got)
+	}
+}
+
+func TestTheHeadlineSaysWhichInstancesWaitForTheirHost(t *testing.T) {
+	stays := record.Join(record.NoActionNeeded(record.ReasonInstancesSkipped, "Some stay.", ""))
+	purge := record.Join(record.NoActionNeeded(record.ReasonPurgePending, "RabbitMQ has yet to confirm.", ""))
+	for _, c := range []struct {
+		phase  record.Phase
+		power  string
+		done   int
+		status record.Status
+		want   string
+	}{
+		{record.Evacuating, "off", 0, stays, "8 instances of h; 3 are moving, and 5 stay on their host."},
+		{record.Evacuated, "off", 3, stays, "5 instances of h; they wait for their host."},
+		{record.Returning, "on", 3, purge, "5 instances of h; they wait for their host."},
+		{record.Returning, "on", 3, stays,
+			"5 instances of h; they wait for their host, which is booting. That usually takes less than 5 minutes."},
+	} {
+		h := Host{Host: "h", Phase: c.phase, Power: c.power, Updated: now}.WithStatus(c.status)
+		h.Counts = record.Counts{Total: 8, Done: c.done, Skipped: 5}
+		// A host without instances that are down changes nothing.
+		idle := Host{Host: "other", Phase: Disarmed, Urgency: record.Deferred}
+		if got := Summary([]Host{h, idle}, Pace{}, Viewer{Now: now}); got != "Nothing to do. Down: "+c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
 	}
 }
 
@@ -71,7 +97,7 @@ func TestRecordsTextIsNotShownBesideNewerCounts(t *testing.T) {
 
 func TestNoTimeIsPromisedForAFailingInstance(t *testing.T) {
 	moving := record.Join(record.NoActionNeeded(record.ReasonInProgress, "It goes on.", ""))
-	for failed, want := range []string{", back in about 30s.", "; they are being started on other hosts."} {
+	for failed, want := range []string{", back in about 30s.", "; it is being started on another host."} {
 		h := Host{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3, Done: 2, Failed: failed},
 			Since: now.Add(-time.Minute), Updated: now}.WithStatus(moving)
 		if got := Summary([]Host{h}, Pace{}, Viewer{Now: now}); !strings.HasSuffix(got, want) {

@@ -178,7 +178,7 @@ func TestStatusCountsTheGuestsThatAreDownInAMaintenance(t *testing.T) {
 				s.Errorf("it pages: %+v", hosts)
 			}
 		}
-		const down = "Waiting, as configured. Down: 6 instances of compute-1; see below for how long."
+		const down = "Waiting, as configured. Down: 6 instances of compute-1; see below why."
 		s.supervise()
 		s.setMaintenance("compute-1", true)
 		s.park("compute-1", cluster.Left)
