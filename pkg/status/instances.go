@@ -82,11 +82,10 @@ func instances(h Host, view Viewer) string {
 	first := map[string]string{} // name of the first instance with each reason
 	for _, r := range rows {
 		if r.Name != "" && r.Why != "" {
-			name := record.QuoteName(r.Name)
-			if reason := strings.ReplaceAll(r.Why, name, ""); first[reason] != "" {
+			if reason := record.Gist(r.Why, r.Name, ""); first[reason] != "" {
 				r.Why = "same as " + first[reason]
 			} else {
-				first[reason] = name
+				first[reason] = record.QuoteName(r.Name)
 			}
 		}
 		b.WriteString(view.Row([]screen.Cell{{}, r.state, plain(r.text())}, []int{0, width, textWidth}))

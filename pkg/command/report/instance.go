@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // instanceIDs returns the sorted ids of the instances that were on the host, and belong to the selected projects. Only
@@ -123,7 +124,7 @@ func (b *builder) explain(i Instance, last Attempt, server nova.Server) (why, ca
 		why = "Nova does not evacuate an instance that is " + server.VMState
 	case len(journal) > 0 && journal[len(journal)-1].Why != "":
 		e := journal[len(journal)-1]
-		return e.Why, causeOf(e)
+		return e.Why, record.Gist(e.Why, e.InstanceName, e.Instance)
 	case b.refused(i.ID):
 		why = "Nova refused the last request to evacuate it"
 	}

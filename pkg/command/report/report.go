@@ -153,7 +153,7 @@ type Instance struct {
 	// whole downtime.
 	Continued bool `json:"continued,omitempty"`
 
-	// cause is equal for instances whose Why differs only in detail. It is empty if Why is.
+	// cause is equal for instances whose Why differs only in their names and IDs. It is empty if Why is.
 	cause string
 }
 

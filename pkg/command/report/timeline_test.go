@@ -56,11 +56,25 @@ func TestSharedCauseIsExplainedOnce(t *testing.T) {
 	r := o.report(t, o.journal, 0)
 	text := r.Text(screen.Terminal{})
 	if strings.Count(text, "has a local disk") != 2 || strings.Count(text, ": same as vm-00") != 13 ||
-		!strings.Contains(text, "and 11 more not evacuated, for example: vm-00 has") || !strings.Contains(text, "kept: kept stays by a rule") {
+		!strings.Contains(text, "and 11 more not evacuated, for example: vm-00 has") || !strings.Contains(text, "kept: same as idle") {
 		t.Error(text)
 	}
 	if last := r.Instances[15]; last.Why != "vm-13 has a local disk." {
 		t.Errorf("JSON has %+v", last)
+	}
+}
+
+func TestInstancesAreTheSameOnlyIfNovasReasonsAre(t *testing.T) {
+	o := newOutage()
+	for n, reason := range []string{"It is locked", "Policy forbids it", "It is locked"} {
+		id := fmt.Sprint("vm-", n)
+		o.act(-900, id, "create", "active")
+		o.log(3+n, event.Event{Name: event.Skipped, Instance: id, InstanceName: "web" + id[2:],
+			Cause: evacuate.AlwaysRefused, Why: fmt.Sprintf("Nova refuses to evacuate web-%d (%s).", n, reason)})
+	}
+	text := o.report(t, o.journal, 0).Text(screen.Terminal{})
+	if !strings.Contains(text, "Policy forbids it") || strings.Count(text, ": same as vm-0") != 1 {
+		t.Errorf("want the second reason, and only the third instance as the same:\n%s", text)
 	}
 }
 
