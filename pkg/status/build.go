@@ -40,6 +40,7 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.unprotected,    // replaces a cause in the setting of disks
 	Sources.drains,         // replaces nothing
 	Sources.verifications,  // adds the arrivals to a listed host
+	Sources.failedAgain,    // takes from those the findings about instances on hosts that are off
 	Sources.unstable,       // adds its warning to a listed host
 	Sources.stoppedMembers, // replaces a cause in the setting of disks, and a mere verification
 	Sources.noSupervisor,   // is listed first
