@@ -48,10 +48,10 @@ func grouped(all []Notification) []Notification {
 
 func merge(group []Notification) Notification {
 	n := group[0]
-	n.Host, n.Node, n.Generation, n.Done, n.Total = record.AllHosts, "", 0, 0, 0
+	n.Host, n.Node, n.Generation, n.Done, n.Total, n.down = record.AllHosts, "", 0, 0, 0, 0
 	for _, part := range group {
 		n.Hosts, n.parts = append(n.Hosts, part.Host), append(n.parts, part.ID)
-		n.Done, n.Total = n.Done+part.Done, n.Total+part.Total
+		n.Done, n.Total, n.down = n.Done+part.Done, n.Total+part.Total, n.down+part.down
 	}
 	n.ID = digest(strings.Join(n.parts, " "))
 	return n.withText()

@@ -107,12 +107,13 @@ var eventOfPhase = map[record.Phase]Name{
 }
 
 func mattersOfHost(h status.Host, now time.Time) []matter {
+	down, _ := h.InstancesDown()
 	of := func(kind topicKind, name Name, c status.Concern, after time.Duration) matter {
 		return matter{
 			topic: topic{h.Host, kind}, onset: onsetOf(h, c), after: after,
 			Notification: Notification{
 				Name: name, Host: h.Host, Node: h.Node, Generation: h.Gen, Phase: h.Phase, Cause: h.Cause,
-				Done: h.Done, Total: h.Total, Reason: c.Text, ReasonCode: c.Reason, Urgency: c.Urgency,
+				Done: h.Done, Total: h.Total, Reason: c.Text, ReasonCode: c.Reason, Urgency: c.Urgency, down: down,
 			},
 		}
 	}

@@ -58,6 +58,8 @@ type Notification struct {
 	parts []string
 	// ended is the name of the notification that a Cleared ends.
 	ended Name
+	// down is how many instances of the host are down, or may be, for the notifications of an Announcer.
+	down int
 	// restarted is as in Event.
 	restarted bool
 	// announced is true if an Announcer has made the notification.

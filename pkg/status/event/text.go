@@ -120,6 +120,9 @@ func (n Notification) sentences(quote func(string) string) string {
 	default:
 		what = fmt.Sprintf(announcedTexts[n.Name], host)
 	}
+	if n.Name == NeedsOperator && n.down > 0 {
+		what += fmt.Sprintf(" Instances that are down, or may be: %d.", n.down)
+	}
 	return what + " " + quote(n.Reason)
 }
 

@@ -192,7 +192,7 @@ func TestAnAlertOfSeveralSupervisorsNamesThem(t *testing.T) {
 	} {
 		r := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })]
 		annotations := maps.Clone(r.Annotations)
-		annotations["summary"] = summary
+		annotations["summary"] = summary + "; no instance is known to be down"
 		expectations = append(expectations, object{"alertname": alert, "eval_time": "6m", "exp_alerts": []object{
 			{"exp_labels": object{"severity": "critical", "job": "nova-evac"}, "exp_annotations": annotations},
 			{"exp_labels": object{"severity": "critical", "job": "nova-evac", "cluster": "b"}, "exp_annotations": annotations},
@@ -232,6 +232,44 @@ func TestTheAlertForAnOperatorHasTheReasonAndTheInstances(t *testing.T) {
 		"alert_rule_test": []object{{"alertname": alert, "eval_time": "1m", "exp_alerts": []object{
 			{"exp_labels": object{"severity": "critical", "host": "c1"}, "exp_annotations": annotations},
 		}}}}})
+}
+
+func TestEachCriticalAlertCountsTheInstances(t *testing.T) {
+	rules := allRules(t)
+	for _, r := range rules {
+		if r.Labels["severity"] == "critical" && !strings.Contains(r.Annotations["summary"], "instances") {
+			t.Errorf("%s says nothing about instances", r.Alert)
+		}
+	}
+	unfenced := func(host, cause, values string) samples {
+		return onAll("", fmt.Sprintf(`nova_evac_unfenced_host_instances{host=%q,node=%[1]q,cause=%q}`, host, cause), values)
+	}
+	var expectations []object
+	for alert, c := range map[string]struct {
+		labels  object
+		summary string
+	}{
+		"NovaEvacHostsSilent": {object{"cause": "silent"},
+			"hosts that are silent, and keep their power because the network may have failed: 2; instances on them: 12"},
+		"NovaEvacHealthCheckFails": {object{"cause": "unhealthy"},
+			"hosts whose guests may hang, because a health attribute is bad: 1; no instance is known to be on them"},
+		"NovaEvacHostLost": {object{"cause": "lost", "host": "c4"},
+			"uncounted instances of c4 may be down (lost), and are not being recovered"},
+		"NovaEvacNoQuorum": {object{},
+			"no supervisor has quorum: a host that fails is not evacuated; instances that are down, or may be: 12"},
+	} {
+		annotations := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations
+		annotations["summary"], c.labels["severity"] = c.summary, "critical"
+		annotations["description"] = strings.ReplaceAll(annotations["description"], "{{ $labels.host }}", "c4")
+		expectations = append(expectations, object{"alertname": alert, "eval_time": "3m",
+			"exp_alerts": []object{{"exp_labels": c.labels, "exp_annotations": annotations}}})
+	}
+	evaluateRules(t, []object{{"interval": "1m", "alert_rule_test": expectations, "input_series": inputOf(
+		unfenced("c1", "silent", "5x9"), unfenced("c2", "silent", "7x9"), unfenced("c3", "unhealthy", "0x9"),
+		unfenced("c4", "lost", "0x9"), onAll("", "nova_evac_quorum", "0x9"),
+		onAll("", `nova_evac_host_instances_down{host="c1"}`, "5x9"),
+		onAll("", `nova_evac_host_instances_down{host="c2"}`, "7x9"),
+		onAll("b", `nova_evac_host_instances_down{host="c1"}`, "99x9"))}})
 }
 
 // Routes and silences match on an alert's name.

@@ -30,7 +30,8 @@ func TestRulesAndDashboardUseOnlyWhatIsShown(t *testing.T) {
 	m.watch(threeHosts)
 	m.ObserveRequest("POST", 200, 1)
 	_, text := getMetrics(t, m, threeHosts, "/metrics")
-	shown := map[string]bool{"nova_evac_unsupervised": true, "nova_evac_unknown": true} // the rules record them
+	// The rules record these.
+	shown := map[string]bool{"nova_evac_unsupervised": true, "nova_evac_unknown": true, "nova_evac_instances_down": true}
 	for _, f := range regexp.MustCompile(`(?m)^# TYPE (\w+)`).FindAllStringSubmatch(text+checkMetrics(t), -1) {
 		shown[f[1]] = true
 	}
