@@ -49,7 +49,7 @@ type NetworkAgents []NetworkAgent
 func (c *Client) NetworkAgents(ctx context.Context) (NetworkAgents, error) {
 	r := request{op: "list the network agents", service: network, path: "v2.0/agents",
 		query: url.Values{"fields": {"id", "agent_type", "host", "alive"}}}
-	listed, err := list[networkAgent](ctx, c, r, "agents")
+	listed, err := listUntil(ctx, c, r, "agents", untilRepeated())
 	var agents NetworkAgents
 	for _, a := range listed {
 		isForDevices := slices.Contains(deviceAgents, a.Type)
@@ -58,6 +58,19 @@ func (c *Client) NetworkAgents(ctx context.Context) (NetworkAgents, error) {
 		}
 	}
 	return agents, err
+}
+
+// untilRepeated ends a list at a page without a new agent. Neutron pages only the agents of its database, and adds all
+// of OVN's to each page, which then never seems to be the last (ovn/mech_driver/mech_driver.py, get_agents).
+func untilRepeated() func(page []networkAgent) bool {
+	seen := map[string]bool{}
+	return func(page []networkAgent) bool {
+		before := len(seen)
+		for _, a := range page {
+			seen[a.ID] = true
+		}
+		return len(seen) == before
+	}
 }
 
 // AreDeadOn reports whether a host has agents, and none of them is alive. An agent for devices counts only on a host

@@ -2,6 +2,17 @@ package nova
 
 import "testing"
 
+func TestAPageOfAgentsThatRepeatsEndsTheirList(t *testing.T) {
+	page := says(`{"agents": [{"id": "a", "agent_type": "OVN Controller agent", "host": "compute-1", "alive": false},
+		{"id": "b", "agent_type": "OVN Controller agent", "host": "compute-2", "alive": true}],
+		"agents_links": [{"rel": "next", "href": "/v2.0/agents?marker=b"}]}`)
+	simulated(t, page, func(*cloud, *Options) {}, func(t *testing.T, _ *cloud, client *Client) {
+		if agents, err := client.NetworkAgents(t.Context()); err != nil || !agents.LacksNetwork("compute-1") {
+			t.Errorf("got %v, %v; want the dead agent of compute-1", agents, err)
+		}
+	})
+}
+
 func TestLacksNetwork(t *testing.T) {
 	other := NetworkAgent{Host: "other", Alive: true}
 	sriov, nameless := NetworkAgent{Host: "compute-1", Alive: true, IsForDevices: true}, NetworkAgent{Host: deletedChassis}
