@@ -23,6 +23,7 @@ contents:
   - {src: logrotate, dst: /etc/logrotate.d/nova-evac, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: needrestart.conf, dst: /etc/needrestart/conf.d/nova-evac.conf, type: config|noreplace, file_info: {mode: 0o644}}
   - {src: "nova-evac-check.*", dst: /usr/lib/systemd/system/, file_info: {mode: 0o644}}
+  - {src: ../nova-evac-check.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-check.timer, type: symlink, file_info: {mode: 0o777}}
   - {src: nova-evac-keep-parked.service, dst: /usr/lib/systemd/system/nova-evac-keep-parked.service, file_info: {mode: 0o644}}
   - {src: ../nova-evac-keep-parked.service, dst: /usr/lib/systemd/system/pacemaker.service.wants/nova-evac-keep-parked.service, type: symlink, file_info: {mode: 0o777}}
   # for the passwords' files that the configuration names
@@ -49,7 +50,7 @@ contents:
   - {src: ../../../crm-examples/pacemaker-remote-depart.conf, dst: /usr/share/doc/nova-evac/examples/pacemaker-remote-depart.conf, file_info: {mode: 0o644}}
   - {src: ../../../crm-examples/second-level.crm, dst: /usr/share/doc/nova-evac/examples/second-level.crm, file_info: {mode: 0o644}}
   - {src: "../../../crm-examples/storage-network.*", dst: /usr/share/doc/nova-evac/examples/, file_info: {mode: 0o644}}
-scripts: {postinstall: reload-units.sh, preremove: refuse-removal.sh, postremove: forget-controller.sh}
+scripts: {postinstall: start-check-timer.sh, preremove: refuse-removal.sh, postremove: forget-controller.sh}
 overrides:
   deb: {depends: ["nova-evac-common (= ${PACKAGE_VERSION}-1)", pacemaker, pacemaker-cli-utils], recommends: [logrotate]}
   rpm: {depends: ["nova-evac-common = ${PACKAGE_VERSION}-1", pacemaker, pacemaker-cli], recommends: [logrotate]}

@@ -380,6 +380,8 @@ var (
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-keep-parked.service",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/pacemaker.service.wants/nova-evac-keep-parked.service -> " +
 			"../nova-evac-keep-parked.service",
+		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-check.timer -> " +
+			"../nova-evac-check.timer",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/ansible.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/automatic-actions.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/check.md",
