@@ -19,7 +19,10 @@ var examples = map[string][]example{
 		{"Configure a cluster for the first time; it asks before it writes",
 			"nova-evac setup --apply --auth-url https://keystone:5000/v3 --username nova-evac \\\n" +
 				"    --project-name service --password-file /etc/nova-evac/password"},
-		{"Show what is missing after you have added a host", "nova-evac setup --diff"},
+		{"Add a compute host on which pacemaker_remote runs",
+			"nova-evac setup --add-host compute-4 --address 192.0.2.104 --bmc ipmi-compute-4.example.org \\\n" +
+				"    --bmc-username fence --uuid 4c4c4544-0037-3610-8052-b4c04f4e4d32"},
+		{"Remove a compute host that has no instances", "nova-evac setup --remove-host compute-4"},
 		{"Change a parameter", "nova-evac setup --apply --set max_in_flight=8"},
 	},
 	"check": {{"Check the cluster, the credentials and the spare capacity", "nova-evac check"}},

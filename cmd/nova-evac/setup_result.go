@@ -4,7 +4,7 @@ import "github.com/nova-evac/nova-evac/pkg/command/setup"
 
 var setupFormats = formats{"text", "json"}
 
-// setupResult is what `setup --output json` prints. The lists are never null.
+// setupResult is what `setup --output json` prints. Changes, Problems and Notes are never null.
 type setupResult struct {
 	// Changed is true if the cluster's configuration has changed, or may have. In a dry run, it is true if it would.
 	Changed bool `json:"changed"`
@@ -16,7 +16,13 @@ type setupResult struct {
 	// Tested is true if Pacemaker has simulated host failures with the resulting configuration.
 	Tested   bool   `json:"tested"`
 	UndoFile string `json:"undo_file,omitempty"`
-	Error    string `json:"error,omitempty"`
+	// Left is what a removal leaves.
+	Left []string `json:"left,omitempty"`
+	// ComputeIsUp is true if Nova reports the nova-compute of --remove-host as up.
+	ComputeIsUp bool `json:"compute_is_up,omitempty"`
+	// Next is the operator's next step.
+	Next  string `json:"next,omitempty"`
+	Error string `json:"error,omitempty"`
 }
 
 type setupChange struct {
@@ -26,8 +32,9 @@ type setupChange struct {
 }
 
 type setupProblem struct {
-	Text   string `json:"text"`
-	Blocks bool   `json:"blocks"`
+	Text   string     `json:"text"`
+	Blocks bool       `json:"blocks"`
+	Kind   setup.Kind `json:"kind,omitempty"`
 }
 
 func newSetupResult(dryRun bool) setupResult {

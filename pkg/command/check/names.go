@@ -115,7 +115,7 @@ func (ck *checker) checkNames(f Facts, h computeHosts) {
 		case s.Up && s.InUse():
 			ck.add(Warning, Names, s.Host,
 				"This Nova host is not a cluster node: if it fails, it is neither fenced nor evacuated",
-				"add it as a remote node with a fence device, then run nova-evac setup --apply; "+
+				"add it with nova-evac setup --add-host; "+
 					"if that is not wanted, list it in ignore_outside_hosts")
 		default:
 			ck.add(Hint, Names, s.Host, "This Nova host is not a cluster node, and is not in use", "")

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
 // TransportParameter is the parameter that gives the supervisors access to RabbitMQ.
@@ -62,16 +63,13 @@ func addListeners(set map[string]bool, r broker.Report) (n int) {
 	return n
 }
 
-// NeedsTransportFiles reports whether setup should search for such files, because no supervisor has the parameter, even
-// with an empty value, and the operator assigns none.
+// NeedsTransportFiles reports whether setup should search for such files. Only a first run does, unless the operator
+// assigns the parameter: a later one cannot tell whether the operator has removed it. A resource under the older
+// agent's name is not from a run of setup.
 func (in Input) NeedsTransportFiles() bool {
-	if _, assigned := in.Assigned[TransportParameter]; assigned {
-		return false
-	}
-	for _, p := range in.Cluster.OfType(agentType) {
-		if _, set := p.Parameters[TransportParameter]; set {
-			return false
-		}
-	}
-	return true
+	_, isAssigned := in.Assigned[TransportParameter]
+	return !isAssigned && !slices.ContainsFunc(in.Cluster.OfType(agentType), func(p cib.Primitive) bool {
+		_, isSet := p.Parameters[TransportParameter]
+		return isSet || p.Alias == ""
+	})
 }

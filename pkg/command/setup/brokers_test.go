@@ -54,8 +54,8 @@ func TestTransportFilesAreProposedAfterATrial(t *testing.T) {
 				if after.Cluster.OfType(hookType)[0].Parameters[TransportParameter] != "" {
 					t.Error("the hook gets the parameter")
 				}
-				if after.NeedsTransportFiles() != (c.want == "") {
-					t.Errorf("the next run looks for files: %t", after.NeedsTransportFiles())
+				if after.NeedsTransportFiles() {
+					t.Error("the next run looks for files, and would undo the operator's removal of the parameter")
 				}
 			})
 		}

@@ -4,8 +4,11 @@
 //	Input --New--> Proposal --Script--> commands for crmsh or pcs
 //	                        --Applier--> a Patch that is tested, and written with its undo file
 //
-// New is pure. A Proposal has Steps, each with its reason and its Changes. Whatever does not follow from the facts
-// becomes a Problem for the operator, never a guess.
+//	State --PlanHostRemoval, PlanRemoval--> Removal --Applier.Remove--> stop the resources, then delete them
+//	Input with a NewHost --New--> Proposal --Applier.AddHost--> connect to the host, then fence and protect it
+//
+// The plans are pure. A Proposal has Steps, each with its reason and its Changes. Whatever does not follow from the
+// facts becomes a Problem for the operator, never a guess.
 //
 // The hook is configured only for nodes with a fencing level: for a node without one, Pacemaker would take the hook's
 // success as proof that the host is off. For the same reason the hook and the levels stay in one transaction when a

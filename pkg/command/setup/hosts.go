@@ -126,8 +126,8 @@ func (b *builder) reportUnmatched(unmatchedNodes []string) {
 	case len(unmatchedNodes) > 0:
 		b.note("%s: skipped, not a Nova compute host", strings.Join(unmatchedNodes, ", "))
 	case len(unmatchedHosts) > 0:
-		b.note("%s: not in the cluster, so neither fenced nor evacuated automatically. To protect a host, add it as a "+
-			"remote node (ocf:pacemaker:remote server=ADDRESS) with a fence device, then run setup again. To evacuate "+
-			"it manually, run 'nova-evac host NAME'", abridged(unmatchedHosts))
+		b.note("%s: not in the cluster, so neither fenced nor evacuated automatically. To protect a host, "+
+			"use 'nova-evac setup --add-host'. To evacuate it manually, run 'nova-evac host NAME'",
+			abridged(unmatchedHosts))
 	}
 }

@@ -40,6 +40,8 @@ type Input struct {
 	MasakariErr error
 	// MasakariMonitorStopped is the operator's statement with MasakariFlag.
 	MasakariMonitorStopped bool
+	// NewHost, if not nil, is to become a remote node. Only Applier.AddHost may write such a proposal.
+	NewHost *NewHost
 
 	singletons []string // the splitBrainRisks of an earlier proposal
 }
@@ -55,6 +57,7 @@ type Proposal struct {
 	// Tested is true once Pacemaker has simulated host failures with this configuration.
 	Tested bool
 
+	joining   []Step   // the steps that only make Input.NewHost a node
 	protected []string // the compute hosts that have, or will get, a level with a power device and the hook
 	hooks     []string // the hooks and rejoin devices that started in the simulation
 	// supervised lists the controllers on which each supervisor resource would run, by resource ID.
@@ -78,6 +81,8 @@ type Problem struct {
 	Text string
 	// Blocks is true if no change may be applied until the problem is solved.
 	Blocks bool
+	// Kind is set for a refusal to add or remove something.
+	Kind Kind
 }
 
 // Missing returns the steps that are not done yet.
@@ -109,6 +114,7 @@ func New(in Input) Proposal {
 		Input: in, cfg: in.Cluster, ids: maps.Clone(in.Cluster.IDs),
 		planned: map[string]bool{}, spared: map[string]bool{},
 	}
+	b.planNewHost()
 	b.checkPacemakerVersion()
 	b.rejectConflictingAgents()
 	b.rejectSharedPower()
@@ -135,6 +141,7 @@ func New(in Input) Proposal {
 	b.planSupervisors()
 	b.planAlert()
 	b.planACLs()
+	b.requireNewHost()
 	return b.Proposal
 }
 
@@ -185,13 +192,18 @@ func (b *builder) setOperation(p cib.Primitive, o cib.Operation, name, value str
 	return change
 }
 
-func (p *Proposal) problem(format string, args ...any) { p.addProblem(false, format, args...) }
+func (p *Proposal) problem(format string, args ...any) {
+	p.addProblem(Problem{Text: fmt.Sprintf(format, args...)})
+}
 
-func (p *Proposal) block(format string, args ...any) { p.addProblem(true, format, args...) }
+func (p *Proposal) block(format string, args ...any) { p.refuse("", format, args...) }
+
+func (p *Proposal) refuse(kind Kind, format string, args ...any) {
+	p.addProblem(Problem{Text: fmt.Sprintf(format, args...), Blocks: true, Kind: kind})
+}
 
 // addProblem adds a problem unless it is a duplicate.
-func (p *Proposal) addProblem(blocks bool, format string, args ...any) {
-	problem := Problem{Text: fmt.Sprintf(format, args...), Blocks: blocks}
+func (p *Proposal) addProblem(problem Problem) {
 	if !slices.Contains(p.Problems, problem) {
 		p.Problems = append(p.Problems, problem)
 	}

@@ -155,7 +155,8 @@ func failureEvent(c cib.Config, up cluster.Simulation, node string) string {
 }
 
 // ForVerification returns a CIB for crm_verify, whose status has the nodes but not their resource history. Otherwise
-// crm_verify would also report past failures, and resources that still run but are no longer configured.
+// crm_verify would also report past failures, and resources that still run but are no longer configured. For the same
+// reason it lacks the remote nodes that have no connection.
 func ForVerification(cib []byte) ([]byte, error) {
 	t, err := parseTree(cib)
 	if err != nil {
@@ -163,6 +164,9 @@ func ForVerification(cib []byte) ([]byte, error) {
 	}
 	for _, node := range t.root.Find("status", "node_state") {
 		node.Children = nil
+		if node.Attr("remote_node") == "true" && t.byID[node.Attr("id")] == nil {
+			t.remove(t.root.Child("status"), node)
+		}
 	}
 	return []byte(t.root.String()), nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // With enable-acl=true, every request from a remote node, also root's, counts as that of a user with the node's name.
@@ -15,6 +16,9 @@ const ParkPrefix = "nova-evac-parked-"
 
 // aclPrefix begins the IDs of nova-evac's ACLs.
 const aclPrefix = "nova-evac-acl-"
+
+// IsOurRole reports whether a role's ID is one of nova-evac's.
+func IsOurRole(id string) bool { return strings.HasPrefix(id, aclPrefix) }
 
 // Role is an ACL role.
 type Role struct {

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"os/exec"
@@ -122,10 +121,8 @@ func levelStatus(devices []PowerStatus) PowerStatus {
 	return ReportedOff
 }
 
-// askDevice runs a device's agent. The exit code 2 means both "off" and "bad arguments" (fence-agents, fencing.py), so
-// the output has to agree.
+// askDevice runs a device's agent.
 func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) PowerStatus {
-	const exitOff = 2
 	// The plugins of Linux-HA, such as external/ipmi, are no programs.
 	if _, err := exec.LookPath(device.Type); err != nil || !c.KnowsPower(device) {
 		return PowerUnknown
@@ -137,11 +134,10 @@ func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node str
 	if !usable {
 		return PowerUnknown
 	}
-	switch out, _, code := tools.RunAgent(ctx, deviceTime(c, device), device.Type, input); {
-	case code == 0 && bytes.Contains(out, []byte("Status: ON")):
-		return ReportedOn
-	case code == exitOff && bytes.Contains(out, []byte("Status: OFF")):
-		return ReportedOff
+	out, _, code := tools.RunAgent(ctx, deviceTime(c, device), device.Type, input)
+	switch status := reportOf(out, code); {
+	case status.IsReport():
+		return status
 	case code == 0, code == exitOff, lacksStatus(ctx, device.Type):
 		return PowerUnknown
 	}

@@ -1,0 +1,108 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+)
+
+// This file tries a new host's daemon and BMC. It changes nothing.
+
+// CheckedOptions returns the parameters of a BMC as its agent needs them. It fails for one that the agent lacks.
+func CheckedOptions(ctx context.Context, agent string, given map[string]string) (map[string]string, error) {
+	out, _, err := tools.Run(ctx, 0, "stonith_admin", "--metadata", "--agent", agent)
+	if err != nil {
+		return nil, fmt.Errorf("find the fence agent %s, which every controller needs: %w", agent, err)
+	}
+	metadata, err := cib.ParseElement(out)
+	if err != nil {
+		return nil, fmt.Errorf("read the metadata of %s: %w", agent, err)
+	}
+	known := map[string]*cib.Element{}
+	for _, p := range metadata.Find("parameters", "parameter") {
+		known[bmc.PresentName(p.Attr("name"))] = p.Child("content")
+	}
+	checked := maps.Clone(given)
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		content, exists := known[name]
+		if !exists && !strings.HasPrefix(name, "pcmk_") {
+			return nil, fmt.Errorf("%s has no parameter %s", agent, name)
+		}
+		// An agent takes a switch without a default for true if it has any value, even 0.
+		isBareSwitch := content.Attr("type") == "boolean" && content.Attr("default") == ""
+		if on, isValid := config.ParseSwitch(given[name]); isBareSwitch && isValid && !on {
+			delete(checked, name)
+		}
+	}
+	return checked, nil
+}
+
+// TryNewHost adds to a plan why its NewHost cannot be added now, or what is not proven about it. uuid is that of its
+// machine, or zero. The plan must not be blocked.
+func (p Prepared) TryNewHost(ctx context.Context, s State, h NewHost, uuid bmc.UUID, plan *Proposal) {
+	plan.requireQuorum(s)
+	plan.requireNoRecord(s, h.Node)
+	if !plan.Blocked() {
+		plan.tryDaemon(ctx, p.cluster, h.Node)
+	}
+	if plan.Blocked() { // a machine that may be off says nothing about its BMC
+		return
+	}
+	devices, _ := p.cluster.PowerDevices(h.Node)
+	device := devices[slices.IndexFunc(devices, h.isDevice)]
+	trial := bmc.Try(ctx, p.cluster, device, h.Node)
+	isProven, err := trial.Judge(uuid)
+	if err != nil {
+		plan.refuse(BadBMC, "%s: %v", h.Node, err)
+		return
+	}
+	if !isProven {
+		plan.note("Nothing proves that the BMC %s belongs to %s. Run a failover drill for that host",
+			trial.Address, h.Node)
+	}
+	timeout, _ := cib.Duration(cmp.Or(device.Parameters["pcmk_off_timeout"], p.cluster.Property("stonith-timeout")))
+	if trial.IsTooSlow(timeout) {
+		plan.note("The BMC %s takes %v to answer, which is too slow for a fencing in %v. Set its option cipher "+
+			"(often 3 or 17), or raise pcmk_off_timeout", trial.Address, trial.Took.Round(time.Second), timeout)
+	}
+}
+
+// tryDaemon refuses a remote node whose daemon does not answer. It also refuses the daemon of another node, which would
+// drop that node's connection for the new one.
+func (p *Proposal) tryDaemon(ctx context.Context, c cib.Config, node string) {
+	names := cluster.NewResolver(time.Now)
+	connection, _ := c.Primitive(node)
+	address := cluster.RemoteAddress(node, connection.Parameters)
+	own, err := names.Resolve(ctx, address)
+	if err != nil {
+		p.refuse(BadAddress, "%s: %v", address, err)
+		return
+	}
+	for _, other := range c.Primitives {
+		if !other.IsConnection() || other.ID == node {
+			continue
+		}
+		theirs, _ := names.Resolve(ctx, cluster.RemoteAddress(other.ID, other.Parameters)) // then it is not ours
+		if slices.ContainsFunc(theirs, func(a string) bool { return slices.Contains(own, a) }) {
+			p.refuse(BadAddress, "%s is the address of %s, which a second connection would get fenced",
+				address, other.ID)
+			return
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, tools.Timeout)
+	defer cancel()
+	if cluster.ProbeDaemon(ctx, names, address, func() {}) != cluster.Connectable {
+		p.refuse(BadAddress, "No pacemaker_remote answers at %s. Check the firewall, and on %s: "+
+			"systemctl status pacemaker_remote", address, node)
+	}
+}

@@ -1,0 +1,176 @@
+// Package bmc proves that a new fence device would switch its own machine. It only reads, and never switches any power.
+//
+//	Try      asks the device for the power, and every node's BMC for its machine's UUID
+//	Trial    holds the answers; Judge is the pure verdict
+//
+// A password comes from the device's parameters or its script, and reaches no program's arguments.
+package bmc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+)
+
+// maxConcurrent limits how many BMCs are asked at a time.
+const maxConcurrent = 16
+
+// machineUUIDFile has the UUID of this machine.
+const machineUUIDFile = "/sys/class/dmi/id/product_uuid"
+
+// Try asks the device that is to fence a node, and the power devices of all other nodes. c is the configuration with
+// that node and that device.
+func Try(ctx context.Context, c cib.Config, device cib.Primitive, node string) Trial {
+	t := Trial{Node: node, Address: device.Parameters["ip"], Known: map[string][]UUID{}}
+	t.Shared = sharedUnderAnotherName(ctx, c, device, node)
+	own, err := connect(ctx, c, device)
+	if err != nil {
+		t.Err = err
+		return t
+	}
+	began := time.Now()
+	if own.isIPMI() { // its agent would pass the password to ipmitool as an argument
+		t.IsOn, t.Err = own.ipmiPower(ctx)
+	} else {
+		t.IsOn, t.Err = cluster.TryDevice(ctx, c, device, node)
+	}
+	t.Took = time.Since(began)
+	if t.Err != nil {
+		return t
+	}
+	t.Systems, t.Known = own.systems(ctx), knownMachines(ctx, c, node)
+	if text, err := os.ReadFile(machineUUIDFile); err == nil {
+		t.Here, _ = ParseUUID(string(text))
+	}
+	return t
+}
+
+// knownMachines returns the UUIDs that the BMCs of the other nodes report, by node.
+func knownMachines(ctx context.Context, c cib.Config, except string) map[string][]UUID {
+	var (
+		mu    sync.Mutex
+		group errgroup.Group
+	)
+	known := map[string][]UUID{}
+	group.SetLimit(maxConcurrent)
+	for _, node := range slices.DeleteFunc(c.NodeNames(), func(name string) bool { return name == except }) {
+		devices, _ := c.PowerDevices(node)
+		for _, device := range devices {
+			group.Go(func() error {
+				other, err := connect(ctx, c, device)
+				if err != nil {
+					return nil // the node's machine is unknown, as with a BMC that is silent
+				}
+				if systems := other.systems(ctx); len(systems) > 0 {
+					mu.Lock()
+					defer mu.Unlock()
+					known[node] = append(known[node], chosen(systems).UUID)
+				}
+				return nil
+			})
+		}
+	}
+	_ = group.Wait() // no function fails
+	return known
+}
+
+// sharedUnderAnotherName is cib.Config.SharedPower for each name that other devices have for the device's address.
+func sharedUnderAnotherName(ctx context.Context, c cib.Config, device cib.Primitive, node string) cib.SharedPower {
+	own, _ := net.DefaultResolver.LookupHost(ctx, device.Parameters["ip"]) // an unknown name fails the trial
+	n := slices.IndexFunc(c.Primitives, func(p cib.Primitive) bool { return p.ID == device.ID })
+	c.Primitives = slices.Clone(c.Primitives)
+	for _, other := range c.Primitives {
+		name := cmp.Or(other.Parameters["ip"], other.Parameters["ipaddr"])
+		if !other.IsFenceDevice() || other.ID == device.ID || name == "" {
+			continue
+		}
+		addresses, _ := net.DefaultResolver.LookupHost(ctx, name)
+		if !slices.ContainsFunc(addresses, func(address string) bool { return slices.Contains(own, address) }) {
+			continue
+		}
+		renamed := map[string]string{"ip": name}
+		for key, value := range device.Parameters {
+			renamed[key] = cmp.Or(renamed[key], value)
+		}
+		c.Primitives[n].Parameters = renamed
+		if shared := c.SharedPower()[node]; !shared.IsZero() {
+			return shared
+		}
+	}
+	return cib.SharedPower{}
+}
+
+// access is what it takes to log in to a BMC.
+type access struct {
+	agent string
+	// options are the agent's parameters, under their present names.
+	options  map[string]string
+	password string
+}
+
+// presentNames maps the older names of the agents' parameters to the present ones.
+var presentNames = map[string]string{
+	"ipaddr": "ip", "login": "username", "passwd": "password", "passwd_script": "password_script",
+}
+
+// PresentName returns the name that a parameter of the fence agents has today, with underscores.
+func PresentName(name string) string {
+	name = strings.ReplaceAll(name, "-", "_")
+	return cmp.Or(presentNames[name], name)
+}
+
+// connect finds a device's password as its agent does.
+func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, error) {
+	parameters, err := cluster.DeviceParameters(ctx, c, device)
+	if err != nil {
+		return access{}, err
+	}
+	a := access{agent: device.Type, options: map[string]string{}}
+	for name, value := range parameters {
+		a.options[PresentName(name)] = value
+	}
+	a.password = a.options["password"]
+	script := a.options["password_script"]
+	if script == "" {
+		return a, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.UsualDeviceTime)
+	defer cancel()
+	command := exec.CommandContext(ctx, "sh", "-c", script)
+	command.Env, command.WaitDelay = tools.AgentEnviron(), time.Second
+	out, err := command.Output()
+	a.password = strings.TrimRight(string(out), " \t\r\n")
+	if err == nil && a.password == "" {
+		err = errors.New("it prints nothing")
+	}
+	if err != nil {
+		return access{}, fmt.Errorf("run the password script %s: %w", script, err)
+	}
+	return a, nil
+}
+
+// systems returns the machines of the BMC, or none if it does not tell.
+func (a access) systems(ctx context.Context) []System {
+	switch {
+	case a.options["ip"] == "":
+	case a.isIPMI():
+		return a.ipmiSystems(ctx)
+	case a.agent == "fence_redfish":
+		return a.redfishSystems(ctx)
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+package bmc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"strings"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+)
+
+// defaultLanplus has the names under which fence_ipmilan is installed, each with its default for lanplus.
+var defaultLanplus = map[string]string{
+	"fence_ipmilan": "0", "fence_idrac": "0", "fence_imm": "0",
+	"fence_ipmilanplus": "1", "fence_ilo3": "1", "fence_ilo4": "1", "fence_ilo5": "1",
+}
+
+// ipmitoolOptions pairs the agent's parameters with the options that it passes to ipmitool for them.
+var ipmitoolOptions = [][2]string{
+	{"ip", "-H"}, {"ipport", "-p"}, {"username", "-U"}, {"auth", "-A"}, {"cipher", "-C"}, {"privlvl", "-L"},
+	{"target", "-t"},
+}
+
+func (a access) isIPMI() bool { return defaultLanplus[a.agent] != "" }
+
+// ipmitool sends a request, and returns the answer. The password is on the program's standard input.
+func (a access) ipmitool(ctx context.Context, request ...string) (string, error) {
+	args := []string{"-I", "lan", "-f", "/dev/stdin"}
+	if cib.IsTrue(cmp.Or(a.options["lanplus"], defaultLanplus[a.agent])) {
+		args[1] = "lanplus"
+	}
+	for _, option := range ipmitoolOptions {
+		if value := a.options[option[0]]; value != "" {
+			args = append(args, option[1], value)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, cluster.UsualDeviceTime)
+	defer cancel()
+	command := exec.CommandContext(ctx, "ipmitool", append(args, request...)...)
+	command.Env, command.Stdin, command.WaitDelay = tools.Environ(), strings.NewReader(a.password+"\n"), time.Second
+	out, err := command.Output()
+	exit, hasExited := errors.AsType[*exec.ExitError](err)
+	switch {
+	case err == nil:
+		return string(out), nil
+	case ctx.Err() != nil:
+		return "", fmt.Errorf("ipmitool: no answer within %v", cluster.UsualDeviceTime)
+	case hasExited:
+		said := strings.Join(strings.Fields(string(exit.Stderr)), " ")
+		return "", fmt.Errorf("ipmitool: %s", cmp.Or(said, exit.Error()))
+	}
+	return "", err
+}
+
+func (a access) ipmiPower(ctx context.Context) (isOn bool, err error) {
+	out, err := a.ipmitool(ctx, "chassis", "power", "status")
+	switch {
+	case err != nil:
+		return false, err
+	case strings.Contains(out, "Power is on"):
+		return true, nil
+	case strings.Contains(out, "Power is off"):
+		return false, nil
+	}
+	return false, errors.New("ipmitool has reported no status")
+}
+
+// ipmiSystems sends Get System GUID.
+func (a access) ipmiSystems(ctx context.Context) []System {
+	out, _ := a.ipmitool(ctx, "raw", "0x06", "0x37") // a BMC need not know that request
+	id, err := ParseUUID(strings.Join(strings.Fields(out), ""))
+	if err != nil {
+		return nil
+	}
+	return []System{{UUID: id}}
+}

@@ -1,0 +1,89 @@
+package bmc
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+)
+
+// System is a machine that a BMC manages.
+type System struct {
+	UUID UUID
+	// URI is its path in Redfish. LacksSwitch is true if Redfish offers no way to switch it.
+	URI         string
+	LacksSwitch bool
+}
+
+// chosen returns the system that the agent would switch. fence_redfish takes the last one.
+func chosen(systems []System) System { return systems[len(systems)-1] }
+
+// Trial has the answers about the BMC of a machine that is running.
+type Trial struct {
+	// Node is the machine's name in the cluster, and Address is that of its BMC.
+	Node, Address string
+	// Shared is set if another node's device has the same address.
+	Shared cib.SharedPower
+	// Err is why the BMC has not reported the power. Otherwise IsOn is its report, which has taken Took.
+	Err  error
+	IsOn bool
+	Took time.Duration
+	// Systems is empty if the BMC does not tell its machines.
+	Systems []System
+	// Known has what the BMCs of the other nodes report, by node. Here is the UUID of this controller.
+	Known map[string][]UUID
+	Here  UUID
+}
+
+// Judge returns an error if the device could not fence the machine, or may switch another one. want is the machine's
+// own UUID, if that is known. isProven is false if nothing shows whose BMC it is.
+func (t Trial) Judge(want UUID) (isProven bool, err error) {
+	refuse := func(format string, args ...any) (bool, error) {
+		return false, fmt.Errorf("the BMC %s %s", t.Address, fmt.Sprintf(format, args...))
+	}
+	const wrongMachine = "belongs to %s, which the failure of %s would have powered off. Correct its address"
+	switch {
+	case !t.Shared.IsZero():
+		return refuse(wrongMachine, t.Shared.OtherNode, t.Node)
+	case t.Err != nil:
+		return refuse("does not report the power: %v. Check its address, its user, its password and its options", t.Err)
+	case !t.IsOn:
+		return refuse("reports the power as off, but %s is running. Its fencing would succeed without cutting any "+
+			"power, and instances could run twice. Correct the address, or reset the BMC", t.Node)
+	case len(t.Systems) == 0:
+		return false, nil
+	}
+	system, owners := chosen(t.Systems), t.owners()
+	right := slices.IndexFunc(t.Systems, func(s System) bool { return s.UUID.isSameMachine(want) })
+	isRight := system.UUID.isSameMachine(want)
+	switch {
+	case right >= 0 && !isRight:
+		return refuse("has several systems, and its agent would switch %s. Set its option systems_uri to %s",
+			system.URI, t.Systems[right].URI)
+	case system.LacksSwitch:
+		return refuse("offers no way to switch %s, which its agent would choose. Set its option systems_uri, or use "+
+			"another agent", system.URI)
+	case len(owners) > 1: // a value that machines share identifies none
+		return false, nil
+	case len(owners) == 1:
+		return refuse(wrongMachine, owners[0], t.Node)
+	case system.UUID.isSameMachine(t.Here):
+		return refuse(wrongMachine, "this controller", t.Node)
+	case !isRight && system.UUID.identifies() && want.identifies():
+		return refuse("has the machine %s, but %s is %s. Correct the address. If this vendor's BMCs have UUIDs of "+
+			"their own, give the UUID as unknown, and drill the host", system.UUID, t.Node, want)
+	}
+	return isRight, nil
+}
+
+// owners returns the other nodes whose BMCs report the machine that this one would switch.
+func (t Trial) owners() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.Known)), func(node string) bool {
+		return !slices.ContainsFunc(t.Known[node], chosen(t.Systems).UUID.isSameMachine)
+	})
+}
+
+// IsTooSlow reports whether a fencing may not end within a timeout. It takes up to five requests, with pauses between.
+func (t Trial) IsTooSlow(timeout time.Duration) bool { return t.Took > timeout*8/60 }
