@@ -64,7 +64,8 @@ func addHostByManual(s *site) {
 		s.follow(s.manual.addRemoteNode)
 		s.awaitIdle(host)
 	})
-	s.follow(strings.ReplaceAll(s.manual.disconnectHost, newHost, host))
+	s.run("ctl1", `crm --wait resource stop compute-1; crm configure delete compute-1
+		crm_node --force --remove compute-1`)
 	s.run("ctl1", "crm configure delete "+strings.Join(siteResources, "-off-remote-nodes ")+"-off-remote-nodes")
 	s.awaitIdle()
 }

@@ -16,10 +16,11 @@ type manual struct {
 	installCluster, configureCluster, startCluster, showCluster string
 	addFenceDevice, confine, installRemote, addRemoteNode       string
 	// Its other sections
-	build, install, writePassword, propose, installGate    string
-	exposeMetrics, verify, drill, report                   string
-	protectHost, disconnectHost, stopServices, cleanUpHost string
-	undo, unconfigure, purgeController, purgeCompute       string
+	build, install, writePassword, propose, installGate       string
+	exposeMetrics, verify, drill, report                      string
+	copyKey, installOnHost, addHost, protectHost, takeHostOut string
+	installController, joinController                         string
+	uninstall, purgeController, purgeCompute                  string
 	// The procedure for patching a host
 	beforePatching, patch, afterPatching string
 	// The planned shutdown of a site
@@ -31,7 +32,7 @@ type manual struct {
 	// These are a playbook's name with its options.
 	removeHost, installWithout, removeController string
 
-	tutorial struct{ build, copyExample, createVault, secrets, preflight, install, plan, drill, report string }
+	tutorial struct{ build, copyExample, createVault, secrets, preflight, install, plan, drill, report, csv string }
 }
 
 // cleanCheck runs nova-evac check, and fails if that does. It tolerates only the warning that nobody would be alerted,
@@ -54,8 +55,8 @@ func readManual(t *testing.T) manual {
 	assign("docs/installing.md", codeBlocks(readPage(t, "docs/installing.md")), &m.installCluster, &m.configureCluster,
 		&m.startCluster, &m.showCluster, &m.addFenceDevice, &m.proveBMC, &m.installRemote, &m.addRemoteNode, &m.confine, &m.build,
 		&m.install, &m.writePassword, &m.propose, &m.installGate, &m.exposeMetrics, &m.verify, &m.drill,
-		&m.report, &m.protectHost, &m.disconnectHost, &m.stopServices, &m.cleanUpHost, &m.undo, &m.unconfigure,
-		&m.purgeController, &m.purgeCompute)
+		&m.report, &m.copyKey, &m.installOnHost, &m.addHost, &m.protectHost, &m.takeHostOut, &m.installController,
+		&m.joinController, &m.uninstall, &m.purgeController, &m.purgeCompute)
 	assign("docs/patching.md", codeBlocks(readPage(t, "docs/patching.md")), &m.beforePatching, &m.patch, &m.afterPatching)
 	_, section, _ := strings.Cut(readPage(t, "docs/outages.md"), "\n## A planned shutdown of the whole site\n")
 	assign("A planned shutdown", codeBlocks(section), &m.stopSite, &m.startSite)
@@ -68,7 +69,7 @@ func readManual(t *testing.T) manual {
 
 	tut := &m.tutorial
 	assign("docs/tutorial.md", codeBlocks(readPage(t, "docs/tutorial.md")), &tut.build, &tut.copyExample, &tut.createVault,
-		&tut.secrets, &tut.preflight, &tut.install, &tut.plan, &tut.drill, &tut.report)
+		&tut.secrets, &tut.preflight, &tut.install, &tut.plan, &tut.drill, &tut.report, &tut.csv)
 
 	var setups []string
 	for _, block := range codeBlocks(readPage(t, "README.md")) {
@@ -79,7 +80,7 @@ func readManual(t *testing.T) manual {
 		}
 	}
 	assign("the README's setup", setups, &m.quickStart)
-	for _, commands := range []*string{&m.quickStart, &m.verify, &m.cleanUpHost} {
+	for _, commands := range []*string{&m.quickStart, &m.verify} {
 		*commands = strings.Replace(*commands, "nova-evac check", cleanCheck, 1)
 	}
 	return m

@@ -29,8 +29,8 @@ func TestSite(t *testing.T) {
 		{"removing a host", removeHost, nil},
 		{"reinstallation", reinstall, nil},
 		{"removal is refused while the resource runs", removeTooEarly, nil},
-		{"setup --undo", undo, nil},
-		{"a manual configuration is removed", unconfigure, nil},
+		{"setup --remove", removeFromCluster, nil},
+		{"another setup is undone", undo, nil},
 		{"removal of the packages", purge, nil},
 	})
 }

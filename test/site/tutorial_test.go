@@ -1,24 +1,30 @@
 package site
 
 import (
+	"encoding/csv"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/support/promise"
 )
 
 // TestTutorial types the commands of docs/tutorial.md, with Ansible's default settings. Its log has the output and the
 // times for that page. That site, in the recommended configuration and with ACLs, then has its ordinary days, and two
-// blackouts.
+// blackouts. Then a host comes and goes, a controller is replaced, and nova-evac is removed, all by docs/installing.md.
 func TestTutorial(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
 		{"a cloud without a cluster", func(s *site) {
 			startCloud(s)
 			for _, host := range computes {
 				s.addSharedDisk(host)
+			}
+			for _, project := range tenants {
+				s.addInstances(novasim.Batch{Host: "compute-1", Name: project, Project: project})
 			}
 		}, nil},
 		{"the inventory", describeSite, nil},
@@ -34,6 +40,11 @@ func TestTutorial(t *testing.T) {
 			s.setBootDelay(2*time.Minute, "compute-2")
 			s.surviveBlackout(computes)
 		}, nil},
+		{"adding a host", addHost, nil},
+		{"removing a host", removeHost, nil},
+		{"replacing a controller", replaceControllerByHand, []string{"ctl3"}},
+		{"setup --remove", removeFromCluster, nil},
+		{"removal of the packages", purge, nil},
 	})
 }
 
@@ -98,8 +109,48 @@ func runFirstDrill(s *site) {
 	s.awaitService(host)
 	s.Log(s.run("ctl1", "systemctl is-active drill; systemctl kill --signal INT drill; cat /root/drill.log"))
 	s.follow(s.manual.tutorial.report)
+	s.expectTrueReport(host, s.follow(s.manual.tutorial.csv))
 	s.expectNoBlankDisk()
 	if h := s.host(host); len(h.Guests) > 0 {
 		s.Errorf("the drill has left instances on the host: %+v", h)
+	}
+}
+
+// tenants are the projects that have one instance each on the host of the drill, named after them.
+var tenants = []string{"shop", "wiki"}
+
+// expectTrueReport compares the CSV of a host's outage with what the simulated cloud knows.
+func (s *site) expectTrueReport(host, text string) {
+	s.Helper()
+	table, err := csv.NewReader(strings.NewReader(text)).ReadAll()
+	s.must(err)
+	state, err := s.cloud.State(s.Context())
+	s.must(err)
+	crashed := slices.DeleteFunc(state.Instances, func(i novasim.InstanceState) bool { return i.RanOn[0] != host })
+	if len(crashed) <= len(tenants) || len(table) != 1+len(crashed) {
+		s.Fatalf("the report has %d rows for %d instances", len(table)-1, len(crashed))
+	}
+	for _, i := range crashed {
+		row := slices.IndexFunc(table, func(row []string) bool { return slices.Contains(row, i.ID) })
+		if row < 0 {
+			s.Fatalf("the report lacks %s", i.Name)
+		}
+		cell := func(column string) string { return table[row][slices.Index(table[0], column)] }
+		project, _, _ := strings.Cut(i.Name, "-")
+		if !slices.Contains(tenants, project) {
+			project = novasim.DefaultProject
+		}
+		if cell("project_name") != project || cell("project_id") != novasim.ProjectID(project) {
+			s.Errorf("%s belongs to %s, but its row is %q", i.Name, project, table[row])
+		}
+		low, err := strconv.ParseFloat(cell("downtime_min_seconds"), 64)
+		s.must(err)
+		high, err := strconv.ParseFloat(cell("downtime_max_seconds"), 64)
+		s.must(err)
+		downtime := i.Up.Sub(i.Down).Seconds()
+		s.Logf("%s was down for %.1f s; the report says %.0f to %.0f s", i.Name, downtime, low, high)
+		if downtime < low || downtime > high {
+			s.Errorf("the downtime of %s is outside its interval", i.Name)
+		}
 	}
 }

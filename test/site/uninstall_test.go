@@ -20,30 +20,33 @@ func (s *site) undoFiles() []string {
 	return strings.Fields(s.run("ctl1", "ls --reverse /var/lib/nova-evac/undo-setup-*.xml"))
 }
 
-// undo reverts three runs of setup: the first, and those for the host that was added and removed.
-func undo(s *site) {
-	for _, file := range s.undoFiles() {
-		s.follow(strings.Replace(s.manual.undo, "/var/lib/nova-evac/undo-setup-….xml", file, 1))
+// removeFromCluster runs on a controller on which setup has never run.
+func removeFromCluster(s *site) {
+	if strings.Contains(s.manual.uninstall, "\n") {
+		s.Errorf("the manual has more than one command: %s", s.manual.uninstall)
 	}
-	s.run("ctl1", printConfiguration+" | diff /root/before-setup -")
-	s.awaitIdle(computes...)
-}
-
-// unconfigure follows the steps for a manual configuration. setup creates one with the names of the examples.
-func unconfigure(s *site) {
-	s.follow(s.manual.quickStart)
-	s.follow(s.manual.unconfigure)
-	configuration := s.run("ctl1", printConfiguration)
-	for _, leftover := range []string{"fence-nova", "fence-patience", "nova-evacuate", "nova-evac-alert", "stonith-action"} {
+	s.Log(s.run("ctl2", withInput("y", s.manual.uninstall)))
+	configuration := s.run("ctl1", "cibadmin --query --scope configuration | grep -v nova-evac-acl-; crm_mon -1r")
+	for _, leftover := range []string{"fence-nova", "fence-patience", "nova-evac", "stonith-action"} {
 		if strings.Contains(configuration, leftover) {
 			s.Errorf("%s remains:\n%s", leftover, configuration)
 		}
 	}
+	s.run("ctl3", s.manual.uninstall+" | grep -x 'nothing to do'")
+	s.awaitIdle(computes...)
+}
+
+func undo(s *site) {
+	s.run("ctl1", printConfiguration+" >/root/before-setup")
+	s.follow(s.manual.quickStart)
+	s.follow("nova-evac setup --undo " + s.undoFiles()[0])
+	s.run("ctl1", printConfiguration+" | diff /root/before-setup -")
+	s.awaitIdle(computes...)
 }
 
 func purge(s *site) {
 	s.run("ctl1", `mkdir -p /var/lib/prometheus/node-exporter
-		systemctl enable --now nova-evac-check.timer
+		systemctl is-active nova-evac-check.timer
 		echo 'nova_evac_check_findings 0' >/var/lib/prometheus/node-exporter/nova-evac.prom`)
 	hosts := append(slices.Clone(computes), newHost)
 	s.runOnAll(controllers, s.manual.purgeController)
