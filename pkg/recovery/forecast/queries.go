@@ -33,16 +33,22 @@ func (c *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set rul
 	c.queryImages(ctx, client)
 	c.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	c.NewerThanFlamingo, _ = client.IsNewerThanFlamingo(ctx)
-	c.RootOnVolume = QueryInstances(ctx, c.unknownRootDisks(set), client.RootOnVolume)
+	if slices.ContainsFunc(c.ListedInstances(), func(i nova.Server) bool { return len(i.Volumes) > 0 }) {
+		c.queryVolumes(ctx, client)
+	}
+	unknown := c.unknownRootDisks(set)
+	c.RootOnVolume = QueryInstances(ctx, unknown, func(ctx context.Context, i nova.Server) (bool, error) {
+		if isOnVolume, isShown := c.listedRootOf(i); isShown {
+			return isOnVolume, nil
+		}
+		return client.RootOnVolume(ctx, i)
+	})
 	c.Shares = QueryInstances(ctx, c.mayHaveShares(), func(ctx context.Context, i nova.Server) (bool, error) {
 		return client.HasShares(ctx, i.ID)
 	})
 	c.VNICs = ResultOf(client.SpecialVNICs(ctx))
 	if !nova.IsUnreachable(c.VNICs.Err) { // one timeout of Neutron is enough
 		c.NetworkAgents = ResultOf(client.NetworkAgents(ctx))
-	}
-	if slices.ContainsFunc(c.ListedInstances(), func(i nova.Server) bool { return len(i.Volumes) > 0 }) {
-		c.queryVolumes(ctx, client)
 	}
 }
 

@@ -67,6 +67,20 @@ type cinder interface {
 	VolumeBackends(ctx context.Context) ([]nova.VolumeBackend, error)
 }
 
+// listedRootOf reports whether an instance's root disk is a volume by Cinder's list, which saves a request to Nova.
+// isShown is false unless that list has the device of each of the instance's volumes.
+func (c *Cloud) listedRootOf(i nova.Server) (isOnVolume, isShown bool) {
+	hasDevice := func(a nova.VolumeDevice) bool { return a.Server == i.ID && a.Device != "" }
+	for _, id := range i.Volumes {
+		volume := c.Volumes.Value[id]
+		if !slices.ContainsFunc(volume.Attachments, hasDevice) {
+			return false, false
+		}
+		isOnVolume = isOnVolume || volume.IsRootOf(i)
+	}
+	return isOnVolume, true
+}
+
 // queryVolumes fills in the volumes and, if Cinder shows which service manages them, the services.
 func (c *Cloud) queryVolumes(ctx context.Context, client cinder) {
 	c.Volumes = ResultOf(client.VolumeSummaries(ctx))
