@@ -6,6 +6,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -19,6 +21,9 @@ import (
 // long list takes.
 const observeTimeout = 8 * time.Second
 
+// concurrentListings is how many hosts' instances are listed at once.
+const concurrentListings = 8
+
 // listInstances adds their instances to the hosts with the given names, or to all. records has the hosts' records.
 func (s *Supervisor) listInstances(
 	ctx context.Context, hosts []status.Host, records map[string]record.Record, names []string,
@@ -30,25 +35,41 @@ func (s *Supervisor) listInstances(
 		defer cancel()
 		return s.Nova.Services(ctx)
 	})
+	var listings errgroup.Group
+	listings.SetLimit(concurrentListings)
+	listed := slices.Clone(hosts)
 	for _, h := range status.Named(hosts, names...) {
 		r, isReadable := records[h.Host]
 		hasAllMoved := !r.Unfinished() && r.Total > 0 && r.Failed+r.Skipped == 0
 		if !isReadable || hasAllMoved {
 			continue
 		}
-		all, err := services()
-		if err == nil {
-			h, err = s.withInstances(ctx, h, r, all)
-		}
-		if err != nil {
-			s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
-			h.InstancesError = err.Error()
-			if c := s.claims.of(r.Host); c != nil { // the owner's last poll is better than nothing
-				h = withListing(h, c.listing())
-			}
-		}
-		hosts[slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })] = h
+		n := slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })
+		listings.Go(func() error {
+			listed[n] = s.listHost(ctx, h, r, services)
+			return nil
+		})
 	}
+	_ = listings.Wait() // each host has its own error
+	copy(hosts, listed)
+}
+
+// listHost returns a host with its instances, or with the reason why Nova has not shown them.
+func (s *Supervisor) listHost(
+	ctx context.Context, h status.Host, r record.Record, services func() ([]nova.Service, error),
+) status.Host {
+	all, err := services()
+	if err == nil {
+		h, err = s.withInstances(ctx, h, r, all)
+	}
+	if err != nil {
+		s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
+		h.InstancesError = err.Error()
+		if c := s.claims.of(r.Host); c != nil { // the owner's last poll is better than nothing
+			h = withListing(h, c.listing())
+		}
+	}
+	return h
 }
 
 // withInstances lists a host's instances from Nova: those that are down if the host is in service, otherwise all that

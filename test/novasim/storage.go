@@ -171,8 +171,8 @@ func (h *host) carryDisk(i *instance, to *host) {
 	to.storage.used[i.id] = d
 }
 
-// hasOtherDisk reports whether a host has files of an instance that are not those in use on from. It then refuses a live
-// migration (nova/virt/libvirt/driver.py, pre_live_migration: DestinationDiskExists).
+// hasOtherDisk reports whether a host has files of an instance that are not those in use on from. It then refuses a
+// live migration (nova/virt/libvirt/driver.py, pre_live_migration: DestinationDiskExists).
 func (h *host) hasOtherDisk(i *instance, from *host) bool {
 	s, used := h.storage.visible(), from.storage.used[i.id]
 	return s.kind == instancemonitor.Files && used != nil && s.disks[i.id] != nil && s.disks[i.id] != used

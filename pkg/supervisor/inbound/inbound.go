@@ -47,13 +47,16 @@ func (f *Finder) Migration(ctx context.Context, host string) (record.Message, er
 	if err != nil {
 		return record.Message{}, err
 	}
-	for _, id := range ids {
-		// An evacuated instance keeps its allocation until nova-compute starts. After that it may have been moved back.
-		if slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
+	// An evacuated instance keeps its allocation until nova-compute starts. After that it may have been moved back.
+	ids = slices.DeleteFunc(ids, func(id string) bool {
+		return slices.ContainsFunc(evacuations, func(m nova.Migration) bool {
 			return m.Instance == id && m.Source == host && m.Status == nova.StatusDone
-		}) {
-			continue
-		}
+		})
+	})
+	if ids, err = f.withoutOwn(ctx, host, ids); err != nil {
+		return record.Message{}, err
+	}
+	for _, id := range ids {
 		i, err := f.Nova.Server(ctx, id)
 		switch {
 		case errors.Is(err, nova.ErrNotFound): // the id is a migration's, or the instance was deleted
@@ -74,7 +77,11 @@ func (f *Finder) Migration(ctx context.Context, host string) (record.Message, er
 // elsewhere. Once host has returned to service, the evacuation appears to be in progress until it is overdue.
 func (f *Finder) Evacuation(ctx context.Context, host string,
 	directory hostname.Directory) (found record.Message, active bool, err error) {
-	for _, from := range f.sourcesFor(host, directory) {
+	sources := f.sourcesFor(host, directory)
+	if len(sources) > fewSources && f.holdsOnlyItsOwn(ctx, host) && f.isNoDestination(ctx, host) {
+		return record.Message{}, false, nil
+	}
+	for _, from := range sources {
 		open, err := nova.EvacuationsInProgress(ctx, f.Nova, from.host)
 		if err != nil {
 			return record.Message{}, false, err
@@ -95,4 +102,11 @@ func (f *Finder) Evacuation(ctx context.Context, host string,
 		}
 	}
 	return found, false, nil
+}
+
+// isNoDestination reports whether Nova shows that no open evacuation names host. One may do so without an allocation.
+func (f *Finder) isNoDestination(ctx context.Context, host string) bool {
+	evacuations, err := f.Nova.Evacuations(ctx, host, time.Time{})
+	isInbound := func(m nova.Migration) bool { return m.Dest == host && m.Open() }
+	return err == nil && !slices.ContainsFunc(evacuations, isInbound)
 }

@@ -17,7 +17,11 @@ import (
 func (f *Finder) QueuedRebuild(
 	ctx context.Context, host string, directory hostname.Directory,
 ) (found record.Message, retried bool, err error) {
-	for _, from := range f.sourcesFor(host, directory) {
+	sources := f.sourcesFor(host, directory)
+	if len(sources) > fewSources && f.holdsOnlyItsOwn(ctx, host) {
+		return record.Message{}, false, nil
+	}
+	for _, from := range sources {
 		rebuilds, err := nova.QueuedRebuilds(ctx, f.Nova, host, from.host)
 		if err != nil {
 			return record.Message{}, false, err

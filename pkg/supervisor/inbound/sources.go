@@ -1,12 +1,19 @@
 package inbound
 
 import (
+	"context"
+	"slices"
+
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file finds the evacuations that are in progress anywhere in the cloud, whoever has requested them.
+
+// fewSources is the number of sources up to which it is cheaper to ask about each than about the destination.
+const fewSources = 1
 
 // source is a host whose instances are to be evacuated.
 type source struct {
@@ -38,4 +45,27 @@ func (f *Finder) sourcesFor(host string, directory hostname.Directory) []source 
 		}
 	}
 	return all
+}
+
+// holdsOnlyItsOwn reports whether placement shows that the scheduler has chosen host for no instance of another host.
+// That takes the same few requests however many hosts are down. An error proves nothing, nor does an empty list, which
+// a cloud without placement has too.
+func (f *Finder) holdsOnlyItsOwn(ctx context.Context, host string) bool {
+	ids, err := f.Nova.AllocationsOn(ctx, host)
+	if err != nil || len(ids) == 0 {
+		return false
+	}
+	ids, err = f.withoutOwn(ctx, host, ids)
+	return err == nil && len(ids) == 0
+}
+
+// withoutOwn returns ids without the instances that Nova has on host.
+func (f *Finder) withoutOwn(ctx context.Context, host string, ids []string) ([]string, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	servers, err := f.Nova.Servers(ctx, host)
+	return slices.DeleteFunc(ids, func(id string) bool {
+		return slices.ContainsFunc(servers, func(i nova.Server) bool { return i.ID == id && !i.Partial })
+	}), err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file adds a host's release to its Nova marker, for a gate that reaches only Nova. That gate runs
@@ -26,6 +27,18 @@ type releaseKey struct {
 	claim   string
 	// isWithheld is true while the host waits for the proof of a disk instead.
 	isWithheld bool
+	// isOff is true while nothing shows that the host is on.
+	isOff bool
+}
+
+// interval returns the time between two checks. They are repeated, because the gate cannot tell for which host a later
+// request is queued. A check costs a request for each instance, and a host may be off for months. But it may also boot
+// unnoticed.
+func (key releaseKey) interval() time.Duration {
+	if key.isOff && !key.isWithheld {
+		return timing.MaxBoot
+	}
+	return lifecycle.ComputeStartTime
 }
 
 // WatchReleases marks the releases in Nova, and those that wait for a proof, until ctx ends.
@@ -36,7 +49,8 @@ func (k *Keeper) WatchReleases(ctx context.Context) {
 		next := map[releaseKey]time.Time{}
 		all := k.Facts.CachedRecords()
 		for _, r := range append(k.released(all), k.unproven(all)...) {
-			key, mark := releaseKey{facts.FencingOf(r.Record), r.Claim, r.HoldsGate()}, k.markRelease
+			key := releaseKey{facts.FencingOf(r.Record), r.Claim, r.HoldsGate(), r.Power == record.PowerOff}
+			mark := k.markRelease
 			if key.isWithheld {
 				mark = k.markUnproven
 			}
@@ -46,8 +60,7 @@ func (k *Keeper) WatchReleases(ctx context.Context) {
 			}
 			if !k.Now().Before(at) {
 				err := mark(ctx, r.Record)
-				// The check is repeated, because the gate cannot tell for which host a later request is queued.
-				at = k.Now().Add(lifecycle.ComputeStartTime)
+				at = k.Now().Add(key.interval())
 				if err != nil && ctx.Err() == nil {
 					at = k.Now().Add(markerInterval)
 				}

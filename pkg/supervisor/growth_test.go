@@ -1,0 +1,125 @@
+package supervisor_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
+	"github.com/nova-evac/nova-evac/test/novasim"
+)
+
+// queryTime is what each query of a meteredNova takes.
+const queryTime = 50 * time.Millisecond
+
+// meteredNova counts and delays the queries about single hosts and instances.
+type meteredNova struct {
+	supervisor.Nova
+	queries *atomic.Int64
+}
+
+func (w *world) meterQueries() *atomic.Int64 {
+	queries := new(atomic.Int64)
+	w.options = func(o *fakes) { o.Nova = meteredNova{o.Nova, queries} }
+	return queries
+}
+
+func (n meteredNova) query() {
+	n.queries.Add(1)
+	time.Sleep(queryTime)
+}
+
+func (n meteredNova) Servers(ctx context.Context, host string) ([]nova.Server, error) {
+	n.query()
+	return n.Nova.Servers(ctx, host)
+}
+
+func (n meteredNova) Server(ctx context.Context, id string) (nova.Server, error) {
+	n.query()
+	return n.Nova.Server(ctx, id)
+}
+
+func (n meteredNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+	n.query()
+	return n.Nova.Evacuations(ctx, host, since)
+}
+
+func (n meteredNova) PendingActions(ctx context.Context, id, host string) ([]nova.PendingAction, error) {
+	n.query()
+	return n.Nova.PendingActions(ctx, id, host)
+}
+
+// holdManyHosts has so many hosts die together that the guard holds them all.
+func (w *world) holdManyHosts(hosts int) (dead []string) {
+	w.guard = settings.Guard{Share: 50}
+	dead = w.startWithHosts(hosts)
+	w.killHosts(dead)
+	time.Sleep(2 * time.Minute)
+	return dead
+}
+
+func TestTheReturnAfterAMassFailureGrowsOnlyWithItsHosts(t *testing.T) {
+	perHost := func(hosts int) (queries int64) {
+		simulate(t, 0, func(w *world) {
+			meter := w.meterQueries()
+			dead := w.holdManyHosts(hosts)
+			meter.Store(0)
+			for _, host := range dead {
+				w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "on"}))
+			}
+			began := time.Now()
+			for w.cloud.Report().Running < 2*hosts {
+				if time.Sleep(time.Second); time.Since(began) > time.Hour {
+					w.Fatalf("the guests stay off: %+v", w.cloud.Report())
+				}
+			}
+			queries = meter.Load() / int64(hosts)
+			w.Logf("%d hosts: %d queries for each, in %v", hosts, queries, time.Since(began))
+		})
+		return queries
+	}
+	if few, many := perHost(5), perHost(25); many > few*3/2 {
+		t.Errorf("each of 5 hosts takes %d queries, and each of 25 takes %d", few, many)
+	}
+}
+
+func TestTheInstancesOfManyHostsAreListedConcurrently(t *testing.T) {
+	const hosts = 16
+	simulate(t, 0, func(w *world) {
+		w.meterQueries()
+		dead := w.holdManyHosts(hosts)
+		list := func(names ...string) (instances int, took time.Duration) {
+			began, request := time.Now(), control.Request{Op: control.OpStatus, Instances: true, Names: names}
+			for _, h := range w.running["ctl1"].Handle(w.Context(), request).Hosts {
+				instances += len(h.Instances)
+			}
+			return instances, time.Since(began)
+		}
+		_, one := list(dead[0])
+		if instances, all := list(); instances != 2*hosts || all > 3*one {
+			w.Errorf("one host takes %v, and all take %v for %d instances", one, all, instances)
+		}
+	})
+}
+
+func TestAReleasedHostThatStaysOffIsRarelyChecked(t *testing.T) {
+	const instances = 40
+	simulate(t, instances, func(w *world) {
+		meter := w.meterQueries()
+		w.start("ctl1")
+		w.fence()
+		w.awaitEvacuated(instances)
+		w.awaitRecord("released", func(r record.Record) bool { return r.Host != "" && !r.HoldsGate() })
+		time.Sleep(time.Minute)
+		meter.Store(0)
+		time.Sleep(10 * time.Minute)
+		if queries := meter.Load(); queries >= instances {
+			w.Errorf("got %d queries in ten minutes, want fewer than one for each instance", queries)
+		}
+	})
+}
