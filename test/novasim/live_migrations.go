@@ -36,6 +36,8 @@ const (
 	ArrivalErrs ArrivalFault = "error"
 	// ArrivalFails: the copy fails, and Nova rolls the migration back.
 	ArrivalFails ArrivalFault = "fail"
+	// ArrivalIsSilent: its network drops the copy, so the migration sends nothing until it is aborted.
+	ArrivalIsSilent ArrivalFault = "silent"
 )
 
 // SetArrivalFault replaces a host's fault.

@@ -31,6 +31,7 @@ type Migration struct {
 type migration struct {
 	Migration
 	of *instance
+	job
 }
 
 // record makes the record of a move.

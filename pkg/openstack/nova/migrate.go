@@ -46,6 +46,16 @@ func (c *Client) AbortMigration(ctx context.Context, m Migration) error {
 	return err
 }
 
+// ForceMigration asks the source to force the completion of a running live migration. The source starts post-copy if
+// live_migration_permit_post_copy allows it, and otherwise pauses the guest until the end. A pause does not show in the
+// record (nova/virt/libvirt/migration.py, run_tasks). A repeated request does no more.
+func (c *Client) ForceMigration(ctx context.Context, m Migration) error {
+	_, err := c.do(ctx, request{op: "force the migration of instance " + m.Instance, method: http.MethodPost,
+		path: serverPath(m.Instance, "/migrations/"+strconv.Itoa(m.ID)+"/action"),
+		body: map[string]any{"force_complete": nil}})
+	return err
+}
+
 // Migrating reports whether the instance has the task of a live migration.
 func (s Server) Migrating() bool { return s.TaskState == "migrating" }
 

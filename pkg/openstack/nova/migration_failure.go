@@ -84,14 +84,26 @@ func (e ActionEvent) findsDiskUnshared() bool {
 func (c *Client) WasAskedSince(ctx context.Context, m Migration) (bool, error) {
 	log, err := c.actionLog(ctx, m.Instance)
 	for _, one := range slices.Backward(log.Actions[:max(log.indexOf(m), 0)]) {
-		if !one.IsLock() && !one.isCancellation() {
+		if !one.IsLock() && !one.isCancellation() && !one.forcesMigration() {
 			return !one.ByNova, nil
 		}
 	}
 	return false, err
 }
 
-func (a Action) isCancellation() bool { return a.Name == "live_migration_cancel" }
+// WasForced reports whether anybody has asked Nova to force the completion of a live migration. If the migration has no
+// action, the request for an earlier one counts too.
+func (c *Client) WasForced(ctx context.Context, m Migration) (bool, error) {
+	log, err := c.actionLog(ctx, m.Instance)
+	since := log.Actions
+	if n := log.indexOf(m); n >= 0 {
+		since = since[:n]
+	}
+	return slices.ContainsFunc(since, Action.forcesMigration), err
+}
+
+func (a Action) isCancellation() bool  { return a.Name == "live_migration_cancel" }
+func (a Action) forcesMigration() bool { return a.Name == "live_migration_force_complete" }
 
 // indexOf returns the index of a live migration's action, or -1. The action begins a moment before the record is
 // created. Both times are in whole seconds.

@@ -21,6 +21,9 @@ const (
 	// VIFPluggingTimeout is how long a rebuild waits for Neutron before it fails (nova/conf/compute.py,
 	// vif_plugging_timeout).
 	VIFPluggingTimeout = 5 * time.Minute
+	// LiveMigrationPerGiB is how long a live migration may take for each GiB of memory and disks (nova/conf/libvirt.py,
+	// live_migration_completion_timeout).
+	LiveMigrationPerGiB = 800 * time.Second
 	// ComputeShutdown is how long nova-compute may take to stop. That of Nova 33 always takes 160 seconds
 	// (nova/conf/base.py, graceful_shutdown_timeout).
 	ComputeShutdown = 3 * time.Minute

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"encoding/json"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -42,6 +44,34 @@ func (s *Server) listMigrations(r *request) (any, error) {
 func (s *Server) abortMigration(r *request) (any, error) {
 	number, _ := strconv.Atoi(r.PathValue("number")) // no migration has the number 0
 	return reply{code: http.StatusAccepted}, s.cloud.AbortMigration(r.PathValue("id"), number, r.version >= 65, r.id)
+}
+
+func (s *Server) forceMigration(r *request) (any, error) {
+	var body map[string]any
+	err := json.Unmarshal(r.body, &body)
+	if value, isNamed := body["force_complete"]; err != nil || !isNamed || value != nil {
+		return nil, novasim.Refuse(400, "Malformed request body")
+	}
+	number, _ := strconv.Atoi(r.PathValue("number")) // no migration has the number 0
+	return reply{code: http.StatusAccepted}, s.cloud.ForceMigration(r.PathValue("id"), number, r.id)
+}
+
+func (s *Server) listProgress(r *request) (any, error) {
+	listed, err := s.cloud.MigrationsInProgress(r.PathValue("id"))
+	bodies := []any{}
+	for _, m := range listed {
+		body := object{"id": m.ID, "server_uuid": m.Instance, "status": m.Status}
+		for _, counter := range []string{"total", "processed", "remaining"} {
+			body["memory_"+counter+"_bytes"], body["disk_"+counter+"_bytes"] = nil, nil
+		}
+		if m.Memory != nil {
+			maps.Copy(body, object{"memory_total_bytes": m.Memory.Total, "memory_processed_bytes": m.Memory.Sent,
+				"memory_remaining_bytes": m.Memory.Remaining,
+				"disk_total_bytes":       0, "disk_processed_bytes": 0, "disk_remaining_bytes": 0})
+		}
+		bodies = append(bodies, body)
+	}
+	return object{"migrations": bodies}, err
 }
 
 func migrationBody(r *request, m novasim.Migration) object {

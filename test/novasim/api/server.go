@@ -138,6 +138,8 @@ func (s *Server) routes() {
 		"GET /v2.1/servers/{id}/os-instance-actions":              {"actions", s.nova(s.listActions)},
 		"GET /v2.1/servers/{id}/os-instance-actions/{request_id}": {"actions", s.nova(s.showAction)},
 		"DELETE /v2.1/servers/{id}/migrations/{number}":           {"action", s.nova(s.abortMigration)},
+		"POST /v2.1/servers/{id}/migrations/{number}/action":      {"action", s.nova(s.forceMigration)},
+		"GET /v2.1/servers/{id}/migrations":                       {"migrations", s.nova(s.listProgress)},
 		"GET /v2.1/os-migrations":                                 {"migrations", s.nova(s.listMigrations)},
 		"GET /v2.1/os-hypervisors":                                {"hypervisors", s.nova(s.listHypervisors)},
 		"GET /v2.1/os-hypervisors/detail":                         {"hypervisors", s.nova(s.listHypervisors)},

@@ -30,12 +30,21 @@ func (s *suite) liveMigrations() {
 	s.is("so is a user's stop", nova.IsConflict(s.client.Stop(ctx, stays)), true)
 	running := s.awaitMigration(stays, "running "+other)
 	s.must(s.client.LiveMigrate(ctx, moves, nova.Route{}))
-	s.awaitMigration(moves, "queued "+other)
+	queued := s.awaitMigration(moves, "queued "+other)
 	allocated, err := s.client.AllocationsOn(ctx, other)
 	s.must(err)
 	s.is("placement shows an arrival", slices.Contains(allocated, moves), true)
 
+	isListed := func(m nova.Migration) bool {
+		progress, err := s.client.MigrationProgress(ctx, m)
+		s.must(err)
+		return progress.IsRunning
+	}
+	s.is("its instance lists the running migration", isListed(running), true)
+	s.is("a queued one cannot be forced", nova.IsRefusal(s.client.ForceMigration(ctx, queued)), true)
+
 	s.must(s.client.AbortMigration(ctx, running))
+	s.until("its instance lists the aborted migration", "false", func() string { return fmt.Sprint(isListed(running)) })
 	s.awaitMigration(stays, "cancelled "+other)
 	s.is("after the abort", s.looks(stays), atRest)
 	s.is("a late abort is refused", nova.IsRefusal(s.client.AbortMigration(ctx, running)), true)
