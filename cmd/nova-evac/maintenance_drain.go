@@ -26,6 +26,8 @@ func drainFlags() []cli.Flag {
 			"IDs, or `SELECTORS` as in instance_rules, such as name:test-*,tag:gpu"},
 		&cli.BoolFlag{Name: "copy-local-disks", DisableDefaultText: true,
 			Usage: "let Nova copy local disks; it can lose the disk of a guest that powers off during the copy"},
+		&cli.BoolFlag{Name: "force-complete", DisableDefaultText: true,
+			Usage: "let Nova force a migration that does not converge; that " + drain.ForceHazard},
 		&cli.BoolFlag{Name: "drain-only", Usage: "empty the hosts, and begin no maintenance", DisableDefaultText: true},
 		&cli.IntFlag{Name: "parallel", Value: 1,
 			Usage: "`NUMBER` of migrations at a time from each host, as Nova's max_concurrent_live_migrations"},
@@ -147,7 +149,7 @@ func (conn connections) drainOptions(
 		}
 		o.MayGoDown = append(o.MayGoDown, selectors...)
 	}
-	o.CopiesLocalDisks = c.Bool("copy-local-disks")
+	o.CopiesLocalDisks, o.ForcesCompletion = c.Bool("copy-local-disks"), c.Bool("force-complete")
 	o.Nova, o.Records, o.Settings = conn.nova, conn.records.All, conn.cfg.Supervisor
 	services, err := m.ServicesOf(c.Context, names)
 	if err != nil {

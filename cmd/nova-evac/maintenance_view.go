@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -41,8 +42,12 @@ func (v *drainView) show(r drain.Report) {
 		v.display.draw(r.ProgressText(t) + screen.Note("Ctrl-C ends the drain; migrations in progress continue", t))
 		lines = v.display
 	}
-	for _, e := range r.In(states...) {
-		if line := e.String(); line != v.printed[e.ID] && e.Cause != drain.NotTried {
+	for _, e := range r.Instances {
+		line, isLogged := e.String(), slices.Contains(states, e.State) || e.Stall != ""
+		if e.State == drain.Migrating && e.Choices != "" { // the result has the other choices, but may be hours away
+			line += ". " + screen.OneLine(e.Choices)
+		}
+		if isLogged && line != v.printed[e.ID] && e.Cause != drain.NotTried {
 			v.printed[e.ID] = line
 			v.log(lines, line)
 		}

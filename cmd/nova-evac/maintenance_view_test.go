@@ -26,3 +26,19 @@ func TestAPipeGetsTimesAndProgress(t *testing.T) {
 		t.Errorf("got\n%s", &out)
 	}
 }
+
+func TestTheViewLogsAStallAndItsChoicesOnce(t *testing.T) {
+	var out strings.Builder
+	view := drainView{out: &out, printed: map[string]string{}, now: func() time.Time { return time.Time{} }}
+	waits := drain.Entry{ID: "1", Name: "db", Host: "a", State: drain.Waiting, Stall: drain.Silent,
+		Why: "it was aborted"}
+	migrates := waits
+	migrates.State, migrates.To, migrates.Why, migrates.Choices = drain.Migrating, "b", "to b", "Check the network."
+	for _, e := range []drain.Entry{waits, waits, migrates, migrates} {
+		view.show(drain.Report{Instances: []drain.Entry{e}})
+	}
+	const want = "00:00:00 a: db (1) waiting: it was aborted\n00:00:00 a: db (1) migrating to b. Check the network.\n"
+	if out.String() != want {
+		t.Errorf("got\n%s", &out)
+	}
+}

@@ -14,20 +14,6 @@ import (
 
 // This file words the cause of each instance, and what an operator can do.
 
-func (v verdict) describeMigration() string {
-	text := string(cmp.Or(v.migration.Status, "requested"))
-	if v.migration.Dest != "" {
-		text = "to " + v.migration.Dest + ", " + text
-	}
-	switch {
-	case v.abortErr != nil:
-		text += "; the request to abort it has failed (" + nova.MessageOf(v.abortErr) + ")"
-	case v.aborts > 0:
-		text += "; Nova was asked to abort it"
-	}
-	return text
-}
-
 func (v verdict) describeTask() string {
 	switch {
 	case v.isElsewhere():
@@ -82,12 +68,12 @@ func (v verdict) explain() (why, choices string) {
 			"To copy the disk, back it up and add --copy-local-disks: " + copyHazard + ". If other hosts share the " +
 				"disk, check their mounts and their monitors: see 'Local disks' in the manual."
 	case Aborted:
-		if v.aborts == 0 {
-			return "Nova or an operator has aborted its migration", "Check Nova's live_migration_completion_timeout."
-		}
-		return fmt.Sprintf("its migration took longer than %v, and Nova has aborted it", v.limits.Timeout),
-			"Raise --migration-timeout, or wait until its guest is less busy."
+		return v.explainAbort()
 	case StuckMigration:
+		if v.mayBeForced() {
+			return "its migration does not end: " + v.describeMigration(), "Check the network between both hosts. " +
+				"Restart nothing on either: in post-copy each has a part of the guest's memory. " + events
+		}
 		return "its migration does not end: " + v.describeMigration(),
 			"Check nova-conductor, and nova-compute on both hosts. " + events
 	case StuckTask:
@@ -170,6 +156,9 @@ func (v verdict) explainFailure(byState string) (why, choices string) {
 		telling = []setback{v.lastSetback()}
 	}
 	why = "its migration has failed (" + v.describeSetbacks(telling) + ")"
+	if v.isPostponed() && len(v.setbacks) == 0 {
+		why = "its migration was aborted, because it " + v.firstTry.stall.describe()
+	}
 	if v.obstacle != nil {
 		why += ", probably because " + v.obstacle.Explanation()
 	}

@@ -1,6 +1,7 @@
 package drain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,12 +38,18 @@ type site struct {
 	last      *Drain
 	// causes are all that the last drain has shown.
 	causes map[Cause]bool
+	// said are the texts that it has shown of the instances with a stall, without repetitions.
+	said []string
 }
 
-func simulate(t *testing.T, test func(s *site)) {
+func simulate(t *testing.T, test func(s *site)) { simulateWith(t, novasim.Config{}, test) }
+
+// simulateWith takes the times of the migrations and PostCopy from a configuration.
+func simulateWith(t *testing.T, cfg novasim.Config, test func(s *site)) {
+	cfg.Hosts, cfg.MigrationLimit = []string{"a", "b", "c"}, 1
+	cfg.MoveTime, cfg.LandTime = cmp.Or(cfg.MoveTime, moveTime), cmp.Or(cfg.LandTime, landTime)
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{T: t, onRequest: func(*http.Request) {}, Cloud: novasim.New(novasim.Config{
-			Hosts: []string{"a", "b", "c"}, MoveTime: moveTime, LandTime: landTime, MigrationLimit: 1})}
+		s := &site{T: t, onRequest: func(*http.Request) {}, Cloud: novasim.New(cfg)}
 		s.api = api.New(s.Cloud, api.Config{})
 		pipe := api.NewPipe()
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -142,10 +149,15 @@ func (s *site) drainFor(limit time.Duration, wantErr error, want string) {
 	s.plan()
 	ctx, cancel := context.WithTimeout(s.Context(), limit+time.Millisecond)
 	defer cancel()
-	s.causes = map[Cause]bool{}
+	s.causes, s.said = map[Cause]bool{}, nil
 	err := s.last.Run(ctx, func(r Report) {
 		for _, e := range r.Instances {
 			s.causes[e.Cause] = true
+			text := screen.Indented(string(e.State)+": "+e.Why, screen.Plain, screen.Terminal{Width: 100}) +
+				screen.Indented(e.Choices, screen.Plain, screen.Terminal{Width: 100})
+			if e.Stall != "" && !slices.Contains(s.said, text) {
+				s.said = append(s.said, text)
+			}
 		}
 	})
 	if !errors.Is(err, wantErr) || s.states() != want {

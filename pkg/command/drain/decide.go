@@ -1,8 +1,8 @@
 // Package drain empties compute hosts by live migration, for 'nova-evac maintenance --migrate'.
 //
-// The decision is pure: it gives each instance a State, and selects the migrations to request and to abort. A Drain polls
-// Nova and the instance monitors, sends those requests, and watches the guests that have moved. It stores nothing, so
-// another run continues where one has ended.
+// The decision is pure: it gives each instance a State, and selects the migrations to request, to abort and to force.
+// A Drain polls Nova and the instance monitors, sends those requests, and watches the guests that have moved. It stores
+// nothing, so another run continues where one has ended.
 package drain
 
 import (
@@ -77,6 +77,9 @@ type Limits struct {
 	// Timeout is how long a migration may run. Its time in Nova's queue does not count. Zero leaves the limit to Nova,
 	// whose own grows with the guest.
 	Timeout time.Duration
+	// ForcesCompletion has Nova force a migration whose memory does not converge, instead of aborting it. See
+	// ForceHazard.
+	ForcesCompletion bool
 }
 
 // patience is how long a task or a migration may show no change.
@@ -128,9 +131,8 @@ type instance struct {
 	setbacks []setback
 	// mayBeOff is true if the source has not confirmed that its guest has survived a failed copy.
 	mayBeOff bool
-	// aborts counts the requests to abort its migration. abortErr is the result of the last one.
-	aborts   int
-	abortErr error
+	transfer
+	firstTry firstTry
 }
 
 // row gives the instances that satisfy all its conditions a state.
@@ -181,7 +183,7 @@ func (i instance) wasRefused() bool   { return i.requests >= maxRequests }
 // wasAborted allows for a job that has vanished before nova-compute sees how it ended, and then counts as failed
 // (nova/virt/libvirt/migration.py, find_job_type).
 func (i instance) wasAborted() bool {
-	wasAsked := i.aborts > 0 && i.abortErr == nil || i.lastSetback().WasCancelled
+	wasAsked := i.abort.wasAccepted() || i.lastSetback().WasCancelled
 	return i.migration.Status == nova.StatusCancelled || i.migration.Status == nova.StatusFailed && wasAsked
 }
 
@@ -238,13 +240,6 @@ func (i instance) isStuck() bool {
 	return isLeftover || i.unchanged > max(i.limits.patience(), timing.VIFPluggingTimeout)
 }
 
-// needsAbort is false in post-copy, where each host has only a part of the guest's memory.
-func (i instance) needsAbort() bool {
-	isOverdue := i.migration.Status == nova.StatusRunning && i.limits.Timeout > 0 && i.unchanged > i.limits.Timeout
-	hasAnswer := i.aborts > 0 && (i.abortErr == nil || nova.IsRefusal(i.abortErr))
-	return isOverdue && i.Migrating() && !i.isElsewhere() && !hasAnswer
-}
-
 // takesSlot is false for a task that an earlier failure has left behind.
 func (i instance) takesSlot() bool { return !i.isElsewhere() && (i.requests > 0 || i.hasMigration()) }
 
@@ -277,11 +272,10 @@ func (i instance) mayBeAccepted(c Cause) bool {
 	return !i.isInErrorByMigration() && !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, GuestDown}, c)
 }
 
-// decision has the state of each instance, those to migrate now, and the IDs of those whose migration to abort.
+// decision has the state of each instance, those to migrate now, and those whose migration to abort or to force.
 type decision struct {
-	verdicts []verdict
-	migrate  []instance
-	abort    []string
+	verdicts              []verdict
+	migrate, abort, force []instance
 	// hasDoneHarm is true if no further migration may begin.
 	hasDoneHarm bool
 }
@@ -289,11 +283,16 @@ type decision struct {
 // decide returns the next step. The largest instances migrate first, and the earlier ones among equals.
 func decide(instances []instance, parallel int) (d decision) {
 	slots, stuck, movingGroups := map[string]int{}, map[string]int{}, map[string]bool{}
+	d.hasDoneHarm = hasDoneHarm(instances)
 	for _, i := range instances {
+		i.limits.ForcesCompletion = i.limits.ForcesCompletion && !d.hasDoneHarm // the next guest could be lost too
 		v := i.judge()
 		d.verdicts = append(d.verdicts, v)
 		if i.needsAbort() {
-			d.abort = append(d.abort, i.ID)
+			d.abort = append(d.abort, i)
+		}
+		if i.needsForce() {
+			d.force = append(d.force, i)
 		}
 		switch {
 		case !i.takesSlot():
@@ -304,7 +303,6 @@ func decide(instances []instance, parallel int) (d decision) {
 			stuck[i.source]++
 		}
 	}
-	d.hasDoneHarm = hasDoneHarm(instances)
 	needsRoom := false // an instance that must not go down has yet to get its destination
 	for n, v := range d.verdicts {
 		switch {
@@ -321,7 +319,8 @@ func decide(instances []instance, parallel int) (d decision) {
 		// The scheduler's filters do not see a member of the group that is on its way.
 		awaitsGroup := v.group != "" && movingGroups[v.group]
 		yieldsRoom := v.mayGoDown && needsRoom
-		if v.state == Waiting && slots[v.source] < parallel && !awaitsGroup && !yieldsRoom {
+		awaitsOthers := v.isPostponed() && slices.ContainsFunc(d.verdicts, v.comesAfter)
+		if v.state == Waiting && slots[v.source] < parallel && !awaitsGroup && !yieldsRoom && !awaitsOthers {
 			d.migrate = append(d.migrate, v.instance)
 			slots[v.source]++
 			movingGroups[v.group] = true

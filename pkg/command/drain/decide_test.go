@@ -19,7 +19,10 @@ func running(changes ...func(*instance)) instance {
 }
 
 func withRecord(status nova.Status) func(*instance) {
-	return func(i *instance) { i.migration = nova.Migration{ID: 1, Live: true, Dest: "b", Status: status} }
+	return func(i *instance) {
+		i.migration = nova.Migration{ID: 1, Live: true, Dest: "b", Status: status}
+		i.progress.IsRunning = true // as of an earlier poll
+	}
 }
 
 func migrating(i *instance) { i.TaskState = "migrating" }
@@ -113,7 +116,7 @@ func TestOnlyACopyThatWasRolledBackIsRepeated(t *testing.T) {
 		"an abort has got no response": {status: nova.StatusFailed, aborts: 1, want: Blocks},
 	} {
 		i := running(withRecord(c.status))
-		i.aborts, i.abortErr = c.aborts, nova.ErrUnknownOutcome
+		i.abort = intervention{c.aborts, nova.ErrUnknownOutcome}
 		i.setbacks = []setback{{record: i.migration, MigrationFailure: nova.MigrationFailure{WasCancelled: c.wasCancelled}}}
 		if got := i.judge().state; got != c.want {
 			t.Errorf("%s: %s", name, got)

@@ -79,7 +79,7 @@ func (i instance) hasNoChoice() bool { return i.choice.mustName && len(i.choice.
 // proves a rollback. After any other, the destination may have a guest.
 func (i instance) hasFailedForGood() bool {
 	if !i.hasMigration() && len(i.setbacks) == 0 {
-		return false
+		return i.mayBeOff
 	}
 	last := i.lastSetback()
 	isUnexplained := i.hasMigration() && i.migration.ID != last.record.ID
@@ -89,7 +89,7 @@ func (i instance) hasFailedForGood() bool {
 	case last.isRefusal():
 		return len(last.refusers()) == 0 // the scheduler has considered all hosts
 	}
-	return last.record.Status != nova.StatusFailed || i.aborts > 0 || len(i.failedCopies()) >= maxCopies
+	return last.record.Status != nova.StatusFailed || i.abort.wasSent() || len(i.failedCopies()) >= maxCopies
 }
 
 // choice is where an instance may go next. With the zero value the scheduler chooses.
@@ -106,7 +106,8 @@ type choice struct {
 // destinations is what a drain knows of the other hosts.
 type destinations struct {
 	usable []string
-	// avoided get an instance only if no other host takes it: they are unhealthy, or a migration has failed there.
+	// avoided get an instance only if no other host takes it: they are unhealthy, or a migration to them has failed or
+	// was silent.
 	avoided []string
 	// copiesLocalDisks is as in Options.
 	copiesLocalDisks bool
@@ -120,6 +121,9 @@ func (d *Drain) destinations() destinations {
 	for _, i := range d.known {
 		all.sharing[i.source] = all.sharing[i.source].with(*i)
 		all.avoided = append(all.avoided, i.failingHosts()...)
+		if i.firstTry.stall == Silent {
+			all.avoided = append(all.avoided, i.firstTry.dest)
+		}
 	}
 	return all
 }

@@ -222,7 +222,7 @@ func (d *Drain) wait(ctx context.Context, show func(Report)) {
 			ids = append(ids, i.ID)
 		}
 		switch {
-		case !i.Migrating(), i.aborts > 0:
+		case !i.Migrating(), i.abort.wasSent():
 		case !i.migration.Copying(): // its time counts from when it is seen to run
 			polls = min(polls, max(2, int(i.unchanged/PollInterval)))
 		case d.Timeout > 0 && i.unchanged <= d.Timeout:

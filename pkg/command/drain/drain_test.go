@@ -103,6 +103,7 @@ func TestInstancesThatMayGoDownGetTheRoomLast(t *testing.T) {
 func TestTheTimeInNovasQueueDoesNotCount(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.options.Parallel, s.options.Timeout = 3, 200*time.Second
+		s.must(s.addFault(noBytes))
 		s.add(batch{Count: 3, MigrationFault: novasim.MigrationStalls})
 		began := time.Now()
 		s.drain(ErrNotEmpty, "blocks:aborted blocks:aborted blocks:aborted")
@@ -221,6 +222,7 @@ func TestTheDrainStops(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, func(s *site) {
 				s.options.Timeout = time.Hour
+				s.must(s.addFault(noBytes))
 				s.add(batch{Count: 2, MigrationFault: novasim.MigrationStalls})
 				s.after(3*time.Second, func() error { return c.event(s) })
 				s.drainFor(3*time.Minute, c.want, "migrating waiting")
@@ -309,7 +311,7 @@ func TestAGuestThatStartsAfterTheDrainIsNoticed(t *testing.T) {
 	})
 }
 
-func TestWithoutATimeoutNothingIsAborted(t *testing.T) {
+func TestWithoutATimeoutOrBytesNothingIsAborted(t *testing.T) {
 	for fault, c := range map[novasim.MigrationFault]struct {
 		err  error
 		want string
@@ -321,6 +323,7 @@ func TestWithoutATimeoutNothingIsAborted(t *testing.T) {
 			const speed = 60 // of the drain's clock, which saves thousands of polls
 			began := time.Now()
 			s.options.Timeout, s.options.Now = 0, func() time.Time { return began.Add(speed * time.Since(began)) }
+			s.must(s.addFault(noBytes))
 			id := s.add(batch{MigrationFault: fault})
 			s.after(3*defaultPatience/speed, func() error { return s.SetMigrationFault(id, "") })
 			s.drain(c.err, c.want)

@@ -36,6 +36,8 @@ func (d *Drain) observeDomains(ctx context.Context) error {
 		})
 		i.isOnOtherSource = slices.ContainsFunc(d.Hosts, func(host string) bool { return slices.Contains(i.activeOn, host) })
 		i.domain, i.ownDomain = domains[i.source][id], domains[i.Host][id]
+		arriving := domains[i.migration.Dest][id]
+		i.runsOnDestination = arriving != nil && arriving.Runs()
 	}
 	return nil
 }

@@ -78,6 +78,7 @@ func (d *Drain) observe(ctx context.Context, isThorough bool) error {
 	}
 	d.cloud.Aggregates.Value, d.observedAt = aggregates, began
 	d.observeDisks(ctx, isThorough)
+	d.observeProgress(ctx) // last, so that an abort rests on the newest status
 	if isThorough {
 		return d.observeVolumeUsers(ctx)
 	}
@@ -90,7 +91,7 @@ func (d *Drain) observeFailure(ctx context.Context, i *instance, isThorough bool
 	m, last := i.migration, i.lastSetback().record
 	hasFailed := m.Status == nova.StatusError || m.Status == nova.StatusFailed || i.hasMigration() && i.wasPutInError
 	isKnown := last.ID == m.ID && last.Status == m.Status
-	if !hasFailed || i.isGone || isKnown && !isThorough {
+	if !hasFailed || i.isGone || i.hasGivenWay() || isKnown && !isThorough {
 		return nil
 	}
 	failure, err := d.Nova.MigrationFailure(ctx, m)
@@ -262,10 +263,15 @@ func (d *Drain) updateMigrations(host string, records []nova.Migration, doubts m
 }
 
 // follow takes the current record of an instance's migration. The source saves the bytes of memory and disk that it has
-// copied every five seconds (nova/virt/libvirt/migration.py, save_stats). An operator's timeout runs regardless.
+// copied every five seconds (nova/virt/libvirt/migration.py, save_stats). An operator's timeout runs regardless,
+// unless the migration can no longer be aborted.
 func (d *Drain) follow(i *instance, m nova.Migration) {
 	hasNewStatus := m.ID != i.migration.ID || m.Status != i.migration.Status
-	isAdvancing := d.Timeout == 0 && !m.Updated.Equal(i.migration.Updated)
+	if m.ID != i.migration.ID {
+		i.transfer = transfer{}
+	}
+	hasTimeout := d.Timeout > 0 && !i.mayBeForced()
+	isAdvancing := !hasTimeout && !m.Updated.Equal(i.migration.Updated)
 	if hasNewStatus || isAdvancing {
 		i.changedAt = d.Now()
 	}
@@ -276,4 +282,7 @@ func (d *Drain) follow(i *instance, m nova.Migration) {
 		i.copyEndedAt = d.Now()
 	}
 	i.migration, i.latest = m, m
+	if i.hasGivenWay() && !i.Migrating() {
+		i.postpone()
+	}
 }

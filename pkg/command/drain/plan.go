@@ -39,6 +39,9 @@ func Plan(ctx context.Context, o Options) (*Drain, error) {
 		return nil, err
 	}
 	d.predict()
+	if d.ForcesCompletion {
+		d.note("if a migration does not converge, --force-complete " + ForceHazard)
+	}
 	servers := d.cloud.ListedInstances()
 	for _, i := range d.known { // also the guests that only libvirt knows
 		servers = append(servers, i.Server)

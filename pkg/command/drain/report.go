@@ -70,6 +70,10 @@ type Entry struct {
 	// To is its destination, once Nova has one.
 	To    string `json:"to,omitempty"`
 	Cause Cause  `json:"cause,omitempty"`
+	// Stall is why its migration would not end, or why its first try was aborted.
+	Stall Stall `json:"stall,omitempty"`
+	// IsForced is true if Nova was asked to force the completion of its migration.
+	IsForced bool `json:"forced,omitempty"`
 	// Why describes the state, and Choices what an operator can do about it. Their wording may change.
 	Why     string `json:"why,omitempty"`
 	Choices string `json:"choices,omitempty"`
@@ -128,24 +132,28 @@ func (d *Drain) Report() Report {
 
 func (v verdict) entry(now time.Time) Entry {
 	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause,
-		HasLocalDisk: v.hasLocalDisk}
+		HasLocalDisk: v.hasLocalDisk, Stall: v.shownStall(), IsForced: v.force.wasAccepted() || v.hasForceAction}
 	switch v.state {
 	case Waiting:
-		if v.obstacle != nil {
+		if v.isPostponed() {
+			e.Why = v.describePostponement()
+		} else if v.obstacle != nil {
 			e.Cause, e.Why = Cause(v.obstacle.ID), "probably cannot move: "+v.obstacle.Explanation()
 		} else if v.hasLocalDisk {
 			e.Why, e.needsSharing = v.outlookOfDisk(), v.choice.keepsDisks
 		}
 	case Migrating:
-		e.To, e.Why = v.migration.Dest, v.describeMigration()
+		e.To, e.Why, e.Choices = v.migration.Dest, v.describeMigration(), v.choicesWhileWaiting()
 		if v.migration.Copying() && !v.isElsewhere() {
-			e.progress = fmt.Sprintf(" (%d%% of its memory, %v)", v.Progress, now.Sub(v.statusAt).Round(time.Second))
+			e.progress = v.describeProgress(now)
 		}
 	case Busy:
 		e.Why = v.describeTask()
 	case Moved:
 		e.To, e.Why = v.Host, "to "+cmp.Or(v.Host, "no host")
-		if v.aborts > 0 {
+		if e.IsForced {
+			e.Why += ", after Nova was asked to force that"
+		} else if v.abort.wasSent() {
 			e.Why += ", although Nova was asked to abort that"
 		}
 	case Stays:

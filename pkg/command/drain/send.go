@@ -11,13 +11,12 @@ import (
 func (d *Drain) send(ctx context.Context, next decision) {
 	routes := d.routes(next.migrate)
 	var requests sync.WaitGroup
-	for _, id := range next.abort {
-		i := d.known[id]
-		if i.aborts == 0 { // after an outage of Nova, the rollback still gets all its time
-			i.changedAt = d.Now().Add(-d.Timeout)
-		}
-		i.aborts++
-		requests.Go(func() { i.abortErr = d.Nova.AbortMigration(ctx, i.migration) })
+	for _, decided := range next.abort {
+		requests.Go(func() { d.abort(ctx, d.known[decided.ID], decided.isOverdue()) })
+	}
+	for _, decided := range next.force {
+		i := d.known[decided.ID]
+		requests.Go(func() { i.force = i.force.after(d.Nova.ForceMigration(ctx, i.migration)) })
 	}
 	for id, route := range routes {
 		requests.Go(func() { d.migrate(ctx, d.known[id], route) })
@@ -26,6 +25,26 @@ func (d *Drain) send(ctx context.Context, next decision) {
 	if len(next.migrate) > 0 {
 		d.requestedAt, d.isForecastStale = d.Now(), true
 	}
+}
+
+// abort aborts a migration, unless somebody has asked Nova to force its completion, or that is unknown. An earlier run
+// may have, and the record does not show it.
+func (d *Drain) abort(ctx context.Context, i *instance, isOverdue bool) {
+	wasForced, err := d.Nova.WasForced(ctx, i.migration)
+	if wasForced {
+		i.hasForceAction, i.changedAt = true, d.Now()
+		return
+	}
+	if !i.abort.wasSent() { // after an outage of Nova, the rollback still gets all its time
+		i.changedAt = d.Now().Add(-d.Timeout)
+		if !isOverdue {
+			i.abortedFor = i.stall()
+		}
+	}
+	if err == nil {
+		err = d.Nova.AbortMigration(ctx, i.migration)
+	}
+	i.abort = i.abort.after(err)
 }
 
 // migrate requests a migration, unless the instance has changed since it was listed: Nova would migrate one that its
@@ -38,7 +57,8 @@ func (d *Drain) migrate(ctx context.Context, i *instance, route nova.Route) {
 	}
 	// A copy also fails if its guest ends, which Nova notices late. It would take the migration of such a guest for
 	// completed, and delete the disk.
-	if err == nil && len(i.failedCopies()) > 0 && !d.isConfirmedRunning(ctx, i.ID) {
+	wasCopied := len(i.failedCopies()) > 0 || i.isPostponed()
+	if err == nil && wasCopied && !d.isConfirmedRunning(ctx, i.ID) {
 		i.mayBeOff = true
 		return
 	}
