@@ -13,8 +13,21 @@ static struct {
     u8 rest[492];
 } entry;
 
+/* While a test has written "busy" to the address SWITCH, the guest changes each page of 16 MiB
+ * whenever it wakes up. */
+static void dirty_memory(void) {
+    enum { SWITCH = 0x200000, BUSY = 0x79737562, FIRST = 0x400000, END = 0x1400000, PAGE = 4096 };
+    if (*(volatile u32 *)SWITCH != BUSY)
+        return;
+    /* Toggling CR0.WP empties the TLB. An emulating QEMU may not track writes through old entries. */
+    asm volatile("mov %%cr0, %%eax; xor $0x10000, %%eax; mov %%eax, %%cr0" : : : "eax", "cc", "memory");
+    for (u32 address = FIRST; address < END; address += PAGE)
+        ++*(volatile u32 *)address;
+}
+
 static void idle(void) {
     asm volatile("hlt");
+    dirty_memory();
     net_answer();       /* also while a write waits for a lock, as an operating system would */
 }
 
