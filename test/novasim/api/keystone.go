@@ -152,6 +152,9 @@ func unauthorized(base string) reply {
 	return answer
 }
 
+// listSystemScopes is GET /v3/auth/system. No user has a role on the system.
+func listSystemScopes(*request) (any, error) { return object{"system": []any{}}, nil }
+
 // withToken refuses a request without a valid token.
 func (s *Server) withToken(handle handler) handler {
 	return func(r *request) (any, error) {

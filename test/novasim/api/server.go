@@ -112,6 +112,7 @@ func (s *Server) routes() {
 		"GET /v3":               {"version", s.keystoneVersion},
 		"GET /v3/{$}":           {"version", s.keystoneVersion},
 		"POST /v3/auth/tokens":  {"keystone", s.authenticate},
+		"GET /v3/auth/system":   {"projects", s.withToken(listSystemScopes)},
 		"GET /v3/auth/projects": {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects":      {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects/{id}": {"projects", s.withToken(s.showProject)},
