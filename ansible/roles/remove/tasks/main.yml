@@ -1,76 +1,63 @@
 ---
+# nova-evac setup decides whether the node may go, and changes Pacemaker and Nova. These tasks change the machines.
 # Each step looks at what is there, so a second run completes an interrupted one.
 - name: Check the groups
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: whole_site}
 
 - name: Read the cluster
-  nova_evac.ha.cluster_info: &about_the_node
-    prefix: "{{ nova_evac_prefix }}"
-    node: "{{ nova_evac_remove }}"
-  register: nova_evac_cluster
+  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
+
+- name: Find the passwords of the node's fence devices
+  ansible.builtin.find:
+    paths: /etc/nova-evac/fencing
+    patterns: '{{ nova_evac_remove | regex_escape }}-[0-9]+-[0-9]+-[a-z_]+$'
+    use_regex: true
+  register: nova_evac_scripts
+  when: nova_evac_is_controller
+
+- name: Ask nova-evac whether the node may go
+  nova_evac.ha.removal:
+    flags: ["--remove-host={{ nova_evac_remove }}"]
+    expected: "{{ ['controller'] if nova_evac_removes_member else [] }}"
+  register: nova_evac_plan
+  check_mode: true
+  changed_when: ansible_check_mode
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
-- name: Require that the node may go
+- name: Require that the playbook can do its part
   ansible.builtin.assert:
     that: item.holds | bool
     fail_msg: "Nothing was changed. {{ item.otherwise }}"
     quiet: true
-  vars:
-    nova_evac_is_member: "{{ nova_evac_remove in nova_evac_cluster.members }}"
   loop:
-    - holds: "{{ nova_evac_remove in nova_evac_cluster.nodes or nova_evac_cluster.remove_node_devices | length > 0 }}"
+    # setup accepts any host that is disabled in Nova, also one of another cluster.
+    - holds: >-
+        {{ nova_evac_remove in nova_evac_cluster.nodes + nova_evac_machines | map(attribute='node') | list
+           or hostvars[nova_evac_leader].nova_evac_scripts.matched > 0 }}
       otherwise: "The cluster has no node {{ nova_evac_remove }}, but {{ nova_evac_cluster.nodes | join(', ') }}."
-    - holds: "{{ nova_evac_cluster.online | length > 0 and nova_evac_cluster.fencing }}"
-      otherwise: The cluster has no quorum, or its fencing is off.
-    - holds: "{{ nova_evac_remove not in nova_evac_cluster.unclean }}"
-      otherwise: "The cluster has yet to fence {{ nova_evac_remove }}. To see why: nova-evac status"
-    - holds: "{{ not nova_evac_cluster.has_record }}"
-      otherwise: >-
-        {{ nova_evac_remove }} has a record. If it will never boot again, wait until it is evacuated, and run:
-        nova-evac forget {{ nova_evac_remove }}
-    - holds: "{{ not nova_evac_is_member or nova_evac_remove not in nova_evac_cluster.online }}"
+    - holds: "{{ not nova_evac_removes_member or nova_evac_remove not in nova_evac_cluster.online }}"
       otherwise: "The controller {{ nova_evac_remove }} is online. Shut it down first."
-    - holds: "{{ not nova_evac_is_member or not nova_evac_under_kolla }}"
+    - holds: "{{ not nova_evac_removes_member or not nova_evac_under_kolla }}"
       otherwise: Under Kolla, a controller can only be replaced by one with the same name and address.
+    - holds: >-
+        {{ not nova_evac_plan.compute_is_up
+           or nova_evac_remove in nova_evac_machines | rejectattr('is_controller') | map(attribute='node') }}
+      otherwise: >-
+        nova-compute runs on {{ nova_evac_remove }}. Shut that machine down, and wait until Nova reports it as down.
+        If it is no controller, it is enough to include it in this run.
   loop_control: {label: "{{ item.holds }}"}
   run_once: true
 
-- name: Require the host to be empty, and keep it so
-  nova_evac.ha.nova: {login: "{{ nova_evac_login }}", retire: "{{ nova_evac_remove }}"}
-  register: nova_evac_retired
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
+- name: Make a controller leave the cluster
+  ansible.builtin.include_tasks: controller.yml
+  when: nova_evac_removes_member
 
-- name: Require access to a host whose nova-compute runs
-  ansible.builtin.assert:
-    that: not nova_evac_retired.is_up or nova_evac_remove in nova_evac_machines | map(attribute='node')
-    fail_msg: nova-compute runs on {{ nova_evac_remove }}, so the playbook needs that host, to stop it. It is disabled now.
-    quiet: true
-  run_once: true
-
-- name: Remove a controller from corosync
-  when: nova_evac_is_controller and not nova_evac_machine.is_bare and nova_evac_remove in nova_evac_cluster.members
-  block:
-    - name: Read corosync.conf
-      ansible.builtin.slurp: {src: /etc/corosync/corosync.conf}
-      register: nova_evac_conf
-    - name: Write corosync.conf
-      ansible.builtin.copy:
-        dest: /etc/corosync/corosync.conf
-        content: "{{ nova_evac_conf.content | b64decode | nova_evac.ha.without_corosync_node(nova_evac_remove) }}"
-        mode: "0644"
-    - name: Have the cluster read it
-      ansible.builtin.command: corosync-cfgtool -R
-      changed_when: true
-      when: inventory_hostname == nova_evac_leader
-
-# Before the host's services stop: Pacemaker fences a remote node that it cannot reach.
-- name: Remove the node from Pacemaker
-  ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + item }}"
-  loop: "{{ nova_evac_cluster.remove_node }}"
-  changed_when: true
+# Before the host's services stop: Pacemaker fences a remote node that it cannot reach. An earlier step may have left
+# nothing of the node.
+- name: Remove the node and its fence devices
+  nova_evac.ha.removal: {flags: ["--remove-host={{ nova_evac_remove }}"], expected: [unknown_node]}
+  when: not ansible_check_mode
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
@@ -85,42 +72,20 @@
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: no_instance_monitor}
   when: nova_evac_machine.node == nova_evac_remove and not nova_evac_is_controller
 
-# setup keeps the fencing of a host that Nova still has.
-- name: Delete its service in Nova
-  nova_evac.ha.nova: {login: "{{ nova_evac_login }}", delete: "{{ nova_evac_remove }}"}
+- name: Delete its service, once Nova reports it as down
+  nova_evac.ha.removal: {flags: ["--remove-host={{ nova_evac_remove }}", --delete-service], expected: [unknown_node]}
+  when: not ansible_check_mode
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
-- name: Remove the host from the hook
+- name: Delete the passwords
+  ansible.builtin.file: {path: "{{ item }}", state: absent}
+  loop: "{{ nova_evac_scripts.files | default([]) | map(attribute='path') | list }}"
+
+- name: Adapt nova-evac to the remaining nodes
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: setup}
   vars: {nova_evac_options: [], nova_evac_set: {}}
   when: not ansible_check_mode
-
-- name: Read what is left
-  nova_evac.ha.cluster_info: *about_the_node
-  register: nova_evac_cluster
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
-
-- name: Delete its ACLs, fence devices and levels
-  ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + item }}"
-  loop: "{{ nova_evac_cluster.remove_node_acls + nova_evac_cluster.remove_node_devices }}"
-  changed_when: true
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
-
-- name: Find their passwords
-  ansible.builtin.find:
-    paths: /etc/nova-evac/fencing
-    patterns: '{{ nova_evac_remove | regex_escape }}-[0-9]+-[0-9]+-[a-z_]+$'
-    use_regex: true
-  register: nova_evac_scripts
-  when: nova_evac_is_controller
-
-- name: Delete their passwords
-  ansible.builtin.file: {path: "{{ item }}", state: absent}
-  loop: "{{ nova_evac_scripts.files | default([]) | map(attribute='path') | list }}"
 
 - name: Say what is left to do
   ansible.builtin.set_fact:

@@ -12,69 +12,31 @@
 - name: Read the cluster
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
 
+# The program is gone once a run has got past the ACLs.
 - name: Remove nova-evac from the cluster
-  when: nova_evac_cluster.resources | length > 0
-  delegate_to: "{{ nova_evac_leader }}"
-  run_once: true
-  block:
-    - name: List the hosts that nova-evac is busy with
-      ansible.builtin.command: /usr/sbin/nova-evac status --output json
-      register: nova_evac_status
-      changed_when: false
-      check_mode: false
-
-    # Nothing would power such a host on, unpark it, or enable it in Nova.
-    - name: Require every host to be online, and to have no record
-      ansible.builtin.assert:
-        that: nova_evac_busy | length == 0
-        fail_msg: "Nothing was changed, because of {{ nova_evac_busy | join(', ') }}. To see why: nova-evac status"
-        quiet: true
-      vars:
-        nova_evac_busy: >-
-          {{ nova_evac_status.stdout | from_json | rejectattr('phase', 'in', ['unprotected', 'verifying'])
-             | map(attribute='host') | list | union(nova_evac_cluster.nodes | difference(nova_evac_cluster.online)) }}
-
-    - name: Take nova-evac out of the fencing
-      ansible.builtin.command:
-        argv: "{{ nova_evac_prefix + item }}"
-      loop: "{{ nova_evac_cluster.unhook }}"
-      changed_when: true
-
-    - name: Stop its resources
-      ansible.builtin.command:
-        argv: >-
-          {{ nova_evac_prefix + ['crm_resource', '--resource', item, '--meta', '--set-parameter', 'target-role',
-                                 '--parameter-value', 'Stopped'] }}
-      loop: "{{ nova_evac_cluster.resources }}"
-      changed_when: true
-
-    - name: Wait until they have stopped
-      ansible.builtin.command:
-        argv: "{{ nova_evac_prefix + ['crm_resource', '--wait', '--timeout', nova_evac_timeout ~ 's'] }}"
-      changed_when: false
-
-- name: Read what is left
-  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
-
-- name: Delete nova-evac's resources
-  ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + item }}"
-  loop: "{{ nova_evac_cluster.remove }}"
-  changed_when: true
+  nova_evac.ha.removal: {flags: [--remove]}
+  when: nova_evac_cluster.has_nova_evac
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
-- name: Remove nova-evac from the machines
+- name: Hand the cluster back to Kolla
+  ansible.builtin.include_tasks: kolla_cluster.yml
+  when: nova_evac_under_kolla
+
+- name: Remove nova-evac from the remote nodes
   ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
+  when: not nova_evac_is_controller
 
-# After the gates, which could not open without them. enable-acl stays as it is.
+# After the remote nodes' gates, which could not open without the ACLs. enable-acl stays as it is.
 - name: Delete nova-evac's ACLs
-  ansible.builtin.command:
-    argv: "{{ nova_evac_prefix + item }}"
-  loop: "{{ nova_evac_cluster.remove_acls }}"
-  changed_when: true
+  nova_evac.ha.removal: {flags: [--remove, --delete-acls]}
+  when: nova_evac_cluster.has_nova_evac
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
+
+- name: Remove nova-evac from the controllers
+  ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
+  when: nova_evac_is_controller
 
 # After the instance monitor has stopped, which would note them again.
 - name: Remove the mounts for which the gate has waited

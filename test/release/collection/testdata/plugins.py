@@ -226,30 +226,22 @@ class Sparing(unittest.TestCase):
                 got = fencing.new_levels(self.cluster(levels), "a", devices)
                 self.assertEqual([(level.get("id"), level.get("index"), level.get("devices")) for level in got], want)
 
-    def test_an_uninstallation_leaves_the_power_devices(self):
-        for levels, deleted in [(self.REMOTE, 1), (self.MEMBER, 0)]:
-            commands = cluster_info.unhook(self.cluster(levels).cib.find("configuration"))
-            self.assertEqual([command[1] for command in commands], ["--delete"] * deleted + ["--modify"] * 2)
-            self.assertEqual([fromstring(command[-1]).get("devices") for command in commands[deleted:]],
-                             ["ipmi-a", "fence-a-2-1"])
 
+class Uninstallation(unittest.TestCase):
+    def test_whether_the_cluster_has_anything_of_nova_evac(self):
+        for inside, want in [
+            ('<primitive type="remote"/><acl_role id="own"/>', False), ('<acl_role id="nova-evac-acl-read"/>', True),
+            ('<group><primitive type="nova-evacuate"/></group>', True), ('<primitive type="fence_nova_evac"/>', True),
+            ('<alert path="/usr/sbin/nova-evac"/>', True), ('<alert path="/usr/sbin/mail"/>', False),
+        ]:
+            self.assertEqual(cluster_info.has_nova_evac(fromstring(f"<configuration>{inside}</configuration>")), want)
 
-class ACLs(unittest.TestCase):
-    CONFIG = fromstring("""<configuration><acls>
-        <acl_role id="nova-evac-acl-read"/><acl_role id="nova-evac-acl-park-a"/><acl_role id="nova-evac-acl-park-b"/>
-        <acl_role id="own"/><acl_target id="monitor"><role id="own"/></acl_target>
-        <acl_target id="nova-evac-acl-user-a" name="a">
-            <role id="nova-evac-acl-read"/><role id="nova-evac-acl-park-a"/></acl_target>
-        <acl_target id="b"><role id="own"/><role id="nova-evac-acl-park-b"/></acl_target>
-        </acls></configuration>""")
-
-    def test_only_the_access_from_setup_is_removed(self):
-        user_a, park_a = "//acl_target[@id='nova-evac-acl-user-a']", "//acl_role[@id='nova-evac-acl-park-a']"
-        role_of_b = "//acl_target[@id='b']/role[@id='nova-evac-acl-park-b']"
-        read, park_b = "//acl_role[@id='nova-evac-acl-read']", "//acl_role[@id='nova-evac-acl-park-b']"
-        for node, want in [("a", [user_a, park_a]), ("b", [role_of_b, park_b]), ("c", []),
-                           ("", [user_a, role_of_b, read, park_a, park_b])]:
-            self.assertEqual([command[-1] for command in cluster_info.remove_acls(self.CONFIG, node)], want)
+    def test_only_the_devices_of_the_collection_are_deleted(self):
+        levels = '<fencing-level id="l1" devices="ipmi-a"/><fencing-level id="l2" devices="pdu"/>'
+        for description, want in [(fencing.OWN_DEVICE, ["//fencing-level[@id='l1']", "//primitive[@id='ipmi-a']"]),
+                                  ("by hand", [])]:
+            config = cluster(ipmi("192.0.2.1", description), levels).cib.find("configuration")
+            self.assertEqual([command[-1] for command in cluster_info.remove_devices(config)], want)
 
 
 class Filters(unittest.TestCase):
