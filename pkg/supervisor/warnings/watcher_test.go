@@ -43,6 +43,9 @@ type site struct {
 	instances map[string]string
 	inCluster []string
 	err       error
+	// isStarting is true until the hosts have been checked. hangs, if not nil, holds the list of evacuations back.
+	isStarting bool
+	hangs      chan struct{}
 	// lists counts the lists of evacuations, and serverLists those of a host's instances.
 	lists, serverLists int
 }
@@ -117,6 +120,9 @@ func (s *site) site() (site Site) {
 			Records: s.records, Directory: hostname.NewDirectory(services, "", history.Clock{}),
 			Census: &status.Census{Names: s.inCluster}, Controllers: maps.Clone(s.controllers), Fencings: s.fencings,
 		}
+		if s.isStarting {
+			site.Census = &status.Census{Starting: true}
+		}
 	})
 	return site
 }
@@ -129,7 +135,11 @@ func (s *site) readWindows(context.Context) (all []record.Disarmed, _ error) {
 func (s *site) Skew() nova.Skew { return nova.Skew{} }
 
 func (s *site) RecentEvacuations(context.Context, time.Duration) (all []nova.Migration, err error) {
-	s.do(func() { all, err, s.lists = slices.Clone(s.evacuations), s.err, s.lists+1 })
+	var hangs chan struct{}
+	s.do(func() { all, err, hangs, s.lists = slices.Clone(s.evacuations), s.err, s.hangs, s.lists+1 })
+	if hangs != nil {
+		<-hangs
+	}
 	return all, err
 }
 
@@ -248,7 +258,13 @@ func TestAFencingIsNoFailureWithoutEvidence(t *testing.T) {
 		"the host had shut down":      func(s *site) { s.fence(record.HadLeft) },
 		"it was late at a cold start": func(s *site) { s.fence(record.WasLate) },
 		"the cause is not known yet":  func(s *site) { s.fence(record.CauseUnknown) },
-		"it was disarmed":             func(s *site) { s.fence(record.HasFailed); s.windows = []record.Disarmed{{Host: "c1"}} },
+		"it has rebooted": func(s *site) {
+			now := time.Now()
+			r := record.NewlyRebooted("c1", "", record.Outage{From: now, To: now}, 2, record.Stamp{At: now})
+			s.records = []record.Stored{{Record: r}}
+		},
+		"Nova has no such host": func(s *site) { s.fence(record.HasFailed); s.records[0].Host = "blade-7" },
+		"it was disarmed":       func(s *site) { s.fence(record.HasFailed); s.windows = []record.Disarmed{{Host: "c1"}} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newSite(t, func(s *site) {
@@ -283,6 +299,61 @@ func TestAControllerThatIsFencedAtAColdStartHasNotFailed(t *testing.T) {
 		s.restart()
 		s.expect(noChange, time.Minute, "ctl2 offline")
 		s.expect(func() { s.controllers["ctl2"] = online }, time.Minute, "")
+	})
+}
+
+func TestAControllerThatIsFencedInItsMaintenanceHasNotFailed(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() { s.windows = []record.Disarmed{{Host: "ctl2"}}; s.fenceController() }, time.Minute, "ctl2 offline")
+		s.expect(func() { s.windows = nil }, time.Minute, "ctl2 offline")
+	})
+}
+
+func TestAnOldFencingThatAMemberBringsAlongIsNoFailure(t *testing.T) {
+	newSite(t, func(s *site) {
+		old := history.ControllerFencing{Names: []string{"ctl2"}, At: time.Now().Add(-time.Hour)}
+		s.expect(func() { s.fencings = append(s.fencings, old) }, time.Minute, "")
+	})
+}
+
+func TestAControllerIsDeadAlthoughTheViewIsOlderThanItsFencing(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() { s.fenceController(); s.controllers["ctl2"] = online }, roundInterval, "ctl2 failed, ctl2 dead")
+		s.expect(func() { s.controllers["ctl2"] = cluster.Node{} }, time.Minute, "ctl2 failed, ctl2 dead")
+	})
+}
+
+func TestAControllerStaysDeadWhileTheClusterHasNoQuorum(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(s.fenceController, time.Minute, "ctl2 failed, ctl2 dead")
+		s.expect(func() { s.controllers = nil }, time.Minute, "ctl2 failed, ctl2 dead")
+	})
+}
+
+func TestADeadControllerIsReportedWhileNovaHangs(t *testing.T) {
+	newSite(t, func(s *site) {
+		hangs := make(chan struct{})
+		defer close(hangs)
+		time.Sleep(queryInterval)
+		s.expect(func() { s.hangs = hangs; s.failAndEvacuate(); s.fenceController() }, time.Minute,
+			"ctl2 failed, c1 failed, ctl2 dead")
+	})
+}
+
+func TestPastFailuresAreUnreadWhileNovaDoesNotListThem(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() { s.err = errors.New("down") }, evacuationsMaxAge+time.Minute, "past_failures unread")
+		s.expect(func() { s.err = nil }, time.Minute, "")
+	})
+}
+
+func TestNoHostIsOutsideTheClusterBeforeItsNodesAreKnown(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.stop()
+		s.do(func() { s.isStarting, s.instances["c1"] = true, "a" })
+		s.restart()
+		s.expect(noChange, time.Minute, "past_failures unread, outside_hosts unread")
+		s.expect(func() { s.isStarting = false }, time.Minute, "")
 	})
 }
 
