@@ -41,8 +41,8 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          # Fails for a lost disk, split brain, a healthy host without power, or an instance that is down without a word.
-          # Other broken rules have a ceiling.
+          # Fails for a lost disk, split brain, a healthy host without power, or whatever two faults can cause.
+          # Other violations have a ceiling.
           - {name: recommended, config: recommended, first: 9000000001}
           # Fails likewise, and if more schedules of the other configurations fail than is usual.
           - {name: mixed, config: '', first: 9100000001}

@@ -36,16 +36,15 @@ var (
 // outcome is what came of one run.
 type outcome struct {
 	config config
-	// violations fail the schedule: broken invariants, and harm that no exemption covers.
-	violations violations
-	harms      []harm   // all, covered or not
-	operator   []string // what operators had to do
-	twoGuests  bool     // an instance still has two guests at the end
-	crashes    int
-	recovery   time.Duration // from the end of the chaos until all was well
-	trace      []event
-	faults     map[string]int // how often each has occurred
-	day        *day
+	// The violations are broken invariants, and harm that no exemption covers.
+	failure
+	harms     []harm   // all, covered or not
+	operator  []string // what operators had to do
+	twoGuests bool     // an instance still has two guests at the end
+	crashes   int
+	recovery  time.Duration  // from the end of the chaos until all was well
+	faults    map[string]int // how often each has occurred
+	day       *day
 }
 
 // The heap is small. To collect it all the time took a third of the CPUs.
@@ -54,15 +53,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// run runs the schedule of a seed.
-func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
+// run runs the schedule of a seed: with all of its faults, or only with the named ones.
+func run(t *testing.T, seed uint64, g guards, verbose bool, only ...string) (o outcome) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, seed: seed, guards: g, began: time.Now(), records: &store.Memory{}, nodes: map[string]*node{},
 			counter: map[string]int{}, fenced: map[string]time.Time{}, actedAt: map[string]time.Time{},
 			attended: map[string]bool{}, forgotten: map[string]bool{}, machines: map[string]*machine{},
 			names: map[string]names{}, sentBy: map[string]*process{}, disarmedAt: map[string]time.Time{},
 			waiting: map[string]bool{}, splitRecord: map[string]bool{}, databaseDown: &atomic.Bool{}, verbose: verbose,
-			day: g.day()}
+			day: g.day(), only: only}
 		o.day = w.day
 		if w.hasOrdinaryFault("devices") {
 			w.devices.dead = map[string]bool{}
@@ -115,7 +114,9 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			go func() {
 				defer troubles.Done()
 				time.Sleep(after + time.Duration(w.chance("strike "+about)*float64(time.Millisecond)))
-				do()
+				if w.strikes(about) {
+					do()
+				}
 			}()
 		}
 		if scripted {
@@ -170,7 +171,7 @@ func run(t *testing.T, seed uint64, g guards, verbose bool) (o outcome) {
 			w.logCloudState()
 		}
 		w.mu.Lock()
-		o.trace = sortTrace(w.trace)
+		o.trace, o.struck = sortTrace(w.trace), w.struck
 		w.mu.Unlock()
 		for _, n := range w.nodes {
 			w.kill(n)
@@ -221,7 +222,7 @@ func writeDigests(t *testing.T, lines []string) {
 // TestChaos runs many schedules, or with -seed one, and prints all harm.
 func TestChaos(t *testing.T) {
 	if *seed != 0 {
-		for _, v := range run(t, *seed, guards{}, true).violations {
+		for _, v := range run(t, *seed, guards{}, true, onlyFaults...).violations {
 			t.Error(v)
 		}
 		return
@@ -230,12 +231,14 @@ func TestChaos(t *testing.T) {
 	r, failures, hashes := newReport(), newTally(), make([]string, *seeds)
 	eachSeed(t, func(t *testing.T, seed uint64) {
 		o := run(t, seed, guards{}, false)
+		failure := tell(t, "TestChaos", seed, o.config.String(), o.failure, func(only []string) failure {
+			return run(t, seed, guards{}, false, only...).failure
+		})
 		mu.Lock()
 		defer mu.Unlock()
 		hashes[seed-*first] = fmt.Sprintln(seed, digest(o.trace))
 		r.add(seed, o)
-		failures.add(seed, o.config == recommendedConfig, o.violations)
-		logFailure(t, "TestChaos", seed, o.config.String(), o.violations)
+		failures.add(seed, o.config == recommendedConfig, failure)
 	})
 	failures.judge(t, chaosFailures)
 	writeDigests(t, hashes)

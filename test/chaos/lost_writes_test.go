@@ -61,12 +61,12 @@ func (w *world) writesAreLost(some injector) {
 	if (w.guards != guards{}) { // the seeds of the guards keep their schedules
 		return
 	}
-	if w.chance("any lost writes") < 0.3 {
+	if w.hasFault("lost writes", 0.3) {
 		w.count("rebuilds lose writes")
 		w.loseWritesOf("first", w.instancesOn(w.hosts[0]), 0.1+0.6*w.chance("how many lost writes"), 0)
 	}
 	rare := func(name string, share float64, faults func(about string) []novasim.WriteFault) {
-		if w.chance("any "+name) < share {
+		if w.hasFault(name, share) {
 			i := pick(w, "whose "+name, w.instancesOn(w.hosts[0]))
 			w.count(name)
 			w.log("the rebuilds of %.8s have the faults %+v", i.ID, faults(name))

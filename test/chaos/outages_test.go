@@ -13,7 +13,7 @@ const repairTime = 50 * time.Minute
 
 // servicesFail has placement, Cinder or Neutron fail while the first host is evacuated, or one of its volumes be backed up.
 func (w *world) servicesFail(injector) {
-	if w.chance("any outage") >= 0.2 {
+	if !w.hasFault("outage", 0.2) {
 		return
 	}
 	longest := 3 * time.Minute

@@ -18,7 +18,7 @@ func (w *world) racksDie(some injector) {
 	if w.guards.requiredFaults() == "racks" {
 		share = 1
 	}
-	if w.chance("any rack") >= share {
+	if !w.hasFault("rack", share) {
 		return
 	}
 	w.count("a rack dies")

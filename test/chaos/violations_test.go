@@ -10,7 +10,7 @@ import (
 
 // ---- what fails a schedule, and how much it matters
 
-// class is what a violation costs. All but brokenRule are grave.
+// class is what a violation costs.
 type class string
 
 const (
@@ -57,10 +57,6 @@ func (all *violations) add(c class, format string, args ...any) violation {
 		*all = append(*all, v)
 	}
 	return v
-}
-
-func (all violations) areGrave() bool {
-	return slices.ContainsFunc(all, func(v violation) bool { return v.class != brokenRule })
 }
 
 func (all violations) String() string {

@@ -1,0 +1,150 @@
+package chaos
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// ---- which of a schedule's faults a violation needs
+
+// onlyFaults is the value of -faults.
+var onlyFaults []string
+
+func init() {
+	flag.Func("faults", "with -seed: inject only these of its faults, with commas", func(text string) error {
+		onlyFaults = strings.Split(text, ",")
+		return nil
+	})
+}
+
+// strike is a fault that a run has injected.
+type strike struct {
+	about string
+	at    time.Duration // since the run began
+}
+
+// strikes reports whether a fault that the seed has drawn is injected, and notes it then.
+func (w *world) strikes(about string) bool {
+	w = w.first()
+	if w.only != nil && !slices.Contains(w.only, about) {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !slices.ContainsFunc(w.struck, func(s strike) bool { return s.about == about }) {
+		w.struck = append(w.struck, strike{about, time.Since(w.began)})
+	}
+	return true
+}
+
+// hasFault draws a fault that a share of the worlds has, and that no schedule times.
+func (w *world) hasFault(name string, share float64) bool {
+	return w.chance("any "+name) < share && w.strikes(name)
+}
+
+// failure is what shrinking needs of a run.
+type failure struct {
+	violations violations
+	struck     []strike
+	trace      []event
+}
+
+// worst returns the class of the violation that costs most, or "" if there is none.
+func (f failure) worst() class {
+	for _, c := range []class{lostDisk, splitBrain, endedGuest, lostPower, downUnsaid, brokenRule} {
+		if slices.ContainsFunc(f.violations, func(v violation) bool { return v.class == c }) {
+			return c
+		}
+	}
+	return ""
+}
+
+func (f failure) faults() (names []string) {
+	for _, s := range f.struck {
+		names = append(names, s.about)
+	}
+	return names
+}
+
+// shrink returns a run with a violation of the same class from which no single fault can be left out. replay runs the
+// same seed with only some of its faults.
+func shrink(f failure, replay func(only []string) failure) failure {
+	worst := f.worst()
+	var leaveOut func(some []string)
+	leaveOut = func(some []string) {
+		if rest := slices.DeleteFunc(f.faults(), func(n string) bool { return slices.Contains(some, n) }); len(rest) > 0 {
+			if smaller := replay(rest); smaller.worst() == worst {
+				f = smaller
+				return
+			}
+		}
+		if len(some) > 1 {
+			leaveOut(some[:len(some)/2])
+			leaveOut(some[len(some)/2:])
+		}
+	}
+	for before := 0; before != len(f.struck); { // a fault may have been needed only beside one that is gone now
+		before = len(f.struck)
+		leaveOut(f.faults())
+	}
+	return f
+}
+
+// story tells each fault with what the trace has at its moment, and then the violations.
+func (f failure) story() string {
+	const linesPerFault = 2
+	var lines []string
+	for _, s := range f.struck {
+		told := []string{s.about}
+		for _, e := range f.trace {
+			if e.at == s.at && len(told) <= linesPerFault {
+				told = append(told, fmt.Sprintf("%.120s", e.what))
+			}
+		}
+		lines = append(lines, event{s.at, strings.Join(told, ": ")}.String())
+	}
+	return strings.Join(append(lines, f.violations.String()), "\n")
+}
+
+func TestShrinkingKeepsTheFaultsThatTheWorstViolationNeeds(t *testing.T) {
+	all := strings.Fields("a b c d e f g h i")
+	replay := func(only []string) (f failure) {
+		has := func(name string) bool { return slices.Contains(only, name) }
+		for n, name := range only {
+			f.struck = append(f.struck, strike{name, time.Duration(n) * time.Second})
+		}
+		if has("b") && has("h") && (has("i") || !has("e")) { // e is harmful only without i
+			f.violations.add(splitBrain, "two guests")
+		}
+		if has("a") {
+			f.violations.add(brokenRule, "a rule")
+		}
+		f.trace = []event{{time.Second, "the host dies"}}
+		return f
+	}
+	const want = "    0.000  b\n    1.000  h: the host dies\n[split brain] two guests"
+	if got := shrink(replay(all), replay).story(); got != want {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestAScheduleInjectsOnlyTheNamedFaults(t *testing.T) {
+	for name, replay := range map[string]func(only ...string) failure{
+		"TestChaos":        func(only ...string) failure { return run(t, 1, guards{}, false, only...).failure },
+		"TestChaosOutages": func(only ...string) failure { return runOutages(t, 1, false, only...).failure },
+	} {
+		whole := replay()
+		if same := replay(whole.faults()...); digest(same.trace) != digest(whole.trace) {
+			t.Errorf("%s: with all of its faults named, the schedule is another", name)
+		}
+		first := whole.faults()[:1]
+		if part := replay(first...); !slices.Equal(part.faults(), first) || len(part.trace) >= len(whole.trace) {
+			t.Errorf("%s: with only %v, it has %v, and %d of %d lines", name, first, part.faults(), len(part.trace),
+				len(whole.trace))
+		}
+	}
+}
