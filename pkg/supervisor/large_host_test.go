@@ -10,11 +10,13 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// outage is a number of hosts that fail together, in a cloud whose rebuilds take a minute.
+// outage is a number of hosts that fail together, in a cloud whose rebuilds usually take a minute.
 type outage struct {
 	hosts, instances, destinations int // instances are those of one host
 	// others is how many instances each destination but the first has.
 	others int
+	// change, if not nil, changes the cloud's times.
+	change func(*novasim.Config)
 }
 
 // run has three supervisors evacuate the hosts. It returns the simulated time until the last guest starts, and the
@@ -31,6 +33,9 @@ func (o outage) run(t *testing.T, maxInFlight int) (took time.Duration, mostOnOn
 			if n > 0 && o.others > 0 {
 				cfg.Instances = append(cfg.Instances, novasim.Batch{Host: cfg.Hosts[n], Count: o.others})
 			}
+		}
+		if o.change != nil {
+			o.change(&cfg)
 		}
 		w.cloud, w.slots = novasim.New(cfg), maxInFlight
 		began := time.Now()
@@ -72,6 +77,25 @@ func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
 		o := outage{hosts: c.hosts, instances: 40, destinations: 8, others: 30 * c.hosts}
 		if _, got := o.run(t, settings.DefaultPolicy.MaxInFlight); got < c.least || got > c.most {
 			t.Errorf("%d hosts gave one destination %d rebuilds at once, want %d to %d", c.hosts, got, c.least, c.most)
+		}
+	}
+}
+
+func TestTheBurstWidensOnlyIfRequestsSpread(t *testing.T) {
+	const hosts, share = 10, 2
+	for _, c := range []struct {
+		name           string
+		schedule, take time.Duration
+		within         time.Duration
+	}{
+		{"the scheduler sees each claim at once", 6 * time.Second, 0, 150 * time.Second},
+		{"it gives all waiting requests to one host", 0, 6 * time.Second, 210 * time.Second},
+	} {
+		o := outage{hosts: hosts, instances: 50, destinations: 20, change: func(cfg *novasim.Config) {
+			cfg.RebuildTime, cfg.ScheduleTime, cfg.TakeTime = 20*time.Second, c.schedule, c.take
+		}}
+		if took, most := o.run(t, settings.DefaultPolicy.MaxInFlight); took > c.within || most > hosts*share {
+			t.Errorf("%s: it took %v, and one destination had %d rebuilds at once", c.name, took, most)
 		}
 	}
 }

@@ -1,9 +1,10 @@
 package evacuate
 
 import (
-	"github.com/nova-evac/nova-evac/pkg/record"
 	"slices"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file keeps a wide wave of requests from flooding the scheduler, one destination, or Cinder.
@@ -94,11 +95,43 @@ func (w wave) headroom(inFlight []string) int {
 // room returns the headroom if only the counted ones of the instances in flight take any. As with the slots, the others
 // may still proceed, so they make room for only one more Burst.
 func (w wave) room(counted, inFlight []string) int {
-	room := w.burst - max(w.load(counted), w.load(inFlight)-Burst)
+	room := w.burst + w.widening(counted) - max(w.load(counted), w.load(inFlight)-Burst)
 	if w.width > 0 {
 		return min(room, w.width-len(counted))
 	}
 	return room
+}
+
+// widening returns how much a host may have beyond its share of Burst, because its requests are seen to spread. It is
+// at most what the host's busiest destination has left of PerDestination, so no destination can get more than without.
+// Requests that wait for Cinder take from it, because to spread them does not help a storage array.
+func (w wave) widening(inFlight []string) int {
+	extra := min(w.spread(inFlight), Burst-w.burst)
+	if w.perDestination > 0 {
+		extra = min(extra, w.perDestination-w.busiest(inFlight))
+	}
+	return max(extra-w.cinderLoad(inFlight), 0)
+}
+
+// spread compares the begun requests that Nova received in the same second. One that shares its destination with another
+// counts against the spread. One that does not counts for it, if it has passed Cinder without being late. Requests of
+// different seconds show nothing: a scheduler that gives all waiting requests to one host gives the next ones to another.
+func (w wave) spread(inFlight []string) (spread int) {
+	chosen := map[time.Duration][]string{}
+	for _, id := range inFlight {
+		p := w.requests[id]
+		if p.begunOn == "" {
+			continue
+		}
+		second := p.age.Truncate(time.Second)
+		if slices.Contains(chosen[second], p.begunOn) {
+			spread--
+		} else if len(chosen[second]) > 0 && !p.awaitsCinder && p.age < lateAfter {
+			spread++
+		}
+		chosen[second] = append(chosen[second], p.begunOn)
+	}
+	return spread
 }
 
 // isProbeDue reports whether all requests of the given instances that no destination has begun are late. They may be in
@@ -116,15 +149,24 @@ func (w wave) isProbeDue(inFlight []string) bool {
 
 // load returns how much of the burst the given instances take.
 func (w wave) load(inFlight []string) int {
-	rebuilds, excess := map[string]int{}, 0
-	for _, id := range inFlight {
-		if dest := w.requests[id].begunOn; dest != "" && w.perDestination > 0 {
-			rebuilds[dest]++
-			excess = max(excess, rebuilds[dest]-w.perDestination)
-		}
+	excess := 0
+	if w.perDestination > 0 {
+		excess = w.busiest(inFlight) - w.perDestination
 	}
 	notBegun := w.count(inFlight, func(p progress) bool { return p.begunOn == "" })
 	return notBegun + max(excess, w.cinderLoad(inFlight)) // the same rebuilds may be in both
+}
+
+// busiest returns how many rebuilds of the given instances one destination has at most.
+func (w wave) busiest(inFlight []string) (most int) {
+	rebuilds := map[string]int{}
+	for _, id := range inFlight {
+		if dest := w.requests[id].begunOn; dest != "" {
+			rebuilds[dest]++
+			most = max(most, rebuilds[dest])
+		}
+	}
+	return most
 }
 
 // cinderLoad returns how much of the burst those of the given instances take that wait for Cinder. A late one takes two

@@ -21,6 +21,7 @@ func TestWaveHeadroom(t *testing.T) {
 		return group{count, progress{age: seconds * time.Second, begunOn: dest, awaitsCinder: true}}
 	}
 	stuck := func(g group) group { g.isStuck = true; return g }
+	aged := func(g group, seconds time.Duration) group { g.age = seconds * time.Second; return g }
 	alone := wave{burst: 16, perDestination: 10}
 	inRack := wave{burst: 2, perDestination: 10}
 	narrowed := wave{burst: 16, perDestination: 10, width: 8}
@@ -37,6 +38,14 @@ func TestWaveHeadroom(t *testing.T) {
 		{"a full destination", alone, []group{on(26, "a")}, 0},
 		{"a share of the burst", inRack, []group{on(11, "a")}, 1},
 		{"no limit for a destination", wave{burst: 16}, []group{on(50, "a")}, 16},
+
+		{"a share grows as requests spread", inRack, []group{on(1, "a"), on(1, "b"), on(1, "c")}, 4},
+		{"not if as many share a destination", inRack, []group{on(3, "a"), on(1, "b"), on(1, "c")}, 2},
+		{"nor for those of different seconds", inRack, []group{on(1, "a"), aged(on(1, "b"), 1)}, 2},
+		{"nor for late ones", inRack, []group{aged(on(1, "a"), 20), aged(on(1, "b"), 20)}, 2},
+		{"nor for those that wait for Cinder", inRack, []group{on(1, "a"), on(1, "b"), inCinder(1, "c", 0)}, 1},
+		{"nor beyond the whole burst", alone, []group{on(1, "a"), on(1, "b")}, 16},
+		{"nor beyond a destination's limit", wave{burst: 2, perDestination: 2}, []group{on(1, "a"), on(1, "b"), on(1, "c")}, 3},
 
 		{"stuck requests give up their room", inRack, []group{stuck(notBegun(16, 30))}, 2},
 		{"but only once", alone, []group{stuck(on(42, "a"))}, 0},
