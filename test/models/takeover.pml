@@ -24,7 +24,8 @@ typedef Record {
     byte gen = 1;
     byte claim;
     bool owned;
-    bool unconfirmed
+    bool unconfirmed;
+    bool isAnnounced /* only with SENT_BOUND: an owner has announced its request */
 };
 
 typedef Owner {
@@ -67,8 +68,16 @@ bool evacuated; /* Nova shows an evacuation of the instance */
 #define quiet(o) (!owner[o].inFlight && !alive(o))
 #endif
 
-#ifdef NO_WINDOW
+#ifdef SENT_BOUND
+#define hasAnnounced (holdsRecord && record.isAnnounced)
+#else
+#define hasAnnounced true
+#endif
+
+#if defined NO_WINDOW
 #define afterFailover false
+#elif defined SENT_BOUND
+#define afterFailover (record.owned && record.isAnnounced)
 #else
 #define afterFailover record.owned
 #endif
@@ -109,11 +118,18 @@ bool evacuated; /* Nova shows an evacuation of the instance */
 #define notWriting(o) (owner[o].step != COMPARED && owner[o].step != WRITING)
 #endif
 
+#ifdef NO_ROLLBACK
+#define mayRollBack false
+#else
+#define mayRollBack true
+#endif
+
 inline copy(to, from) {
     to.gen = from.gen;
     to.claim = from.claim;
     to.owned = from.owned;
-    to.unconfirmed = from.unconfirmed
+    to.unconfirmed = from.unconfirmed;
+    to.isAnnounced = from.isAnnounced
 }
 
 inline writeMarker(newGen, newClaim) {
@@ -206,8 +222,15 @@ end:
         record.unconfirmed = false;
         printf("the window of owner %d closes\n", me)
     }
+#ifdef SENT_BOUND
+    :: d_step {
+        owner[me].step == WORKING && holdsRecord && !record.isAnnounced ->
+        record.isAnnounced = true;
+        printf("owner %d announces its request in the record\n", me)
+    }
+#endif
     :: d_step { /* the snapshot on which the request rests has the marker too */
-        maySend && !superseded && !owner[me].waits && !owner[me].inFlight && !evacuated ->
+        maySend && hasAnnounced && !superseded && !owner[me].waits && !owner[me].inFlight && !evacuated ->
         owner[me].inFlight = true;
         printf("owner %d requests the evacuation\n", me)
     }
@@ -240,7 +263,7 @@ proctype cluster() {
 end:
     do
     :: d_step {
-        !hasBackup ->
+        mayRollBack && !hasBackup ->
         copy(backup, record);
         hasBackup = true;
         printf("a partition keeps this state of the CIB\n")
