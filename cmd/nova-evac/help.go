@@ -82,6 +82,8 @@ type optionGroup struct {
 	flags []cli.Flag
 }
 
+const connectionOptions = "Connection options"
+
 // optionGroups returns a command's own options, then its parameters, and last the options of the connection. A group
 // may be empty. The categories of urfave/cli do not serve: it sorts them, and their options, by name.
 func optionGroups(c *cli.Command) []optionGroup {
@@ -102,7 +104,7 @@ func optionGroups(c *cli.Command) []optionGroup {
 	return []optionGroup{
 		{"Options", append(own, parameters...)},
 		{"Options that apply only if no supervisor runs in the cluster", unsupervised},
-		{"Connection options", connection},
+		{connectionOptions, connection},
 	}
 }
 
@@ -110,6 +112,9 @@ func optionGroups(c *cli.Command) []optionGroup {
 func isForConnection(p config.Parameter) bool {
 	return p.Group == config.Login || slices.Contains([]string{"domain", "records", "state_dir"}, p.Name)
 }
+
+// usesClusterLogin reports whether operators run a command on a cluster that has its connection's settings already.
+func usesClusterLogin(c *cli.Command) bool { return examples[c.Name] != nil && c.Name != "setup" }
 
 // helpHead is the start of a command's help, as in urfave/cli's own template.
 const helpHead = `NAME:
@@ -132,8 +137,13 @@ func helpTemplate(c *cli.Command) string {
 		fmt.Fprintf(&b, "\n   # %s\n   %s\n", sentence(e.purpose), strings.ReplaceAll(e.line, "\n", "\n   "))
 	}
 	for _, group := range optionGroups(c) {
-		if len(group.flags) > 0 {
-			fmt.Fprintf(&b, "\n%s:\n", strings.ToUpper(group.title))
+		if len(group.flags) == 0 {
+			continue
+		}
+		fmt.Fprintf(&b, "\n%s:\n", strings.ToUpper(group.title))
+		if group.title == connectionOptions && usesClusterLogin(c) {
+			b.WriteString("   None is needed on a controller. 'man nova-evac' lists them.\n")
+			continue
 		}
 		for _, flag := range group.flags {
 			fmt.Fprintf(&b, "   %s\n", flag)

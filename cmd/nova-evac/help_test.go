@@ -80,7 +80,9 @@ func TestACommandsOwnOptionsPrecedeThoseOfTheConnection(t *testing.T) {
 			for _, flag := range c.VisibleFlags() {
 				name := flag.Names()[0]
 				listed := regexp.MustCompile(`\n   --` + name + `[ ,]`).MatchString
-				if _, isLast := ofConnection[name]; listed(connection) != isLast || listed(own) == isLast {
+				_, isLast := ofConnection[name]
+				isShown := where != "help" || c.Name == "setup"
+				if listed(connection) != (isLast && isShown) || listed(own) == isLast {
 					t.Errorf("%s of %s: --%s is missing or misplaced (of the connection: %v)", where, c.Name, name, isLast)
 				}
 			}
