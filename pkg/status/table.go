@@ -58,8 +58,18 @@ var columns = []column{
 	{"UPDATED", func(h Host, v Viewer) screen.Cell { return plain(ago(v.Now, h.Updated)) }},
 }
 
+// forScripts are the columns that no decision of an operator needs. A terminal has none of them.
+var forScripts = []string{"GEN", "OWNER", "UPDATED"}
+
 // dropped is the order in which columns are dropped on a narrow terminal. Their values move below the row.
-var dropped = []string{"UPDATED", "GEN", "SINCE", "POWER", "STAY", "FAILED", "OWNER"}
+var dropped = []string{"SINCE", "POWER", "STAY", "FAILED"}
+
+// columns returns those whose values the viewer gets.
+func (v Viewer) columns() []column {
+	return slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
+		return v.Width > 0 && slices.Contains(forScripts, c.title)
+	})
+}
 
 func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
 
@@ -158,7 +168,7 @@ func Table(hosts []Host, view Viewer) string {
 
 // fit chooses the columns that fit into the terminal, and their widths.
 func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
-	shown = slices.Clone(columns)
+	shown = view.columns()
 	for n := 0; ; n++ {
 		widths = widths[:0]
 		total := -screen.Gap
@@ -187,7 +197,7 @@ func fit(hosts []Host, view Viewer) (shown []column, widths []int) {
 // rest formats the values of the columns that are not shown.
 func rest(h Host, shown []column, view Viewer) string {
 	var parts []string
-	for _, c := range columns {
+	for _, c := range view.columns() {
 		text := c.cell(h, view).Text
 		isShown := slices.ContainsFunc(shown, func(s column) bool { return s.title == c.title })
 		if !isShown && text != "-" && text != "0" {
