@@ -246,7 +246,7 @@ func TestTheReadmeHasTheBenchmarksFigures(t *testing.T) {
 		{"a controller fails during an evacuation †", "another one takes over, and repeats the rebuilds that Nova has lost",
 			measured("from a power cut until all 16 instances run")},
 		{"the whole site loses its power †", "the guests are started on their own hosts",
-			measured("from the end of a blackout") + " with power"},
+			measured("from the end of a blackout") + ", counted from the return of the power"},
 		{"a guest's QEMU crashes", "it is restarted, if a rule allows that", measured("from the kill of a QEMU")},
 	})
 }

@@ -58,7 +58,7 @@ func (b *builder) planLevels() []Step {
 	for _, level := range slices.Sorted(maps.Keys(powerless)) {
 		b.problem("%s of %s does not cut the power. If it succeeds, Pacemaker considers the host fenced, but its "+
 			"instances are not evacuated. Append each host's power fence device to that level, then run setup again "+
-			"(see docs/configuring.md, \"Kernel dumps\")", level, abridged(powerless[level]))
+			"(see docs/reference/cluster.md, \"Kernel dumps\")", level, abridged(powerless[level]))
 	}
 	for _, id := range slices.Sorted(maps.Keys(unknown)) {
 		b.problem("A fencing level of %s names %s, which does not exist, so that level always fails. Create the "+
