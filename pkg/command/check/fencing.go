@@ -37,7 +37,8 @@ func (ck *checker) checkLevels(c Cluster, n node) {
 		case hookAt < 0 && powerAt < 0:
 			ck.add(Broken, Level, n.name,
 				where+" does not cut the power: Pacemaker considers the host fenced, and its instances stay down",
-				"append its fence device to the level, followed by "+hook+": docs/reference/cluster.md, \"Kernel dumps\"")
+				"append its fence device to the level, followed by "+hook+
+					": docs/reference/cluster.md, \"Kernel dumps\"")
 		case hookAt < 0:
 			ck.add(Broken, Level, n.name,
 				where+" has no hook: a host that it fences is neither recorded nor evacuated",
