@@ -152,7 +152,7 @@ func lockEndsWithLease(c *cluster, host string) {
 // kdumpDelay is the time that the manual's levels give a dump.
 const kdumpDelay = 300 * time.Second
 
-// kdumpDevices and kdumpLevels are those of "Kernel dumps" in docs/configuring.md. fence_kdump's own monitor fails on a
+// kdumpDevices and kdumpLevels are those of "Kernel dumps" in docs/reference/cluster.md. fence_kdump's own monitor fails on a
 // controller that has booted without crashkernel=.
 const (
 	kdumpDevices = `primitive kdump stonith:fence_kdump \
