@@ -28,7 +28,7 @@ func TestTutorial(t *testing.T) {
 			}
 		}, nil},
 		{"the inventory", describeSite, nil},
-		{"the playbooks", runFirstPlaybooks, nil},
+		{"the playbooks", withListeners(runFirstPlaybooks), nil},
 		{"the ACLs", expectACLs, nil},
 		{"the drill", runFirstDrill, []string{"compute-1"}},
 		{"a reboot", rebootUnannounced, nil},
@@ -40,9 +40,9 @@ func TestTutorial(t *testing.T) {
 			s.setBootDelay(2*time.Minute, "compute-2")
 			s.surviveBlackout(computes)
 		}, nil},
-		{"adding a host", addHost, nil},
-		{"removing a host", removeHost, nil},
-		{"replacing a controller", replaceControllerByHand, []string{"ctl3"}},
+		{"adding a host", withListeners(addHost), nil},
+		{"removing a host", withListeners(removeHost), nil},
+		{"replacing a controller", withListeners(replaceControllerByHand), []string{"ctl3"}},
 		{"setup --remove", removeFromCluster, nil},
 		{"removal of the packages", purge, nil},
 	})
@@ -81,10 +81,18 @@ func describeSite(s *site) {
 	s.typeOnDeployer(s.manual.tutorial.createVault)
 }
 
+// withListeners runs a step while the hosts' RPC queues have listeners, for which setup and check look. The simulated
+// nova-computes do not use the broker.
+func withListeners(step func(*site)) func(*site) {
+	return func(s *site) {
+		listeners, err := s.ConsumeQueues(s.Context(), append(slices.Clone(computes), newHost)...)
+		s.must(err)
+		defer listeners.Close()
+		step(s)
+	}
+}
+
 func runFirstPlaybooks(s *site) {
-	listeners, err := s.ConsumeQueues(s.Context(), computes...)
-	s.must(err)
-	defer listeners.Close()
 	page := strings.ReplaceAll(readFile(s.T, "docs/tutorial.md"), "\n", " ") // it wraps long lines
 	for _, command := range []string{s.manual.tutorial.preflight, s.manual.tutorial.install} {
 		out := s.typeOnDeployer(command)
