@@ -143,7 +143,7 @@ func (c *cloud) sent() []seen {
 	defer c.mu.Unlock()
 	var all []seen
 	for _, r := range c.requests {
-		isToKeystone := r.path == "/identity/v3/auth/projects"
+		isToKeystone := r.path == "/identity/v3/auth/system"
 		if r.path != "/compute/v2.1/" && !isToKeystone && (c.hypervisors == nil || !strings.Contains(r.path, "/os-hypervisors")) {
 			all = append(all, r)
 		}

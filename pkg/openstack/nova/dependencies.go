@@ -72,8 +72,8 @@ func (c *Client) withDependencyFailure(ctx context.Context, err error, suspects 
 // with a refusal. The error is that of ctx.
 func (c *Client) probe(ctx context.Context, service Dependency) (DependencyFailure, error) {
 	var err error
-	if service == Keystone {
-		_, err = c.do(ctx, request{op: "list the token's projects", service: keystone, path: "auth/projects"})
+	if service == Keystone { // it caches a user's projects, but not these
+		_, err = c.do(ctx, request{op: "list the token's system roles", service: keystone, path: "auth/system"})
 	} else {
 		err = c.CheckNeutron(ctx)
 	}
