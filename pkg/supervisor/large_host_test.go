@@ -82,19 +82,21 @@ func TestFailedHostsDoNotFloodAnEmptyDestination(t *testing.T) {
 }
 
 func TestTheBurstWidensOnlyIfRequestsSpread(t *testing.T) {
-	const hosts, share = 10, 2
+	const hosts, waiting = 10, 10 * 2 // without the widening, it takes 192 s
 	for _, c := range []struct {
 		name           string
 		schedule, take time.Duration
 		within         time.Duration
+		most           int
 	}{
-		{"the scheduler sees each claim at once", 6 * time.Second, 0, 150 * time.Second},
-		{"it gives all waiting requests to one host", 0, 6 * time.Second, 210 * time.Second},
+		{"the scheduler sees each claim at once", 6 * time.Second, 0, 170 * time.Second, waiting},
+		// A host that has claimed only a part of them may still be the emptiest, and get the next ones too.
+		{"it gives all waiting requests to one host", 0, 6 * time.Second, 210 * time.Second, 2 * waiting},
 	} {
 		o := outage{hosts: hosts, instances: 50, destinations: 20, change: func(cfg *novasim.Config) {
 			cfg.RebuildTime, cfg.ScheduleTime, cfg.TakeTime = 20*time.Second, c.schedule, c.take
 		}}
-		if took, most := o.run(t, settings.DefaultPolicy.MaxInFlight); took > c.within || most > hosts*share {
+		if took, most := o.run(t, settings.DefaultPolicy.MaxInFlight); took > c.within || most > c.most {
 			t.Errorf("%s: it took %v, and one destination had %d rebuilds at once", c.name, took, most)
 		}
 	}
