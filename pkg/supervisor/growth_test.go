@@ -17,7 +17,7 @@ import (
 // queryTime is what each query of a meteredNova takes.
 const queryTime = 50 * time.Millisecond
 
-// meteredNova counts and delays the queries about single hosts and instances.
+// meteredNova counts and delays the queries about single hosts and instances. It only delays the list of services.
 type meteredNova struct {
 	supervisor.Nova
 	queries *atomic.Int64
@@ -32,6 +32,11 @@ func (w *world) meterQueries() *atomic.Int64 {
 func (n meteredNova) query() {
 	n.queries.Add(1)
 	time.Sleep(queryTime)
+}
+
+func (n meteredNova) Services(ctx context.Context) ([]nova.Service, error) {
+	time.Sleep(queryTime)
+	return n.Nova.Services(ctx)
 }
 
 func (n meteredNova) Servers(ctx context.Context, host string) ([]nova.Server, error) {

@@ -30,7 +30,7 @@ func (s *Supervisor) listInstances(
 ) {
 	ctx, cancel := context.WithTimeout(ctx, control.ListTimeout)
 	defer cancel()
-	services := sync.OnceValues(func() ([]nova.Service, error) {
+	listServices := sync.OnceValues(func() ([]nova.Service, error) {
 		ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 		defer cancel()
 		return s.Nova.Services(ctx)
@@ -45,8 +45,9 @@ func (s *Supervisor) listInstances(
 			continue
 		}
 		n := slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })
+		services, err := listServices() // not in the goroutines: to wait for its lock would stop a simulated clock
 		listings.Go(func() error {
-			listed[n] = s.listHost(ctx, h, r, services)
+			listed[n] = s.listHost(ctx, h, r, services, err)
 			return nil
 		})
 	}
@@ -54,13 +55,13 @@ func (s *Supervisor) listInstances(
 	copy(hosts, listed)
 }
 
-// listHost returns a host with its instances, or with the reason why Nova has not shown them.
+// listHost returns a host with its instances, or with the reason why Nova has not shown them. err is that of
+// the list of services.
 func (s *Supervisor) listHost(
-	ctx context.Context, h status.Host, r record.Record, services func() ([]nova.Service, error),
+	ctx context.Context, h status.Host, r record.Record, services []nova.Service, err error,
 ) status.Host {
-	all, err := services()
 	if err == nil {
-		h, err = s.withInstances(ctx, h, r, all)
+		h, err = s.withInstances(ctx, h, r, services)
 	}
 	if err != nil {
 		s.Log.WithField("host", r.Host).Warnf("list the instances that are still on the host: %v", err)
