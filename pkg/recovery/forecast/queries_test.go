@@ -29,7 +29,7 @@ func TestRootDisksAreReadFromCindersList(t *testing.T) {
 			cloud.SetAggregate(nova.Aggregate{Name: "ceph", Hosts: []string{"a", "b"},
 				Metadata: map[string]string{"nova-evac:shared_disks": "true"}})
 			var requests atomic.Int32
-			handler := api.New(cloud, api.Config{})
+			handler := api.New(cloud, api.Config{PageLimit: 2})
 			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				switch {
 				case strings.HasSuffix(r.URL.Path, "/os-volume_attachments"):

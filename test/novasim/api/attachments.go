@@ -6,8 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-
-	"github.com/nova-evac/nova-evac/test/novasim"
+	"strings"
 )
 
 // listVolumes is GET /servers/{id}/os-volume_attachments.
@@ -40,27 +39,26 @@ func (s *Server) listPorts(r *request) (any, error) {
 	return object{"ports": list}, nil
 }
 
-// listVolumeDetails is Cinder's GET /volumes/detail, with limit and the filter id, which is one ID or a list of them.
+// listVolumeDetails is Cinder's GET /volumes/detail, with pages and the filter id, which is one ID or a list of them.
 // All volumes belong to other projects.
 func (s *Server) listVolumeDetails(r *request) (any, error) {
-	q, list := r.URL.Query(), []any{}
-	limit, err := strconv.Atoi(q.Get("limit"))
-	if q.Has("limit") && (err != nil || limit < 0) {
-		return nil, novasim.Refuse(400, "limit param must be an integer")
-	}
+	q := r.URL.Query()
 	var ids []string
-	if json.Unmarshal([]byte(q.Get("id")), &ids) != nil {
-		ids = q["id"]
-	}
-	if !q.Has("id") {
+	switch {
+	case !r.admin || !q.Has("all_tenants"):
+	case q.Has("id"):
+		if json.Unmarshal([]byte(q.Get("id")), &ids) != nil {
+			ids = q["id"]
+		}
+		ids = slices.DeleteFunc(ids, func(id string) bool { _, err := s.cloud.Volume(id); return err != nil })
+	default:
 		ids = s.cloud.VolumeIDs()
 	}
-	for _, id := range ids {
-		if volume, err := s.volume(id); err == nil && r.admin && q.Has("all_tenants") && (limit == 0 || len(list) < limit) {
-			list = append(list, volume)
-		}
+	body := func(_ *request, id string) object {
+		volume, _ := s.volume(id) // it exists
+		return volume
 	}
-	return object{"volumes": list}, nil
+	return page(s, r, "volumes", ids, strings.Clone, body, "marker %s could not be found")
 }
 
 // showVolume is Cinder's GET /volumes/{id}.
