@@ -26,7 +26,8 @@ func removeFromCluster(s *site) {
 		s.Errorf("the manual has more than one command: %s", s.manual.uninstall)
 	}
 	s.Log(s.run("ctl2", withInput("y", s.manual.uninstall)))
-	configuration := s.run("ctl1", "cibadmin --query --scope configuration | grep -v nova-evac-acl-; crm_mon -1r")
+	const stays = "nova-evac-acl-|cluster-name|password_script" // the playbook's cluster and files have our name too
+	configuration := s.run("ctl1", "cibadmin --query --scope configuration | grep -vE '"+stays+"'; crm_mon -1r")
 	for _, leftover := range []string{"fence-nova", "fence-patience", "nova-evac", "stonith-action"} {
 		if strings.Contains(configuration, leftover) {
 			s.Errorf("%s remains:\n%s", leftover, configuration)
