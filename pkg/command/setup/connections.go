@@ -29,7 +29,7 @@ func (b *builder) planConnections() {
 	for _, p := range connections {
 		if p.Parameters["reconnect_interval"] != "" {
 			b.setParameter(p, "reconnect_interval", "",
-				"reconnect_interval delays the fencing of a failed host by minutes, "+
+				"reconnect_interval delays the fencing of a failed host, "+
 					"because Pacemaker first tries to reconnect")
 		}
 	}
