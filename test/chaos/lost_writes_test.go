@@ -141,7 +141,8 @@ func (w *world) hasRemovableGuest(i novasim.InstanceState) bool {
 	seen, isSeen := answer[i.ID]
 	works := isSeen && seen.Refusal == "" && !w.isMonitorSilent(dest.Name) && dest.Up && dest.Status == "enabled"
 	fencing := w.fencingOf(i.Host)
-	isAllowed := w.vetoOfRemoval(i.Host, dest.Name, 0) == "" && w.resultsBeside(i.ID, fencing)[retryHasFailed] == 0
+	hasFailure := w.resultsBeside(i.ID, i.Host, fencing)[retryHasFailed] > 0
+	isAllowed := w.vetoOfRemoval(i.Host, dest.Name, 0) == "" && !hasFailure
 	// A guest from before the host's last fencing is left to the operator: see docs/recovery.md.
 	isFirstGuest := len(i.RanOn) == 2 && w.env.ledger.request(guest.StartedBy).fencing == fencing
 	return works && isAllowed && isFirstGuest && guest.DiskHidden.IsZero() && !w.isPoweredOn(i.Host)

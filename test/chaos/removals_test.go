@@ -182,7 +182,7 @@ func (w *world) checkRemovals(judge removalJudge, by string, r instancemonitor.G
 		if _, isRepeated := w.removals.fencings.LoadOrStore(guestKey(id, guest.Created), fencing); isRepeated {
 			continue
 		}
-		switch others := w.resultsBeside(id, fencing); {
+		switch others := w.resultsBeside(id, source, fencing); {
 		case others[retryHasFailed] > 0:
 			violate(brokenRule, "after a retry has failed")
 		case others[retryHasSucceeded] == 0 && others[retryIsAwaited]+inRequest > 0:
@@ -216,12 +216,18 @@ const (
 	retryHasFailed
 )
 
-// resultsBeside counts the results of the other instances' removals since a fencing.
-func (w *world) resultsBeside(id, fencing string) map[removalResult]int {
+// resultsBeside counts the results of the other instances' removals since a fencing of source. It includes an earlier
+// removal whose retry has just succeeded: the host may have been fenced again between the two.
+func (w *world) resultsBeside(id, source, fencing string) map[removalResult]int {
+	hasJustLeft := func(instance string) bool {
+		return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
+			return m.Instance == instance && m.Source == source && w.cloud.Now().Sub(m.Succeeded) < 2*time.Minute
+		})
+	}
 	results := map[removalResult]int{}
 	for _, earlier := range w.cloud.Removals() {
 		of, _ := w.removals.fencings.Load(guestKey(earlier.Instance, earlier.Created))
-		if earlier.Instance != id && of == fencing {
+		if earlier.Instance != id && (of == fencing || hasJustLeft(earlier.Instance)) {
 			results[w.resultOf(earlier)]++
 		}
 	}
