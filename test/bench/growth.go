@@ -95,7 +95,7 @@ func expenses(ctx context.Context, features []feature, size cloudSize) ([]expens
 	return all, nil
 }
 
-// slowStart measures ten failed hosts whose requests take long to begin, and therefore wait for their share of the burst.
+// slowStart measures ten failed hosts whose requests take long to begin, so that the burst limits them.
 func slowStart(ctx context.Context) error {
 	size := cloudSize{hosts: 30, instances: 50, failed: 10}
 	s, err := newMeteredSite(size, novasim.Config{RebuildTime: 20 * time.Second, ScheduleTime: 6 * time.Second})

@@ -195,7 +195,8 @@ func (s *meteredSite) evacuateFailedHosts(ctx context.Context) (expense, error) 
 // verifyArrivals returns when the supervisors have seen every evacuated guest work.
 func (s *meteredSite) verifyArrivals(ctx context.Context) (expense, error) {
 	return s.measure(func() error {
-		if err := s.awaitRecords(ctx, "to be finished", func(r record.Record) bool { return !r.Unfinished() }); err != nil {
+		isFinished := func(r record.Record) bool { return !r.Unfinished() }
+		if err := s.awaitRecords(ctx, "to be finished", isFinished); err != nil {
 			return err
 		}
 		return lab.Wait(ctx, patience, "the verifications to end", func(ctx context.Context) error {

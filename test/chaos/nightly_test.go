@@ -105,7 +105,8 @@ func tell(t *testing.T, test string, seed uint64, config string, f failure, repl
 		text = fmt.Sprintf("it needs %d of its %d faults\n%s", len(f.struck), all, f.story())
 		flags += fmt.Sprintf(" -faults %q", strings.Join(f.faults(), ","))
 	}
-	t.Logf("seed %d (%s): %s\nreplay it: go test ./test/chaos -run '%s$' -v -seed %[1]d%[5]s", seed, config, text, test, flags)
+	t.Logf("seed %d (%s): %s\nreplay it: go test ./test/chaos -run '%s$' -v -seed %[1]d%[5]s",
+		seed, config, text, test, flags)
 	return f
 }
 

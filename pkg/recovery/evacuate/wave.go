@@ -113,9 +113,9 @@ func (w wave) widening(inFlight []string) int {
 	return max(extra-w.cinderLoad(inFlight), 0)
 }
 
-// spread compares the begun requests that Nova received in the same second. One that shares its destination with another
-// counts against the spread. One that does not counts for it, if it has passed Cinder without being late. Requests of
-// different seconds show nothing: a scheduler that gives all waiting requests to one host gives the next ones to another.
+// spread compares the begun requests that Nova received in the same second. One that shares its destination with
+// another counts against the spread. One that does not counts for it, if it has passed Cinder without being late.
+// Different seconds show nothing: a scheduler that gives all waiting requests to one host gives the next to another.
 func (w wave) spread(inFlight []string) (spread int) {
 	chosen := map[time.Duration][]string{}
 	for _, id := range inFlight {
