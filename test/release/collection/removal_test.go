@@ -104,6 +104,13 @@ func (s removalSite) editCIB(old, replacement string) {
 
 func (s removalSite) fenceCtl3() {
 	s.editCIB(ctl3IsOnline+` expected="member"`, ctl3IsLost+` expected="down"`)
+	s.erase("//node_state[@uname='ctl3']/lrm")
+}
+
+// erase deletes a part of the status, as a running cluster would.
+func (s removalSite) erase(xpath string) {
+	s.Helper()
+	s.must(s.command("/usr/sbin/cibadmin", "--delete-all", "--force", "--xpath", xpath).Run())
 }
 
 func (s removalSite) configuration() string {
@@ -196,6 +203,7 @@ func completeRemoval(s removalSite) {
 	s.write("fencing/compute-3-1-1-password", "")
 	s.module("removal", object{"flags": []string{"--remove-host=compute-3"}}, "")
 	s.must(s.command(s.path("bin/crm_node"), "--force", "--remove", "compute-3").Run())
+	s.erase("//lrm_resource[@id='compute-3']")
 	s.must(s.cloud.ChangeHost("compute-3", novasim.HostChange{Power: "off"}))
 	s.expectSteps(removeNode+"compute-3",
 		"--yes --remove-host=compute-3", "--yes --remove-host=compute-3 --delete-service", "--apply --yes")
@@ -208,8 +216,12 @@ var uninstallSteps = []string{
 	"--yes --remove", "purge compute-1", "purge compute-2", "--yes --remove --delete-acls", "purge ctl1",
 }
 
-func uninstall(s removalSite) {
+func (s removalSite) addACLs() {
 	s.editCIB("</configuration>", `<acls><acl_role id="nova-evac-acl-read"/></acls></configuration>`)
+}
+
+func uninstall(s removalSite) {
+	s.addACLs()
 	s.expectDryRun("uninstall")
 	s.expectSteps("uninstall", uninstallSteps...)
 	if left := s.configuration(); strings.Contains(left, "nova") {
@@ -219,6 +231,7 @@ func uninstall(s removalSite) {
 }
 
 func uninstallUnderKolla(s removalSite) {
+	s.addACLs()
 	s.editCIB(`id="bmc" class`, `id="bmc" description="created by nova_evac.ha" class`)
 	s.expectSteps("uninstall"+underKolla, uninstallSteps...)
 	left := s.configuration()
