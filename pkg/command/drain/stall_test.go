@@ -61,7 +61,8 @@ func TestASecondTryWaitsForAllOthersAndMayComplete(t *testing.T) {
 		id := s.addBusy()
 		s.add(batch{Count: 3})
 		s.onMigration(5, func() {
-			s.is("migrations", s.records(), "[cancelled completed completed completed running]")
+			// The first two are requested at once, so Nova may record either first.
+			s.is("migrations", slices.Sorted(slices.Values(s.records())), "[cancelled completed completed completed running]")
 			s.is("the last one", s.Migrations("")[4].Instance, id)
 			s.must(s.SetMigrationFault(id, ""))
 		})
