@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// MaxConcurrentQueries limits the requests to Nova and placement that are in flight.
+// MaxConcurrentQueries limits the requests that are in flight to Nova, and those to placement.
 const MaxConcurrentQueries = 4
 
 // QueryInventory fills in the instances of each host, the capacity, and the data that the rules in set match on.
@@ -25,11 +25,13 @@ func (c *Cloud) QueryInventory(ctx context.Context, client *nova.Client, set rul
 			hosts = append(hosts, s.Host)
 		}
 	}
+	var capacity sync.WaitGroup // most of its requests go to placement
+	capacity.Go(func() { c.queryCapacity(ctx, client) })
 	// Each host's result has its own error.
 	c.Instances, _ = QueryEach(ctx, hosts, func(ctx context.Context, host string) (Result[[]nova.Server], error) {
 		return ResultOf(client.ServersWithPins(ctx, host)), nil
 	})
-	c.queryCapacity(ctx, client)
+	capacity.Wait()
 	c.queryImages(ctx, client)
 	c.StopsEvacuated, _ = client.CanEvacuateStopped(ctx) // Nova's version is known since the services were listed
 	c.NewerThanFlamingo, _ = client.IsNewerThanFlamingo(ctx)
