@@ -89,7 +89,7 @@ func TestTheBurstWidensOnlyIfRequestsSpread(t *testing.T) {
 		within         time.Duration
 		most           int
 	}{
-		{"the scheduler sees each claim at once", 6 * time.Second, 0, 170 * time.Second, waiting},
+		{"the scheduler sees each claim at once", 6 * time.Second, 0, 150 * time.Second, waiting},
 		// A host that has claimed only a part of them may still be the emptiest, and get the next ones too.
 		{"it gives all waiting requests to one host", 0, 6 * time.Second, 210 * time.Second, 2 * waiting},
 	} {

@@ -28,6 +28,8 @@ const (
 	// overtakingLead is how much younger a request must be to show that a late one is not merely in a queue. The
 	// scheduler's workers take requests of about the same age in any order.
 	overtakingLead = lateAfter / 2
+	// togetherWithin is how far apart two requests of one poll may seem, because Nova's times are whole seconds.
+	togetherWithin = time.Second
 )
 
 // ShareBurst divides Burst among the failed hosts as Share does, and gives each at least two.
@@ -113,23 +115,23 @@ func (w wave) widening(inFlight []string) int {
 	return max(extra-w.cinderLoad(inFlight), 0)
 }
 
-// spread compares the begun requests that Nova received in the same second. One that shares its destination with
-// another counts against the spread. One that does not counts for it, if it has passed Cinder without being late.
-// Different seconds show nothing: a scheduler that gives all waiting requests to one host gives the next to another.
+// spread compares the begun requests that Nova received together. One that shares its destination with another counts
+// against the spread. One that does not counts for it, if it has passed Cinder without being late. Requests that are
+// further apart show nothing: a scheduler that gives all waiting requests to one host gives the next to another.
 func (w wave) spread(inFlight []string) (spread int) {
-	chosen := map[time.Duration][]string{}
+	var begun []progress
 	for _, id := range inFlight {
 		p := w.requests[id]
 		if p.begunOn == "" {
 			continue
 		}
-		second := p.age.Truncate(time.Second)
-		if slices.Contains(chosen[second], p.begunOn) {
+		isBeside := func(other progress) bool { return (other.age - p.age).Abs() <= togetherWithin }
+		if slices.ContainsFunc(begun, func(other progress) bool { return isBeside(other) && other.begunOn == p.begunOn }) {
 			spread--
-		} else if len(chosen[second]) > 0 && !p.awaitsCinder && p.age < lateAfter {
+		} else if slices.ContainsFunc(begun, isBeside) && !p.awaitsCinder && p.age < lateAfter {
 			spread++
 		}
-		chosen[second] = append(chosen[second], p.begunOn)
+		begun = append(begun, p)
 	}
 	return spread
 }

@@ -40,8 +40,9 @@ func TestWaveHeadroom(t *testing.T) {
 		{"no limit for a destination", wave{burst: 16}, []group{on(50, "a")}, 16},
 
 		{"a share grows as requests spread", inRack, []group{on(1, "a"), on(1, "b"), on(1, "c")}, 4},
-		{"not if as many share a destination", inRack, []group{on(3, "a"), on(1, "b"), on(1, "c")}, 2},
-		{"nor for those of different seconds", inRack, []group{on(1, "a"), aged(on(1, "b"), 1)}, 2},
+		{"nor if as many share a destination", inRack, []group{on(3, "a"), on(1, "b"), on(1, "c")}, 2},
+		{"also if a second ends between them", inRack, []group{on(1, "a"), aged(on(1, "b"), 1)}, 3},
+		{"not for those that are further apart", inRack, []group{on(1, "a"), aged(on(1, "b"), 2)}, 2},
 		{"nor for late ones", inRack, []group{aged(on(1, "a"), 20), aged(on(1, "b"), 20)}, 2},
 		{"nor for those that wait for Cinder", inRack, []group{on(1, "a"), on(1, "b"), inCinder(1, "c", 0)}, 1},
 		{"nor beyond the whole burst", alone, []group{on(1, "a"), on(1, "b")}, 16},
