@@ -112,19 +112,42 @@ func TestTheInstancesOfManyHostsAreListedConcurrently(t *testing.T) {
 	})
 }
 
+// listCounter counts the lists of services.
+type listCounter struct {
+	supervisor.Nova
+	lists *atomic.Int64
+}
+
+func (n listCounter) Services(ctx context.Context) ([]nova.Service, error) {
+	n.lists.Add(1)
+	return n.Nova.Services(ctx)
+}
+
 func TestAReleasedHostThatStaysOffIsRarelyChecked(t *testing.T) {
 	const instances = 40
 	simulate(t, instances, func(w *world) {
-		meter := w.meterQueries()
-		w.start("ctl1")
+		var queries, lists atomic.Int64
+		w.options = func(o *fakes) { o.Nova = listCounter{meteredNova{o.Nova, &queries}, &lists} }
+		for _, node := range []string{"ctl1", "ctl2", "ctl3"} {
+			w.start(node)
+		}
 		w.fence()
 		w.awaitEvacuated(instances)
 		w.awaitRecord("released", func(r record.Record) bool { return r.Host != "" && !r.HoldsGate() })
-		time.Sleep(time.Minute)
-		meter.Store(0)
+		time.Sleep(15 * time.Second) // the first supervisor checks the release
+		queries.Store(0)
+		lists.Store(0)
 		time.Sleep(10 * time.Minute)
-		if queries := meter.Load(); queries >= instances {
-			w.Errorf("got %d queries in ten minutes, want fewer than one for each instance", queries)
+		if queries.Load() >= instances || lists.Load() > 150 {
+			w.Errorf("got %d queries and %d lists in ten minutes, want fewer than %d and 150", queries.Load(),
+				lists.Load(), instances)
+		}
+
+		w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "on"}))
+		began := time.Now()
+		w.awaitRecord("gone", func(r record.Record) bool { return r.Host == "" })
+		if took := time.Since(began); took > 2*time.Minute {
+			w.Errorf("the host's return took %v", took)
 		}
 	})
 }

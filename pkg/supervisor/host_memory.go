@@ -35,6 +35,9 @@ type hostMemory struct {
 	// record may be kept for months, and they are not read again every minute.
 	settled     map[string]bool
 	settledAsOf time.Time
+	// resting is the record with which the last poll has found the host at rest, at restsSince. Otherwise it is zero.
+	resting    record.Record
+	restsSince time.Time
 	// followed is the ID of the newest third-party evacuation for which the record was reopened.
 	followed int
 	// queueEmptyAt is the host's newest evacuation at the time its queue was last found free of users' RPC messages.

@@ -32,6 +32,21 @@ type Step struct {
 // IsZero reports whether the step has no record to write. It may still have a query.
 func (s Step) IsZero() bool { return s.Next == (record.Record{}) }
 
+// Changes reports whether the step does anything to the host or its record r. A new time of its update is no change.
+func (s Step) Changes(r record.Record) bool {
+	r.Updated = s.Next.Updated
+	return !s.IsZero() && (s.Action != Write || s.Next != r)
+}
+
+// IsAtRest reports whether the host only waits for somebody to power it on, after the step s that Decide has returned.
+// It is off and released, so a boot can do no harm, and no instance waits for it.
+func (h State) IsAtRest(s Step) bool {
+	_, awaitsTurn := h.Results[QueryTurn]
+	isEmpty := h.Phase == record.Evacuated && h.Missed() == 0
+	return isEmpty && h.Power == record.PowerOff && h.ComputeSilent && !h.HoldsGate() && h.Request == "" &&
+		!awaitsTurn && !s.Changes(h.Record)
+}
+
 // Action is what a step does for a host. Every action except Write runs under a claim.
 type Action int
 

@@ -31,14 +31,16 @@ type releaseKey struct {
 	isOff bool
 }
 
-// interval returns the time between two checks. They are repeated, because the gate cannot tell for which host a later
-// request is queued. A check costs a request for each instance, and a host may be off for months. But it may also boot
-// unnoticed.
-func (key releaseKey) interval() time.Duration {
+// schedule returns the time until the first check of the supervisor with a rank, and between its further ones.
+//
+// The supervisors take turns, because a repeated write would look like a heartbeat. They repeat the check, because the
+// gate cannot tell for which host a later request is queued. It costs two requests for each instance, and a host may be
+// off for months. But it may also boot unnoticed, while the first supervisor is cut off from Nova.
+func (key releaseKey) schedule(rank int) (first, interval time.Duration) {
 	if key.isOff && !key.isWithheld {
-		return timing.MaxBoot
+		return time.Duration(rank) * timing.MaxBoot, time.Duration(rank+1) * timing.MaxBoot
 	}
-	return lifecycle.ComputeStartTime
+	return time.Duration(rank) * markerInterval, lifecycle.ComputeStartTime
 }
 
 // WatchReleases marks the releases in Nova, and those that wait for a proof, until ctx ends.
@@ -54,13 +56,14 @@ func (k *Keeper) WatchReleases(ctx context.Context) {
 			if key.isWithheld {
 				mark = k.markUnproven
 			}
+			first, interval := key.schedule(k.Facts.Rank(k.Facts.Views.Last()))
 			at, known := due[key]
-			if !known { // the supervisors take turns: a repeated write would look like a heartbeat
-				at = k.Now().Add(time.Duration(k.Facts.Rank(k.Facts.Views.Last())) * markerInterval)
+			if !known {
+				at = k.Now().Add(first)
 			}
 			if !k.Now().Before(at) {
 				err := mark(ctx, r.Record)
-				at = k.Now().Add(key.interval())
+				at = k.Now().Add(interval)
 				if err != nil && ctx.Err() == nil {
 					at = k.Now().Add(markerInterval)
 				}
