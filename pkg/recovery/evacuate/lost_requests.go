@@ -103,13 +103,16 @@ func notBegunMessage(plan Plan, s Situation) record.Message {
 	if len(names) == 0 {
 		return record.Message{}
 	}
+	steps := []string{"To rule that out, restart nova-api and nova-conductor on each controller, and wait a minute."}
+	if len(dests) > 0 {
+		steps = append(steps, fmt.Sprintf("Do the same with nova-compute on %s, once no other rebuild runs there.",
+			hostname.Few(dests)))
+	}
 	return withDownDestination(record.Message{
 		Reason: record.ReasonRebuildOverdue,
 		Problem: fmt.Sprintf("No host has begun %s within %d minutes: %s.",
 			screen.Plural(len(names), "evacuation", "evacuations"), int(history.MinOverdue.Minutes()), s.few(names)),
-		Next: "Such a request may still arrive, and start a second guest beside a retry.",
-		Action: record.Steps(
-			"To rule that out, restart nova-api and nova-conductor on each controller, and wait a minute.",
-			fmt.Sprintf("Then: nova-evac retry %s [ID...]", s.History.Host)),
+		Next:   "Such a request may still arrive, and start a second guest beside a retry.",
+		Action: record.Steps(append(steps, fmt.Sprintf("Then: nova-evac retry %s [ID...]", s.History.Host))...),
 	}, dests, s)
 }

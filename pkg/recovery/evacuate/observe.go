@@ -2,7 +2,6 @@ package evacuate
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
@@ -99,69 +98,6 @@ func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, no
 	m := waitsAfterFailures(notEvacuated(i, inst, s), inst, s.History.Host, s.Now.Sub(o.Record.Since))
 	found.Movable, found.Message = len(movable), oneOf(m, len(movable), "are down on "+s.History.Host, s.History.Host)
 	return found, nil
-}
-
-// Overdue returns the instances whose rebuild is overdue: those among ids, or all if there are no ids. The owner may
-// know more or less than an observer, so that includes every instance that Nova has shown as rebuilding for that long,
-// whatever its evacuation's outcome is. It also includes those whose requests have collided.
-func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
-	overdue, err := o.overdue(ctx, n, now, ids)
-	if err != nil || len(overdue) > 0 || o.Record.Status.Reason != record.ReasonRebuildOverdue {
-		return overdue, err
-	}
-	// The owner waits for a rebuild that looks dead from here, so it doubts that the destination is off.
-	known := o.FencedHosts
-	o.FencedHosts = func(services []nova.Service) (hosts FencedHosts) {
-		if known != nil {
-			hosts = known(services)
-		}
-		hosts.MaybeRunning = map[string]bool{}
-		for _, service := range services {
-			hosts.MaybeRunning[service.Host] = service.Host != o.Host
-		}
-		return hosts
-	}
-	return o.overdue(ctx, n, now, ids)
-}
-
-func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
-	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
-	s, err := o.situation(ctx, n, settings.DefaultPolicy, now, func(s *history.Snapshot) {
-		records := map[string][]nova.Migration{}
-		for _, m := range s.Evacuations {
-			records[m.Instance] = append(records[m.Instance], m)
-		}
-		s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), func(server nova.Server) bool {
-			if len(ids) > 0 {
-				return !slices.Contains(ids, server.ID)
-			}
-			return !mayBeOverdue(server, records[server.ID])
-		})
-	})
-	if err != nil {
-		return nil, err
-	}
-	var overdue []Verdict
-	plan := Decide(s, settings.DefaultPolicy)
-	for k, i := range plan.Instances {
-		if server := s.History.Instances[k].Server; i.State != record.InstanceRebuilding && server.Rebuilding() {
-			i.Began = history.Stamp(server.Updated)
-			i.Overdue = s.History.Age(i.Began) > plan.OverdueAfter
-		}
-		if i.Overdue || i.Reason == Collided {
-			overdue = append(overdue, i)
-		}
-	}
-	return overdue, nil
-}
-
-// mayBeOverdue reports whether an instance with these evacuation records may have a rebuild under way, or requests that
-// have collided. A request and its copy share one record, so only the events tell their collision from a plain failure.
-func mayBeOverdue(server nova.Server, records []nova.Migration) bool {
-	hasFailedOnDestination := func(m nova.Migration) bool { return m.Status == nova.StatusFailed }
-	mayBeRebuilding := server.TaskState != "" || slices.ContainsFunc(records, nova.Migration.Open)
-	mayHaveCollided := history.WasRetriedAsLost(records) || slices.ContainsFunc(records, hasFailedOnDestination)
-	return mayBeRebuilding || mayHaveCollided
 }
 
 // wholeSituation is situation for all instances, with their obstacles.

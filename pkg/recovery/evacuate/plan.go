@@ -37,6 +37,9 @@ type Verdict struct {
 	// Overdue is true if that evacuation has taken longer than Plan.OverdueAfter. NotBegun is true if no destination has
 	// begun it, and the limit is then history.MinOverdue.
 	Overdue, NotBegun bool
+	// IsInLine is true if Dest still works on other rebuilds, behind which a request that it has not begun may wait. Only
+	// Observation.Overdue sets it.
+	IsInLine bool
 	// HealsOn is the host on which nova-evac replaces a leftover guest of the instance, so that no operator is needed.
 	// IsInterrupted is true from the request to remove such a guest until the instance has been rebuilt.
 	HealsOn       string

@@ -46,14 +46,20 @@ type fixture struct {
 // run runs a subtest with a new fixture.
 func run(t *testing.T, name string, test func(f *fixture)) {
 	t.Helper()
+	runWithLimit(t, name, 0, test)
+}
+
+// runWithLimit is run on a cloud with that novasim.Config.RebuildLimit.
+func runWithLimit(t *testing.T, name string, limit int, test func(f *fixture)) {
+	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := &fixture{T: t, records: &faultyStore{}, members: &fakeMembers{view: cluster.View{
 				Quorum: true, Nodes: map[string]cluster.Node{machine: {Online: true}},
 			}}}
 			f.cloud = novasim.New(novasim.Config{Hosts: []string{host, other, twinX, twinY},
-				RebuildTime: 24 * time.Hour,
-				MoveTime:    time.Hour})
+				RebuildTime: 24 * time.Hour, RebuildLimit: limit,
+				MoveTime: time.Hour})
 			var err error
 			f.instances, err = f.cloud.AddInstances(novasim.Batch{Host: host, Count: 2})
 			f.must(err)

@@ -12,11 +12,24 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 )
 
-var errNoneOverdue = errors.New("no rebuild is overdue")
+var (
+	errNoneOverdue = errors.New("no rebuild is overdue")
+	errInLine      = errors.New("a retry now could start a second guest")
+)
 
 // Overdue returns the instances of a host under evacuation whose rebuild is overdue, or whose requests have collided. If
-// ids are given, it returns those instances, or an error if one of them is not overdue.
+// ids are given, it returns those instances, or an error if one of them is not overdue. It also returns an error while
+// the request of one may be waiting for its turn on a busy destination.
 func (o Commands) Overdue(ctx context.Context, host string, ids []string) ([]evacuate.Verdict, error) {
+	overdue, err := o.findOverdue(ctx, host, ids)
+	if at := slices.IndexFunc(overdue, func(i evacuate.Verdict) bool { return i.IsInLine }); at >= 0 {
+		return nil, fmt.Errorf("host %s: instance %s may be waiting behind other rebuilds on %s, so %w; "+
+			"wait for those, or name only other instances", host, overdue[at].ID, overdue[at].Dest, errInLine)
+	}
+	return overdue, err
+}
+
+func (o Commands) findOverdue(ctx context.Context, host string, ids []string) ([]evacuate.Verdict, error) {
 	found, err := o.Find(ctx, host)
 	if err != nil {
 		return nil, err
@@ -111,7 +124,7 @@ func (o Commands) newestEvacuation(ctx context.Context, instance string) (id int
 // checkOtherCollisions returns an error if abandoning the evacuations up to an ID would end the wait of an instance whose
 // requests have collided, and that the operator has not chosen. The record has one such ID for the whole host.
 func (o Commands) checkOtherCollisions(ctx context.Context, host string, chosen []evacuate.Verdict, upTo int) error {
-	all, err := o.Overdue(ctx, host, nil)
+	all, err := o.findOverdue(ctx, host, nil)
 	if err != nil && !errors.Is(err, errNoneOverdue) {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -99,6 +100,72 @@ func TestRetry(t *testing.T) {
 		f.failNova("Reset", errOutage)
 		f.wantError(f.commands.Retry(f.Context(), host, nil), errOutage)
 	})
+}
+
+func TestRetryOfARequestBehindAnotherRebuild(t *testing.T) {
+	const overdue = history.MinOverdue + time.Minute
+	for _, tt := range []struct {
+		name string
+		// The rebuild ahead began age ago, and the waiting request is overdue.
+		age             time.Duration
+		source          string
+		both, isRefused bool
+	}{
+		{name: "one from another host", source: twinX, age: time.Minute, isRefused: true},
+		{name: "an overdue one from another host", source: twinX, age: overdue},
+		{name: "an overdue one that is left alone", source: host, age: overdue, isRefused: true},
+		{name: "an overdue one that is retried too", source: host, age: overdue, both: true},
+		{name: "one that is older than any slow one", source: host, age: history.MaxOverdue + time.Minute},
+	} {
+		runWithLimit(t, tt.name, 1, func(f *fixture) {
+			ahead := f.instances[1]
+			if tt.source != host {
+				ids, err := f.cloud.AddInstances(novasim.Batch{Host: tt.source, Count: 1})
+				f.must(err)
+				f.must(f.cloud.ChangeHost(tt.source, novasim.HostChange{Power: "off"}))
+				f.must(f.cloud.SetService(tt.source, nova.Down("fenced")))
+				ahead = ids[0]
+			}
+			f.die()
+			f.forceDown()
+			f.put(host, "phase=evacuating owner=ctl2")
+			time.Sleep(10 * time.Second)
+			f.evacuate(ahead)
+			time.Sleep(10 * time.Second)
+			f.evacuate(f.instances[0])
+			time.Sleep(max(tt.age, overdue))
+			f.commands.Nova = lateNova{f.commands.Nova, ahead, time.Now().Add(-tt.age)}
+
+			ids := f.instances[:1]
+			if tt.both {
+				ids = f.instances
+			}
+			retry := func() error { return f.commands.Retry(f.Context(), host, ids) }
+			if tt.isRefused {
+				f.wantError(f.wantRefusal(retry), errInLine)
+				return
+			}
+			f.must(retry())
+			f.wantReset(ids...)
+		})
+	}
+}
+
+// lateNova shows that a destination has begun the rebuild of one instance at a given time.
+type lateNova struct {
+	Nova
+	instance string
+	began    time.Time
+}
+
+func (n lateNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+	records, err := n.Nova.Evacuations(ctx, host, since)
+	for k := range records {
+		if records[k].Instance == n.instance {
+			records[k].Updated = n.began
+		}
+	}
+	return records, err
 }
 
 func TestRetryRefusals(t *testing.T) {
