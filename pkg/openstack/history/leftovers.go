@@ -9,18 +9,21 @@ import (
 // This file reads from the events of an instance's rebuilds what has become of a guest that one of them has left behind.
 // Only those since the fencing count. A finding is a rebuild that has failed because its hypervisor had a guest.
 
-// LostRebuilds counts the rebuilds that may have started a guest on a host without Nova's knowledge: they have failed
-// after their spawn, or are over without a result. After a restore of Nova's database there is none. The result is
-// also 0 if another user has requested one of them, because the guest may be that one's.
-func (i Instance) LostRebuilds(host string) (n int) {
-	for _, e := range i.Evacuations {
-		if !i.isLost(e) || !slices.Contains(e.rebuildHosts(), host) {
-			continue
-		}
-		if !e.Events.ByUs {
+// LostGuests counts the guests that rebuilds may have started on a host without Nova's knowledge: those have failed after
+// their spawn, or are over without a result. Several without a finding between them count once, because only a finding
+// leads to a removal. After a restore of Nova's database there is none. The result is also 0 if another user has
+// requested one of those rebuilds, because the guest may be that one's.
+func (i Instance) LostGuests(host string) (n int) {
+	isNew := true
+	for _, e := range slices.SortedFunc(slices.Values(i.Evacuations), func(a, b Evacuation) int { return a.ID - b.ID }) {
+		switch {
+		case !i.isLost(e) || !slices.Contains(e.rebuildHosts(), host):
+			isNew = isNew || i.isFinding(e)
+		case !e.Events.ByUs:
 			return 0
+		case isNew:
+			n, isNew = n+1, false
 		}
-		n++
 	}
 	return n
 }

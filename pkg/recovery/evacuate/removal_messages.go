@@ -89,7 +89,7 @@ func whyNotRemoved(i Verdict, s Situation) string {
 	case i.Kept == KeepForeign:
 		why = "Nova shows no rebuild that has started that guest for nova-evac"
 	case i.Kept == KeepForRelapses:
-		why = fmt.Sprintf("more than %d of its rebuilds have been lost", maxLostRebuilds)
+		why = fmt.Sprintf("more than %d of its rebuilds have been lost", maxRemovals)
 	case why == "":
 		why = "its own attempts have stalled"
 	}

@@ -21,8 +21,8 @@ import (
 // the guest shows that for Nova and the destination. Nothing shows it for Cinder and Neutron, so one guest goes first.
 
 const (
-	// maxLostRebuilds limits how many guests of one instance are removed.
-	maxLostRebuilds = 3
+	// maxRemovals limits how many guests of one instance are removed.
+	maxRemovals = 3
 	// proofLifetime is for how long the result of a retry shows what the next one would do.
 	proofLifetime = 2 * time.Minute
 	// healTimeout is for how long a working guest may wait for its removal before an operator is asked. While other
@@ -131,7 +131,7 @@ func (l leftover) hasFailedAgain() bool {
 func (l leftover) whyKept(s Situation) Keep {
 	host := l.guest.Host
 	hasDisk, _ := s.Facts.HasDiskOf(l.inst.Server)
-	switch lost := l.inst.LostRebuilds(host); {
+	switch lost := l.inst.LostGuests(host); {
 	case !states[l.State].mustMove, l.Overdue, l.GuestAt != "", len(l.inst.OtherGuestHosts(host)) > 0:
 		return KeepUnasked
 	case l.guest.Err != nil:
@@ -140,7 +140,7 @@ func (l leftover) whyKept(s Situation) Keep {
 		return KeepForRefusal
 	case lost == 0:
 		return KeepForeign
-	case lost > maxLostRebuilds:
+	case lost > maxRemovals:
 		return KeepForRelapses
 	case !s.Leftovers.Vetoes[host].Allow(permit.RemoveGuest):
 		return KeepForVeto
@@ -177,7 +177,9 @@ func planRemovals(plan *Plan, s Situation, p settings.Policy) {
 	hasFailure := slices.ContainsFunc(all, leftover.hasFailedAgain)
 	var interrupted, candidates []leftover
 	for _, l := range all {
-		if l.Kept = l.whyKept(s); l.Kept == KeepNot && hasFailure && !l.hasFailedAgain() && !l.isInterrupted() {
+		isAnothersFailure := func(other leftover) bool { return other.ID != l.ID && other.hasFailedAgain() }
+		l.Kept = l.whyKept(s)
+		if l.Kept == KeepNot && hasFailure && !l.isInterrupted() && slices.ContainsFunc(all, isAnothersFailure) {
 			l.Kept = KeepForFailure
 		}
 		l.IsInterrupted = l.isInterrupted()

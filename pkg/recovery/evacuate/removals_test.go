@@ -233,6 +233,39 @@ func TestOnlyThreeGuestsOfAnInstanceAreRemovedAndNoOtherMeanwhile(t *testing.T) 
 	})
 }
 
+func TestRetriesThatFindOneGuestCountOnceTowardsItsRemovals(t *testing.T) {
+	simulateLostResults(t, volumes(1), func(h *healing) {
+		// A failed cleanup hides that a retry has found the guest, so each looks like the start of another.
+		h.changeHosts(novasim.HostChange{CleanupFails: new(true)}, "d1", "d2", "d3")
+		h.run(func() {
+			for len(h.cloud.Migrations("")) < 6 {
+				time.Sleep(time.Second)
+			}
+			h.changeHosts(novasim.HostChange{CleanupFails: new(false)}, "d1", "d2", "d3")
+		})
+		h.requireAllEvacuated(1, 12)
+		if all := h.cloud.Removals(); len(all) != 1 {
+			t.Errorf("got %+v, want one removal", all)
+		}
+	})
+}
+
+func TestRemovalsStopOnceTwoRetriesHaveFailed(t *testing.T) {
+	simulateLostResults(t, volumes(3), func(h *healing) {
+		announce := h.engine.Guests.OnRemoval
+		h.engine.Guests.OnRemoval = func(r evacuate.Removal) {
+			if announce(r); len(h.announced) > 1 { // the first retry succeeds, so the two others go together
+				h.must(h.cloud.FailWrites(r.ID, lostResult))
+			}
+		}
+		h.runFor(12 * time.Minute)
+		if all := h.cloud.Removals(); len(all) != 3 {
+			t.Errorf("got %d removals, want one for each instance", len(all))
+		}
+		h.expectAlert("Leftover guests")
+	})
+}
+
 func TestALeftoverGuestThatIsKeptAsksForAnOperator(t *testing.T) {
 	everywhere := func(c novasim.HostChange) func(*healing) {
 		return func(h *healing) { h.changeHosts(c, "d1", "d2", "d3") }
