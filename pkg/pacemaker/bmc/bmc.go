@@ -13,7 +13,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -148,12 +147,8 @@ func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, e
 	if script == "" {
 		return a, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, cluster.UsualDeviceTime)
-	defer cancel()
-	command := exec.CommandContext(ctx, "sh", "-c", script)
-	command.Env, command.WaitDelay = tools.AgentEnviron(), time.Second
-	out, err := command.Output()
-	a.password = strings.TrimRight(string(out), " \t\r\n")
+	out, err := tools.RunPasswordScript(ctx, cluster.UsualDeviceTime, tools.AgentEnviron(), "sh", "-c", script)
+	a.password = strings.TrimRight(out, " \t\r\n")
 	if err == nil && a.password == "" {
 		err = errors.New("it prints nothing")
 	}
