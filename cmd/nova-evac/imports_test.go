@@ -34,9 +34,8 @@ func TestImports(t *testing.T) {
 	layerOf := func(pkg string) int { return slices.Index(layers, strings.Split(pkg, "/")[0]) }
 	for line := range strings.Lines(string(out)) {
 		pkg, dependencies, _ := strings.Cut(strings.TrimPrefix(line, prefix), ":")
-		hasRow := strings.Contains(string(page), "| `pkg/"+pkg+"` |") || strings.Contains(string(page), "**"+pkg+"**")
-		if layerOf(pkg) < 0 || !hasRow {
-			t.Errorf("pkg/%s is in no layer, or has no row in CONTRIBUTING.md", pkg)
+		if layerOf(pkg) < 0 || !strings.Contains(string(page), "| `pkg/"+layers[layerOf(pkg)]+"` |") {
+			t.Errorf("pkg/%s is in no layer, or its folder has no row in CONTRIBUTING.md", pkg)
 		}
 		for _, dependency := range strings.Fields(dependencies) {
 			other, isOurs := strings.CutPrefix(dependency, prefix)

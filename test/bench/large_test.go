@@ -43,7 +43,7 @@ func TestALargeHostIsBackAboutAsFastAsWithAPlainLoop(t *testing.T) {
 		if c.ofLoop > 0 {
 			goal = fmt.Sprintf("%g × the loop; %s", c.ofLoop, goal)
 		}
-		what := fmt.Sprintf("%d instances, %s: until the last guest starts", c.host.instances, c.what)
+		what := fmt.Sprintf("%d instances, %s", c.host.instances, c.what)
 		measured := compareTimes(ours.took, loop.took) + "; " + compareWithSixteen(ours, sixteen)
 		t.Log(rowPrefix + what + "\t" + measured + "\t" + goal)
 		lagsLoop := c.ofLoop > 0 && ours.took.Seconds() > c.ofLoop*loop.took.Seconds()
@@ -68,7 +68,7 @@ func TestALargeHostGetsPastASlowService(t *testing.T) {
 		host := failedHost{instances: 100, destinations: 10, rebuild: largeRebuild, slow: c.slow}
 		loop, sixteen, ours := host.compare(t)
 
-		what := fmt.Sprintf("%d instances, %s: until the last guest starts", host.instances, c.what)
+		what := fmt.Sprintf("%d instances, %s", host.instances, c.what)
 		measured := fmt.Sprintf("%.0f s, with %d failed rebuilds; %s, with %d; the plain loop leaves %d down",
 			ours.took.Seconds(), ours.failed, compareWithSixteen(ours, sixteen), sixteen.failed, loop.down)
 		goal := fmt.Sprintf("%g × 16 at a time; %d failed rebuilds", c.ofNarrow, c.failures)

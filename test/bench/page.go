@@ -35,7 +35,7 @@ func updatePage(results []result) error {
 }
 
 // updated replaces the rows of a page that have the parts and the names of results. The row of a new
-// result follows the last row of its part, or the last row of all.
+// result follows the last row of its part, or the last row of all. A new result without a goal gets none.
 func updated(text string, results []result) string {
 	lines := strings.Split(text, "\n")
 	for _, r := range results {
@@ -50,7 +50,7 @@ func updated(text string, results []result) string {
 		}
 		if n := slices.IndexFunc(lines, func(line string) bool { return strings.HasPrefix(line, begin) }); n >= 0 {
 			lines[n] = row
-		} else {
+		} else if r.goal != "" {
 			lines = slices.Insert(lines, last+1, row)
 		}
 	}
