@@ -18,17 +18,31 @@ func (i Instance) HasHiddenRefusal(host string) bool {
 	return isHidden && i.Last != nil && i.Last.Dest == host
 }
 
-// RefusingHosts returns the hosts that have refused an instance of the fenced host, in order. That includes instances that
-// have moved since, and the records from shortly before the fencing, which may be a second one. A host that Nova does not name is "".
-func (h History) RefusingHosts() (hosts []string) {
+// HasRefusal reports whether a host has refused an instance of the fenced host. That includes instances that have moved
+// since, and the refusals of an earlier outage, as far as their records are listed.
+func (h History) HasRefusal() bool { return slices.ContainsFunc(h.reader.evacuations, h.isRefusal) }
+
+// RefusingHosts returns the hosts that have refused an instance since the record's first fencing, in order. A host that
+// has refused in an earlier outage may have been repaired. A host that Nova does not name is "".
+func (h History) RefusingHosts() []string {
+	first := Stamp(h.reader.fenced.ArrivalsSince())
+	return h.refusingHosts(func(e Evacuation) bool { return !e.Created.Before(first) })
+}
+
+// RefusingHostsSinceFencing is RefusingHosts for the last fencing alone, which may have followed a repair.
+func (h History) RefusingHostsSinceFencing() []string { return h.refusingHosts(h.reader.sinceFencing) }
+
+func (h History) refusingHosts(counts func(Evacuation) bool) (hosts []string) {
 	for _, e := range h.reader.evacuations {
-		if e.Events.lacksDisk() && e.Source == h.Host {
+		if h.isRefusal(e) && counts(e) {
 			hosts = append(hosts, e.rebuildHosts()[0])
 		}
 	}
 	slices.Sort(hosts)
 	return slices.Compact(hosts)
 }
+
+func (h History) isRefusal(e Evacuation) bool { return e.Events.lacksDisk() && e.Source == h.Host }
 
 // UnreadFailures returns the failed evacuations of instances that have moved, whose events would show whether they were
 // refused, and are not in the snapshot. Instance.Queries covers the instances on the host.

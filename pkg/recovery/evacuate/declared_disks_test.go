@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
@@ -105,6 +106,74 @@ func TestDiskCheckLetsTheSchedulerTryARepairedMount(t *testing.T) {
 			w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
 		})
 		w.expectDisksOn(map[string]int{"d3": 3})
+	})
+}
+
+// fenceAgain replaces the engine with that of a new fencing. first is that of the record's first generation.
+func (w *world) fenceAgain(first time.Time) {
+	r := record.NewlyFenced(dead, "", record.Stamp{At: first, By: "me"})
+	if now := time.Now(); now.After(first) {
+		r = r.NextGeneration("", record.Stamp{At: now, By: "me"})
+	}
+	w.must(w.cloud.SetService(dead, nova.ServiceChange{Status: new("enabled")}))
+	w.engine = w.nextOwner()
+	w.engine.Marker.Gen, w.engine.Marker.Since, w.engine.PriorClaim, w.engine.Unconfirmed = r.Gen, r.Since, "", false
+	w.engine.Fenced = func(c history.Clock, marker record.NovaMarker) history.FencingTime {
+		return c.RecordedFencing(r, marker, "me", history.FirstSeen{})
+	}
+}
+
+func TestARefusalBeforeTheFencingRaisesNoAlert(t *testing.T) {
+	for _, isSameRecord := range []bool{false, true} {
+		simulateMissingMount(t, disks(3), func(w *world) {
+			first := time.Now()
+			w.run(nil)
+			w.expectAlert("d3: Nova has not found it")
+			w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
+			time.Sleep(30 * time.Minute)
+			if !isSameRecord {
+				first = time.Now()
+			}
+			w.fenceAgain(first)
+			alert := w.captureReport("missing on d3")
+			w.run(nil)
+			w.expectDisksOn(map[string]int{"d3": 3})
+			if *alert != "" {
+				w.Errorf("no host has refused anything since the fencing: %s", *alert)
+			}
+		})
+	}
+}
+
+// Only d3 gets the disks after its refusals, so the requests have to name it.
+func TestARefusalOutweighsAMonitorOnlyInItsOwnOutage(t *testing.T) {
+	for isSameRecord, want := range map[bool]string{false: "d3", true: dead} {
+		simulateMissingMount(t, disks(3), func(w *world) {
+			first := time.Now()
+			w.run(nil)
+			w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
+			w.changeHosts(novasim.HostChange{Storage: "its own"}, "d1", "d2")
+			time.Sleep(30 * time.Minute)
+			if !isSameRecord {
+				first = time.Now()
+			}
+			w.fenceAgain(first)
+			w.askMonitors()
+			w.run(nil)
+			w.expectDisksOn(map[string]int{want: 3})
+		})
+	}
+}
+
+func TestARefusalInAnEarlierOutageStillKeepsTheDisks(t *testing.T) {
+	simulateMissingMount(t, disks(3), func(w *world) {
+		w.run(nil)
+		time.Sleep(30 * time.Minute)
+		w.declareAll("false")
+		w.fenceAgain(time.Now())
+		w.engine.Policy.Rules.LocalDisks = rules.Evacuate
+		w.run(nil)
+		w.expectDisksOn(map[string]int{dead: 3})
 	})
 }
 

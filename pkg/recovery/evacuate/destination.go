@@ -135,7 +135,7 @@ func (r *router) previousHosts(i Verdict, inst history.Instance) []string {
 		return nil
 	}
 	candidates := r.usable
-	if i.NeedsPeer || i.SharedDisk && len(r.refusing) > 0 {
+	if i.NeedsPeer || i.SharedDisk && r.s.hasRefusal() {
 		candidates = r.s.peers(inst.Server)
 	}
 	if len(inst.FailedHosts())+len(r.s.Attempts[inst.Server.ID].RejectedHosts) == 0 {

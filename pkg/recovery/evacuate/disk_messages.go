@@ -68,7 +68,7 @@ func diskDoubtMessage(plan Plan, s Situation) record.Message {
 
 // refusalMessage asks an operator to look at the hosts that have refused an instance, also if others have taken it.
 func refusalMessage(plan Plan, s Situation) record.Message {
-	hosts := s.History.RefusingHosts()
+	hosts := s.History.RefusingHostsSinceFencing()
 	explainsItself := func(i Verdict) bool { return i.Reason == DiskUnseen || i.Reason == DiskAtRisk }
 	if len(hosts) == 0 || slices.ContainsFunc(plan.Instances, explainsItself) {
 		return record.Message{}

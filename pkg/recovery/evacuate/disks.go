@@ -50,7 +50,7 @@ func (s Situation) hasBegunToLeave(inst history.Instance) bool {
 	return guest.State != history.NoGuest && !guest.LiveMigrating || inst.DiskLost()
 }
 
-func (s Situation) hasRefusal() bool { return len(s.History.RefusingHosts()) > 0 }
+func (s Situation) hasRefusal() bool { return s.History.HasRefusal() }
 
 // asksMonitors reports whether the hosts are asked for disks at all.
 func (s Situation) asksMonitors() bool { return s.Facts.Looks.By != nil }

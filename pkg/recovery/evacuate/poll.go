@@ -111,7 +111,7 @@ func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Si
 		return s, err
 	}
 	s.History = history.Read(snapshot)
-	e.hasRefusal = len(s.History.RefusingHosts()) > 0
+	e.hasRefusal = s.hasRefusal()
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
 	s.Attempts = UpdateAttempts(s, e.Policy)
 	e.Ledger.attempts = maps.Clone(s.Attempts)

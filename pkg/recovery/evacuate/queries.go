@@ -57,7 +57,7 @@ func PendingQueries(s Situation, p settings.Policy) Queries {
 		}
 	}
 	mayNeedCheck := func(inst history.Instance) bool { has, _ := s.Facts.HasDiskOf(inst.Server); return has }
-	if len(s.History.RefusingHosts()) == 0 && slices.ContainsFunc(s.History.Instances, mayNeedCheck) {
+	if len(s.History.RefusingHostsSinceFencing()) == 0 && slices.ContainsFunc(s.History.Instances, mayNeedCheck) {
 		all.Events = append(all.Events, s.History.UnreadFailures()...)
 	}
 	return all
