@@ -123,6 +123,24 @@ func (w *world) fenceAgain(first time.Time) {
 	}
 }
 
+func TestAfterTheLastRefusalTheAlertSaysHowToTryARepairedMount(t *testing.T) {
+	simulateMissingMount(t, disks(3), func(w *world) {
+		first := time.Now()
+		w.run(nil)
+		says := statusText(w.latestReport())
+		retry := strings.Index(says, "nova-evac host --fence "+dead)
+		if retry < 0 || retry > strings.Index(says, "--give-up-disks") {
+			w.Errorf("want another fencing before the disks are given up, got: %s", says)
+		}
+
+		w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
+		time.Sleep(time.Minute)
+		w.fenceAgain(first)
+		w.run(nil)
+		w.expectDisksOn(map[string]int{"d3": 3})
+	})
+}
+
 func TestARefusalBeforeTheFencingRaisesNoAlert(t *testing.T) {
 	for _, isSameRecord := range []bool{false, true} {
 		simulateMissingMount(t, disks(3), func(w *world) {

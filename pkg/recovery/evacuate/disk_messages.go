@@ -134,6 +134,9 @@ func unseenDiskMessage(i Verdict, inst history.Instance, s Situation) record.Mes
 	case !s.Facts.Looks.HasMarked && !s.Facts.SharesDisks():
 		remedy = "If they share its storage, declare that: " + rules.DeclareShared
 	}
+	if i.Reason == DiskUnseen && s.isDisproved(inst) { // no monitor would notice the repair
+		remedy = record.Steps(remedy, "After a repair, if the host stays down: nova-evac host --fence "+host)
+	}
 	switch {
 	case i.Reason == DiskAtRisk:
 		m.Reason = record.ReasonInstancesFailed

@@ -71,8 +71,12 @@ func (s Situation) peers(server nova.Server) []string {
 // needsPeer reports whether the scheduler must not choose for an instance whose requests keep its disk.
 func (s Situation) needsPeer(inst history.Instance) bool {
 	reach := s.reach(inst.Server)
-	isDisproved := len(inst.DiskRefusals()) >= maxRefusals && len(reach.Hosts[rules.Declared]) > 0
-	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || isDisproved || s.hasOtherPool(inst.Server)
+	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || s.isDisproved(inst) || s.hasOtherPool(inst.Server)
+}
+
+// isDisproved reports whether Nova's refusals have ended the declarations for an instance, until the next fencing.
+func (s Situation) isDisproved(inst history.Instance) bool {
+	return len(inst.DiskRefusals()) >= maxRefusals && len(s.reach(inst.Server).Hosts[rules.Declared]) > 0
 }
 
 // hasOtherPool reports whether a host on Ceph says no. Nova's check passes on every such host, so it counts even while it
