@@ -164,9 +164,11 @@ func (l leftover) isHealing(s Situation) bool {
 }
 
 // isCandidate reports whether nothing but a retry that finds the guest is missing for its removal. The others must not
-// wait for an instance that fails for another cause, such as a full host.
+// wait for an instance that fails for another cause, such as a full host. Nor must they wait for one with a user's task,
+// which only an ordinary retry ends.
 func (l leftover) isCandidate(plan Plan, s Situation) bool {
-	isOnlyObstacle := l.inst.Guest.Exists || l.inst.MayHaveStartedGuest() || states[l.State].holdsSlot
+	hasFoundGuest := (l.inst.Guest.Exists || l.inst.MayHaveStartedGuest()) && l.inst.Server.TaskState == ""
+	isOnlyObstacle := hasFoundGuest || states[l.State].holdsSlot
 	return l.Kept == KeepNot && l.guest.Exists && isOnlyObstacle && plan.hasTurn(*l.Verdict) &&
 		s.Obstacles[l.ID] == Obstacle{}
 }

@@ -250,6 +250,20 @@ func TestRetriesThatFindOneGuestCountOnceTowardsItsRemovals(t *testing.T) {
 	})
 }
 
+func TestAUsersStopOfALeftoverGuestsInstanceDelaysNoRemoval(t *testing.T) {
+	simulateLostResults(t, volumes(3), func(h *healing) {
+		h.vetoes.Store(uint64(permit.Held))
+		h.run(func() {
+			time.Sleep(time.Minute)
+			for _, id := range h.ids() {
+				h.must(h.cloud.Stop(id, "req-user-"+id))
+			}
+			h.vetoes.Store(uint64(permit.None))
+		})
+		h.requireAllEvacuated(3, 12)
+	})
+}
+
 func TestRemovalsStopOnceTwoRetriesHaveFailed(t *testing.T) {
 	simulateLostResults(t, volumes(3), func(h *healing) {
 		announce := h.engine.Guests.OnRemoval
