@@ -142,10 +142,17 @@ func (w *world) hasRemovableGuest(i novasim.InstanceState) bool {
 	works := isSeen && seen.Refusal == "" && !w.isMonitorSilent(dest.Name) && dest.Up && dest.Status == "enabled"
 	fencing := w.fencingOf(i.Host)
 	hasFailure := w.resultsBeside(i.ID, i.Host, fencing)[retryHasFailed] > 0
-	isAllowed := w.vetoOfRemoval(i.Host, dest.Name, 0) == "" && !hasFailure
+	isAllowed := w.vetoOfRemoval(i.Host, dest.Name, 0) == "" && !hasFailure && !w.lacksService()
 	// A guest from before the host's last fencing is left to the operator: see docs/recovery.md.
 	isFirstGuest := len(i.RanOn) == 2 && w.env.ledger.request(guest.StartedBy).fencing == fencing
 	return works && isAllowed && isFirstGuest && guest.DiskHidden.IsZero() && !w.isPoweredOn(i.Host)
+}
+
+// lacksService reports whether a service fails that a retry needs. No guest may be removed then.
+func (w *world) lacksService() bool {
+	return slices.ContainsFunc([]nova.Dependency{nova.Placement, nova.Cinder, nova.Neutron}, func(d nova.Dependency) bool {
+		return w.cloud.Available(d) != nil
+	})
 }
 
 // isLeftToHeal reports whether nova-evac has to get an instance out of its error without an operator.

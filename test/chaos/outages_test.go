@@ -61,7 +61,7 @@ func (w *world) outage(about string, o novasim.Outage, shortest, longest time.Du
 // breakFirstHost keeps the first host from booting. In half of those worlds placement fails for so long that its
 // instances wait for it.
 func (w *world) breakFirstHost(injector) {
-	if w.chance("burnt") >= 0.08 {
+	if w.chance("burnt") >= 0.08 || !w.strikes("burnt") {
 		return
 	}
 	w.count("a host does not boot again")

@@ -217,17 +217,21 @@ const (
 )
 
 // resultsBeside counts the results of the other instances' removals since a fencing of source. It includes an earlier
-// removal whose retry has just succeeded: the host may have been fenced again between the two.
+// removal whose retry has just succeeded: the host may have been fenced again between the two, or an operator may have
+// removed that guest.
 func (w *world) resultsBeside(id, source, fencing string) map[removalResult]int {
-	hasJustLeft := func(instance string) bool {
-		return slices.ContainsFunc(w.cloud.Migrations(""), func(m novasim.Migration) bool {
-			return m.Instance == instance && m.Source == source && w.cloud.Now().Sub(m.Succeeded) < 2*time.Minute
-		})
-	}
 	results := map[removalResult]int{}
+	for _, m := range w.cloud.Migrations("") {
+		if m.Source != source || w.cloud.Now().Sub(m.Succeeded) >= 2*time.Minute {
+			continue
+		}
+		if hosts := w.cloud.Instance(m.Instance).RanOn; len(hosts) > 1 && slices.Contains(hosts[:len(hosts)-1], m.Dest) {
+			results[retryHasSucceeded]++
+		}
+	}
 	for _, earlier := range w.cloud.Removals() {
 		of, _ := w.removals.fencings.Load(guestKey(earlier.Instance, earlier.Created))
-		if earlier.Instance != id && (of == fencing || hasJustLeft(earlier.Instance)) {
+		if earlier.Instance != id && of == fencing {
 			results[w.resultOf(earlier)]++
 		}
 	}
