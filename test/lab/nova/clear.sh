@@ -12,5 +12,6 @@ def gone():
         c.call('DELETE', '/servers/' + s['id'])
     return not left
 
+gone()  # not within the wait, which would then pause for three times as long as all these requests take
 c.wait(gone, 180, every=1)
 P
