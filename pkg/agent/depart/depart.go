@@ -1,5 +1,8 @@
 // Package depart parks a compute host, on that host, just before its pacemaker_remote stops. Pacemaker then does not
 // fence it for leaving. Package parking explains the ban, and lifts it when the host is back.
+//
+// It is an ExecStop of pacemaker_remote, and no unit of its own. So it runs exactly when the daemon stops, and never
+// because our package changes.
 package depart
 
 import (

@@ -18,8 +18,32 @@ import (
 
 var rewrite = flag.Bool("rewrite", false, "write into testdata what is found")
 
-// TestTexts reads looks at Nova as text and compares what they mean. testdata/README.md says
-// how the texts are read.
+// TestTexts compares snapshots of Nova, written as text, with what they mean. -rewrite writes what is found.
+//
+// A paragraph with a line "----" is one snapshot, and all else is comment. Below that line stand the host's facts, each
+// instance's state, its evacuations' outcomes, and the queries that must precede a decision. Above it stands what Nova
+// shows. The fenced host is src, and its destinations are d1, d2 and so on.
+//
+//	fenced 03:00:00          the recorded fencing (the default). More: by ctl2, if another machine recorded it;
+//	                         appeared TIME and after TIME, between which the record appeared; told TIME, by Nova's
+//	                         service record; first TIME, an earlier fencing that the record covers
+//	now 03:01:00             the end of the snapshot (the default)
+//	began 03:00:20           its beginning, by default now
+//	ahead 1h                 how far Nova's clock is ahead of the controllers'
+//	seen-on                  src has shown a sign of power since the fencing
+//	back d1                  d1 was fenced too, and is on again. More: since TIME
+//	living d1                d1 was fenced too, and nobody has seen it off since
+//	host d1 up               a nova-compute: up, silent, or down, which means forced down. More: disabled,
+//	                         fenced TIME, told TIME, until TIME, heard TIME, partial, forgotten (by an operator)
+//	instance a active        an instance on src, by its vm_state, or partial if its cell is away.
+//	                         More: task TASK_STATE, changed TIME, and last fault TEXT
+//	evacuation 1 a accepted  an evacuation record, by its status. More: to HOST, from HOST (src),
+//	                         created TIME (03:00:10), written TIME
+//	events 1                 its action's events were queried. More: sent TIME, taken TIME, ended TIME, failed,
+//	                         and last failure TEXT or given-up TEXT
+//	room a src d1            placement has allocations for the instance on these hosts
+//
+// fenced and now are on the controllers' clock, and all other times on Nova's. -23:00:00 is of the day before.
 func TestTexts(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.txt")
 	if err != nil || len(files) == 0 {

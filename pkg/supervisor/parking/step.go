@@ -6,8 +6,21 @@
 // (Keeper).
 //
 // A host in an operator's maintenance (package maintenance) is parked too, and kept disabled in Nova (Disabler).
+// The window in the CIB is the source of truth, and the reason in Nova only shows that the disabling is ours. Until
+// Nova agrees with the windows, evacuations pause as for a dead destination. A supervisor enables only the nodes of its
+// cluster, and hosts whose windows it has seen.
 //
 // Pacemaker does not watch a parked host. Package hostmonitor names it, and decides whether it is fenced.
+//
+// Parking rests on these facts about Pacemaker 2.1.5 and 3:
+//
+//   - A new start replaces the result of the stop, an older stop can show again, and in_ccm of a remote node is
+//     unreliable on 3.0.0. So a host with the package needs evidence of its departure. For any other, the fencing
+//     history tells that from a death with its controller.
+//   - The old pacemaker_remote listens until it is disconnected. So an open port alone unparks no host that has parked
+//     itself.
+//   - At its start, Pacemaker fences a node without a node_state, so keep-parked writes that entry. A ban that lapses
+//     at the start would not spare a host in its firmware.
 package parking
 
 import (

@@ -4,6 +4,15 @@
 //
 // A queue is stale if it may hold a request for an instance that is elsewhere. A purge is confirmed once the nodes of
 // the broker have the queue as empty. Without that, QueuedRPC infers the queue's content from the instances' actions.
+//
+//   - A queue is never purged on an operator's word alone for a host that is on. No other purge begins once a host's
+//     release is claimed.
+//   - The decision to start rests on an earlier purge, but the last one counts. Unless every node confirms that, the
+//     instances' actions are checked, from the last moment at which the queue is known to have been empty.
+//   - A confirmation while a node is down covers only requests that are older than history.MaxTransitTime. A client
+//     that has published through that node repeats its request by then, and a node that has lost its peers has paused.
+//   - A power-on waits for the confirmation, because nothing proves that a host which is off has a gate. It does not
+//     release the gate, so what arrives during the boot is purged too.
 package queues
 
 import (
