@@ -30,6 +30,7 @@ var rewrite = flag.Bool("rewrite", false, "write into testdata what is found")
 //	now 03:01:00             the end of the snapshot (the default)
 //	began 03:00:20           its beginning, by default now
 //	ahead 1h                 how far Nova's clock is ahead of the controllers'
+//	spread 20s               how far Nova's own clocks are apart
 //	seen-on                  src has shown a sign of power since the fencing
 //	back d1                  d1 was fenced too, and is on again. More: since TIME
 //	living d1                d1 was fenced too, and nobody has seen it off since
@@ -146,6 +147,7 @@ func (s *scene) take(words []string) {
 		"fenced":     func(w []string) { s.fenced(w[0], s.facts(w[1:])) },
 		"now":        func(w []string) { s.look.Now = s.moment(w[0]) },
 		"ahead":      func(w []string) { s.look.Clock.Ahead, s.err = time.ParseDuration(w[0]) },
+		"spread":     func(w []string) { s.look.Clock.Spread, s.err = time.ParseDuration(w[0]) },
 		"began":      func(w []string) { s.look.Began = s.moment(w[0]) },
 		"seen-on":    func([]string) { s.look.SeenPoweredOn = true },
 		"back":       func(w []string) { s.back(w[0], s.facts(w[1:])) },

@@ -218,9 +218,10 @@ func (r *reader) mayBeCurrent(e Evacuation, i Instance) bool {
 }
 
 // outlastsFencing reports whether a destination has claimed e for an earlier fencing in the host's record, and has not
-// ended it. That the host was fenced again says nothing about that destination, which may be waiting for a write.
+// ended it. That the host was fenced again says nothing about that destination, which may be waiting for a write. An
+// evacuation for the last fencing looks the same if the hook has dated that by an API whose clock is ahead.
 func (r *reader) outlastsFencing(e Evacuation) bool {
-	return e.Status == nova.StatusPreMigrating && r.fenced.repeated && r.fenced.FirstPossiblyBefore(e.Created)
+	return e.Status == nova.StatusPreMigrating && r.fenced.FirstPossiblyBefore(e.Created.Add(r.Clock.Spread))
 }
 
 // mayStillStart reports whether a destination may still start an evacuation although the instance has no task. A failed
