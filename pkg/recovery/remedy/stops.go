@@ -45,8 +45,11 @@ func (in Inspection) isStoppedTwice(actions []nova.Action) bool {
 // closely for that to matter.
 func (in Inspection) hasRun(i offInstance, actions []nova.Action) (bool, error) {
 	remedy, _ := i.decide()
-	if in.First || remedy != ByReboot || i.TaskState != "" || i.VMState == "error" || i.requested {
+	if in.First || remedy != ByReboot || i.TaskState != "" || i.VMState == "error" {
 		return false, nil
+	}
+	if i.requested { // its own evacuation from this host is no arrival
+		return history.MovedSince(actions, history.FencedAt(in.lastEvacuationOf(i.ID))), nil
 	}
 	if history.MovedSince(actions, in.Fencing) || history.StartedAsItEnded(actions, in.Fencing) {
 		return true, nil
@@ -60,6 +63,15 @@ func (in Inspection) hasRun(i offInstance, actions []nova.Action) (bool, error) 
 		return false, nil
 	}
 	return in.resumed()
+}
+
+// lastEvacuationOf returns when the last evacuation of an instance from the host was requested.
+func (in Inspection) lastEvacuationOf(id string) history.Time {
+	var last time.Time
+	for _, m := range in.evacuations[id] {
+		last = timing.Later(last, m.Created)
+	}
+	return history.Stamp(last)
 }
 
 // hasSurvivor reports whether one of the guests runs although nothing has started it since the outage.

@@ -27,6 +27,25 @@ func (failedRebuild) StaleBindings(context.Context, nova.Server) (nova.StaleBind
 	return nova.StaleBindings{Volumes: []string{"root"}}, nil
 }
 
+func TestAGuestThatHasComeBackAndShutsItselfDownStaysOff(t *testing.T) {
+	fenced := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
+	left, cameBack, stopped := fenced.Add(time.Minute), fenced.Add(30*time.Minute), fenced.Add(time.Hour)
+	for want, evacuated := range map[Remedy][]time.Time{ByReboot: {left}, 0: {cameBack, left}} {
+		actions := []nova.Action{{Name: "stop", Started: stopped, ByNova: true}}
+		for _, at := range evacuated {
+			actions = append(actions, nova.Action{Name: "evacuate", Started: at})
+		}
+		in := Inspection{
+			Host: "a", Fencing: history.FencedAt(history.Stamp(fenced)), Nova: failedRebuild{actions: actions},
+			evacuations: map[string][]nova.Migration{"id": {{Status: nova.StatusError, Created: left}}},
+		}
+		got, err := in.instance(t.Context(), nova.Server{ID: "id", Host: "a", VMState: "stopped", Updated: stopped})
+		if err != nil || got.Remedy != want {
+			t.Errorf("after %d evacuations: got the remedy %v (%v), want %v", len(evacuated), got.Remedy, err, want)
+		}
+	}
+}
+
 // An operator has followed the first step of the advice, and has stopped an instance that was in error.
 func TestAdviceStartsNoInstanceThatItsUserHadStopped(t *testing.T) {
 	fenced := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
