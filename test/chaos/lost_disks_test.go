@@ -30,11 +30,11 @@ func (w *world) hasWrongDisk(i novasim.InstanceState) bool {
 	return i.Blank && hasArrived && !i.Deleted && !w.isGivenUp(i.ID)
 }
 
-// hasUnnamedBlankDisk reports whether a host has a guest on a wrong disk that no alert has named so far.
+// hasUnnamedBlankDisk reports whether a host has, or has had, a guest on a wrong disk that no alert has named so far.
 func (w *world) hasUnnamedBlankDisk(host string) bool {
 	return slices.ContainsFunc(w.cloud.State().Instances, func(i novasim.InstanceState) bool {
 		_, wasNamed := w.disks.named.Load(i.ID)
-		isHere := i.Host == host || slices.Contains(i.GuestsOn, host)
+		isHere := i.Host == host || slices.Contains(i.RanOn, host)
 		return isHere && i.Blank && !i.Deleted && !w.isGivenUp(i.ID) && !wasNamed
 	})
 }

@@ -72,10 +72,29 @@ func TestProofOfAnArrival(t *testing.T) {
 		s := Subject{Verification: Verification{Source: "compute-1"},
 			Storage: record.Storage{LastMark: lastMark, Kind: "files", IsShared: c.isShared},
 			Rules:   c.rules}
-		a := arrival{Result{Proof: c.was}, nova.Server{ID: "a", Host: "compute-2", FromImage: !c.isVolume}, c.isDeleted}
+		server := nova.Server{ID: "a", Host: "compute-2", FromImage: !c.isVolume}
+		a := arrival{Result: Result{Proof: c.was}, server: server, isDeleted: c.isDeleted}
 		got, err := p.proofOf(t.Context(), s, a, c.said, &DiskJudge{API: declaring{isDeclared: c.isDeclared}})
 		if err != nil || got.Proof != c.want {
 			t.Errorf("%s: got %q (%v), want %q", name, got.Proof, err, c.want)
+		}
+	}
+}
+
+func TestAMigrationHidesNoBlankDisk(t *testing.T) {
+	mark, noMark := look{true, time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)}, look{hasAnswered: true}
+	for name, c := range map[string]struct {
+		was         Proof
+		first, want look
+	}{
+		"the first host lacks the mark":        {ProofAwaited, noMark, noMark},
+		"it has died since":                    {ProofAwaited, look{}, mark},
+		"it has lost the mark after the proof": {Proven, noMark, mark},
+	} {
+		a := arrival{Result: Result{Evacuation: 7, Proof: c.was}, server: nova.Server{Host: "present"}}
+		a.rebuiltOn = destinationOf(a.Result, []nova.Migration{{ID: 7, Dest: "first"}})
+		if got := a.decisiveLook(map[string]look{"first": c.first, "present": mark}); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
 }

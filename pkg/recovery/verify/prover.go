@@ -139,6 +139,7 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	for n, r := range due {
 		reading.Go(func() (err error) {
 			arrivals[n], err = readArrival(ctx, cloud, r)
+			arrivals[n].rebuiltOn = destinationOf(r, evacuations)
 			return err
 		})
 	}
@@ -152,7 +153,7 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	for n := range arrivals {
 		judging.Go(func() (err error) {
 			a := &arrivals[n]
-			a.Result, err = p.proofOf(ctx, s, *a, looks[a.server.Host], disks)
+			a.Result, err = p.proofOf(ctx, s, *a, a.decisiveLook(looks), disks)
 			return err
 		})
 	}
@@ -171,6 +172,26 @@ type arrival struct {
 	Result
 	server    nova.Server
 	isDeleted bool
+	// rebuiltOn is the destination of its evacuation, while its proof is open.
+	rebuiltOn string
+}
+
+// destinationOf returns the value of arrival.rebuiltOn.
+func destinationOf(r Result, evacuations []nova.Migration) string {
+	n := slices.IndexFunc(evacuations, func(m nova.Migration) bool { return m.ID == r.Evacuation })
+	if n < 0 || !r.Proof.isOpen() {
+		return ""
+	}
+	return evacuations[n].Dest
+}
+
+// decisiveLook returns what the instance's present host has said, unless the host that has rebuilt it lacks the mark. A
+// migration has then taken a blank disk along.
+func (a arrival) decisiveLook(looks map[string]look) look {
+	if first := looks[a.rebuiltOn]; first.hasAnswered && first.mark.IsZero() {
+		return first
+	}
+	return looks[a.server.Host]
 }
 
 func readArrival(ctx context.Context, cloud API, r Result) (arrival, error) {
@@ -210,16 +231,17 @@ type look struct {
 	mark        time.Time
 }
 
-// askHosts asks each host once on which an arrival may have a disk.
+// askHosts asks each host once on which an arrival may have a disk, or may have got one.
 func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]look {
 	var hosts []string
 	for _, a := range arrivals {
 		mayHaveDisk, _ := rules.HostFacts{}.HasDiskOf(a.server)
-		if mayHaveDisk && a.Proof != ProofMissing && a.server.Host != "" && !slices.Contains(hosts, a.server.Host) {
-			hosts = append(hosts, a.server.Host)
+		if mayHaveDisk && a.Proof != ProofMissing && a.server.Host != "" {
+			hosts = append(hosts, a.server.Host, a.rebuiltOn)
 		}
 	}
-	hosts = slices.DeleteFunc(hosts, func(host string) bool { return host == s.Source })
+	slices.Sort(hosts)
+	hosts = slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" || host == s.Source })
 	if s.Patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Patience)

@@ -73,6 +73,8 @@ type trackedHost struct {
 	begun          []nova.Migration
 	erred          map[string]*erredArrival
 	errorsListedAt time.Time
+	// sourceListedAt is when addOpenRecords last listed the host's instances.
+	sourceListedAt time.Time
 }
 
 // timers are the times that a Tracker has measured for one open result, on its own clock.
@@ -165,6 +167,7 @@ func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration)
 			failed[host] = errs[n]
 		} else {
 			h.addErred(arrivals[n])
+			t.addOpenRecords(ctx, h, arrivals[n])
 			h.reconcile(arrivals[n], novaTime(t.Nova, t.Now()))
 		}
 		if t.Timeout == 0 {

@@ -61,9 +61,10 @@ func (v *Verifier) save(ctx context.Context) error {
 		theirs, isStored := v.stored[ours.Host]
 		needed := isStored || v.mustBeStored(ours)
 		outdated := needed && (ours.Adds(theirs) || theirs.ExceedsShare(among))
-		if outdated && v.turns.IsOurTurn(ours.Host, theirs.Encode(), now) {
+		if isPressing := lacksDiskAlert(theirs, ours); outdated &&
+			(isPressing || v.turns.IsOurTurn(ours.Host, theirs.Encode(), now)) {
 			changed = append(changed, ours)
-			urgent = urgent || ours.Count(verify.NeedsLook) > theirs.Count(verify.NeedsLook)
+			urgent = urgent || isPressing || ours.Count(verify.NeedsLook) > theirs.Count(verify.NeedsLook)
 		}
 	}
 	if len(changed) == 0 {
@@ -86,6 +87,15 @@ func (v *Verifier) save(ctx context.Context) error {
 		return err
 	}
 	return v.load(ctx) // before the next poll, whose results the stored ones must not replace
+}
+
+// lacksDiskAlert reports whether the store has lost a failed proof. That waits for no turn: the old host may start
+// without it, and the supervisors before this one may never have seen it.
+func lacksDiskAlert(stored, ours verify.Verification) bool {
+	return slices.ContainsFunc(ours.Results, func(r verify.Result) bool {
+		theirs, _ := stored.Find(r.Evacuation)
+		return r.PagesForDisk() && !theirs.Proof.HasFailed()
+	})
 }
 
 // mustBeStored reports whether a verification that the store lacks belongs there.

@@ -62,3 +62,17 @@ func TestSaveBoundsTheFindingsOfAllHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFailedProofIsStoredOutOfTurn(t *testing.T) {
+	for proof, want := range map[verify.Proof]int{verify.ProofMissing: 1, verify.ProofAwaited: 0} {
+		recordStore := &store.Memory{}
+		v := New(Options{State: quorate{store: recordStore}, Store: recordStore, Prover: &verify.Prover{}, Now: time.Now})
+		v.turns.Rank = 2
+		v.tracker.Track(verify.Verification{Host: "c1", Source: "c1", Since: time.Now(),
+			Results: []verify.Result{{Evacuation: 1, State: verify.Starting, Proof: proof, Disk: verify.DiskAtRisk}}})
+		v.host("c1")
+		if err := v.save(t.Context()); err != nil || len(recordStore.CopyVerifications()) != want {
+			t.Errorf("%s: got %v (%v), want %d stored", proof, recordStore.CopyVerifications(), err, want)
+		}
+	}
+}
