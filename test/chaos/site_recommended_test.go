@@ -159,13 +159,13 @@ func (p *siteProcess) Start(ctx context.Context, id string) error {
 }
 
 // checkCrashedGuestIsRestarted has a guest crash after all hosts have recovered. Nothing that the outages have left
-// behind may prevent its restart.
+// behind may prevent its restart, except a domain on another host, whose disk may be newer.
 func (s *site) checkCrashedGuestIsRestarted() {
 	if !s.recommended {
 		return
 	}
 	running := slices.DeleteFunc(s.cloud.State().Instances, func(i novasim.InstanceState) bool {
-		return len(i.GuestsOn) == 0 || i.VMState != "active"
+		return len(i.GuestsOn) == 0 || i.VMState != "active" || len(i.DomainsOn) > 1
 	})
 	if len(running) == 0 {
 		return

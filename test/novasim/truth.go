@@ -179,6 +179,15 @@ func (c *Cloud) guestsOf(i *instance) []string {
 	return on
 }
 
+func (c *Cloud) domainsOf(i *instance) (on []string) {
+	for _, h := range c.hosts {
+		if h.guests[i.id] || h.disks[i.id] {
+			on = append(on, h.name)
+		}
+	}
+	return on
+}
+
 // HostState is a host as it truly is, and what Nova thinks of it.
 type HostState struct {
 	Name  string `json:"name"`
@@ -215,6 +224,8 @@ type InstanceState struct {
 	// GuestsOn are the hosts on which it runs, and RanOn all on which it ever ran, in order.
 	GuestsOn []string `json:"guests_on"`
 	RanOn    []string `json:"ran_on"`
+	// DomainsOn are the hosts on which libvirt has a domain of it, which may be off.
+	DomainsOn []string `json:"-"`
 	// Accepted counts the evacuations that Nova accepted.
 	Accepted int `json:"accepted"`
 	// HasHostDisk is true if it has a root or ephemeral disk that is no volume.
@@ -268,7 +279,7 @@ func (c *Cloud) instanceState(i *instance) InstanceState {
 	return InstanceState{
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
 		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
-		GuestsOn: c.guestsOf(i), RanOn: append([]string{}, i.ranOn...),
+		GuestsOn: c.guestsOf(i), DomainsOn: c.domainsOf(i), RanOn: append([]string{}, i.ranOn...),
 		HasHostDisk: i.hasHostDisk(), Blank: inUse != usersData, Stale: inUse == staleData, ArrivedOff: i.arrivedOff,
 		CrashStopped: i.crashStopped && i.vmState == "stopped",
 		Unplugged:    i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,

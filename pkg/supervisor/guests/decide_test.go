@@ -106,6 +106,13 @@ func TestWhichCrashedGuestIsStarted(t *testing.T) {
 			s.watch(time.Minute)
 			s.Undefine(id, "b")
 		})},
+		"it had a leftover guest a moment ago": {want: starts, happen: after(func(s *site, _ string) {
+			s.leaveGuestBehind()
+			s.watchQuietly(grace)
+			clear(s.reports)
+			s.editServer, s.hosts["a"].IsBeingEvacuated = nil, false
+			s.watchQuietly(time.Minute)
+		})},
 		"a live migration was lost": {want: "may have left a guest on b", happen: after(func(s *site, id string) {
 			s.must(s.LiveMigrateAndLose(id, "b", "req-user", nova.StatusCompleted))
 			time.Sleep(5 * time.Minute)

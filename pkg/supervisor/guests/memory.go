@@ -41,7 +41,7 @@ type memory struct {
 	placed map[string]string
 	// suspects are the instances with an active domain that Nova has not accounted for.
 	suspects map[string]*suspect
-	// secondGuestAt is when each instance last had a second guest, within limitWindow.
+	// secondGuestAt is when each instance last had a second guest, within limitWindow. A leftover guest is the only one.
 	secondGuestAt map[string]time.Time
 	// hasMonitors is true once any host is known to have an instance monitor, or to be meant to.
 	hasMonitors bool

@@ -133,7 +133,7 @@ func (m *memory) judgeSuspects() {
 		default:
 			s.rounds = 0
 		}
-		if m.suspects[id] != nil && s.isNamed() {
+		if m.suspects[id] != nil && s.isNamed() && !m.hasLeftADeadHost(id) {
 			m.secondGuestAt[id] = m.now
 		}
 	}
@@ -197,6 +197,14 @@ func (m *memory) leftoverOf(id string) *host {
 		return nil
 	}
 	return sources[0]
+}
+
+// hasLeftADeadHost reports whether a suspect has one guest, and Nova has it on a host that is off or being evacuated. No
+// other guest can have a newer disk then.
+func (m *memory) hasLeftADeadHost(id string) bool {
+	home := m.suspects[id].server.Host
+	isOff := slices.ContainsFunc(m.hosts, func(h *host) bool { return h.is(home) && h.Off })
+	return isOff && len(m.strayHosts(id)) == 1 || m.leftoverOf(id) != nil
 }
 
 // runningLeftovers returns the value of Findings.Leftovers.
