@@ -3,7 +3,9 @@ package status
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
@@ -53,6 +55,15 @@ func TestBuildListsAHostOnceWithItsFirstEntry(t *testing.T) {
 			if !reflect.DeepEqual(s.Known, before) {
 				t.Errorf("%s beside %s: the supervisor's entries were modified", first.phase, later.phase)
 			}
+		}
+	}
+}
+
+func TestInstancesStayListedAsDownWhenTheirWindowEnds(t *testing.T) {
+	census := &Census{Hosts: 2, Protected: 1, Maintenance: []string{"c1"}, Waiting: []Waiting{{Host: "c1", Node: "c1", Down: 3}}}
+	for _, windows := range [][]record.Disarmed{{{Host: "c1"}}, nil} {
+		if got := Build(Sources{Disarmed: windows, Census: census}).Headline(time.Now()); !strings.Contains(got, "3 instances of c1") {
+			t.Errorf("with the windows %v: got %q, want the instances that are down", windows, got)
 		}
 	}
 }
