@@ -177,7 +177,7 @@ func (ck *checker) checkConnection(c cib.Config, name string) {
 	if interval := connection.Parameters["reconnect_interval"]; interval != "" && interval != "0" {
 		ck.add(Warning, Timeout, name,
 			"reconnect_interval="+interval+
-				": Pacemaker first tries to reconnect, which delays the fencing of a failed host",
+				": Pacemaker first tries to reconnect, which can delay the fencing of a failed host",
 			"remove reconnect_interval")
 	}
 	const remedy = "give its connection a monitor operation with interval=3s and timeout=10s"

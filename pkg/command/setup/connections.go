@@ -29,7 +29,7 @@ func (b *builder) planConnections() {
 	for _, p := range connections {
 		if p.Parameters["reconnect_interval"] != "" {
 			b.setParameter(p, "reconnect_interval", "",
-				"reconnect_interval delays the fencing of a failed host, "+
+				"reconnect_interval can delay the fencing of a failed host, "+
 					"because Pacemaker first tries to reconnect")
 		}
 	}
