@@ -14,7 +14,8 @@ import (
 
 // firstLosesLibvirt has libvirtd stop on the first host just before that dies.
 func (w *world) firstLosesLibvirt(injector) {
-	if w.chance("libvirt") < 0.08 && w.guards.config == "" { // a guard's schedule looks for other harm
+	// A guard's schedule looks for other harm.
+	if w.chance("libvirt") < 0.08 && w.guards.config == "" && !w.leavesOut("first") {
 		w.count("a host loses libvirt, and then fails")
 		_ = w.cloud.ChangeHost(w.hosts[0], novasim.HostChange{Libvirt: new(false)})
 	}

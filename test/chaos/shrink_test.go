@@ -30,7 +30,7 @@ type strike struct {
 // strikes reports whether a fault that the seed has drawn is injected, and notes it then.
 func (w *world) strikes(about string) bool {
 	w = w.first()
-	if w.only != nil && !slices.Contains(w.only, about) {
+	if w.leavesOut(about) {
 		return false
 	}
 	w.mu.Lock()
@@ -39,6 +39,12 @@ func (w *world) strikes(about string) bool {
 		w.struck = append(w.struck, strike{about, time.Since(w.began)})
 	}
 	return true
+}
+
+// leavesOut reports whether a replay omits a fault.
+func (w *world) leavesOut(about string) bool {
+	only := w.first().only
+	return only != nil && !slices.Contains(only, about)
 }
 
 // hasFault draws a fault that a share of the worlds has, and that no schedule times.
@@ -63,6 +69,15 @@ func (f failure) worst() class {
 	return ""
 }
 
+// recursIn reports whether another run has a violation like f's worst. Broken rules have little in common, so that has
+// to be one of the same rules.
+func (f failure) recursIn(other failure) bool {
+	isBroken := func(v violation) bool {
+		return slices.ContainsFunc(f.violations, func(ours violation) bool { return ours.rule == v.rule })
+	}
+	return other.worst() == f.worst() && (f.worst() != brokenRule || slices.ContainsFunc(other.violations, isBroken))
+}
+
 func (f failure) faults() (names []string) {
 	for _, s := range f.struck {
 		names = append(names, s.about)
@@ -70,14 +85,13 @@ func (f failure) faults() (names []string) {
 	return names
 }
 
-// shrink returns a run with a violation of the same class from which no single fault can be left out. replay runs the
-// same seed with only some of its faults.
+// shrink returns a run in which a failure recurs, and from which no single fault can be left out. replay runs the same
+// seed with only some of its faults.
 func shrink(f failure, replay func(only []string) failure) failure {
-	worst := f.worst()
 	var leaveOut func(some []string)
 	leaveOut = func(some []string) {
 		if rest := slices.DeleteFunc(f.faults(), func(n string) bool { return slices.Contains(some, n) }); len(rest) > 0 {
-			if smaller := replay(rest); smaller.worst() == worst {
+			if smaller := replay(rest); f.recursIn(smaller) {
 				f = smaller
 				return
 			}
@@ -129,6 +143,23 @@ func TestShrinkingKeepsTheFaultsThatTheWorstViolationNeeds(t *testing.T) {
 	const want = "    0.000  b\n    1.000  h: the host dies\n[split brain] two guests"
 	if got := shrink(replay(all), replay).story(); got != want {
 		t.Errorf("got:\n%s\nwant:\n%s", got, want)
+	}
+}
+
+func TestShrinkingKeepsToTheRuleThatWasBroken(t *testing.T) {
+	replay := func(only []string) (f failure) {
+		for _, name := range only {
+			f.struck = append(f.struck, strike{about: name})
+		}
+		if slices.Contains(only, "a") && slices.Contains(only, "b") {
+			f.violations.add(brokenRule, "a rule")
+		} else {
+			f.violations.add(brokenRule, "another rule")
+		}
+		return f
+	}
+	if got := shrink(replay([]string{"a", "b", "c"}), replay).faults(); !slices.Equal(got, []string{"a", "b"}) {
+		t.Errorf("got the faults %v, want a and b", got)
 	}
 }
 

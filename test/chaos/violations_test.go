@@ -42,7 +42,8 @@ func classOf(kind string) class {
 // violation is a broken invariant, or harm that no exemption covers.
 type violation struct {
 	class class
-	text  string
+	// rule is the format of text, which tells the checks of one class apart.
+	rule, text string
 }
 
 func (v violation) String() string { return fmt.Sprintf("[%s] %s", v.class, v.text) }
@@ -52,7 +53,7 @@ type violations []violation
 
 // add notes a violation unless it is known, and returns it.
 func (all *violations) add(c class, format string, args ...any) violation {
-	v := violation{c, fmt.Sprintf(format, args...)}
+	v := violation{c, format, fmt.Sprintf(format, args...)}
 	if !slices.Contains(*all, v) {
 		*all = append(*all, v)
 	}
