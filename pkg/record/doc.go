@@ -19,4 +19,15 @@
 // different claim in Nova than in the record, the record has lost an update, and the owner waits as after a failover.
 // If an owner finds a claim other than its own, the host has been taken over, and it stops. An operator's reason of
 // more than about 100 characters leaves no room for the marker, and every owner of that host then waits.
+//
+// # Fixed forms
+//
+// Release 0.8.0 reads these values during an upgrade. Without each, it would do what the right column says.
+//
+//	gate_closed repeats updated                          open the gate before the release
+//	purge_due and restart repeat updated                 ask for no purge, and restart no nova-compute
+//	text_crc                                             infer the urgency from the text
+//	the suffixes of wish, off, give_up_disks, trouble    drop the key
+//	the attributes nova-evac-unparks, -records-boots     park no host, and have no boot recorded
+//	the r that ends a gate's lease                       not count on the gate
 package record
