@@ -35,6 +35,7 @@ func TestProofOfAnArrival(t *testing.T) {
 		said                                                 look
 		rules                                                rules.Set
 		isDeclared, isShared, isOutside, isVolume, isDeleted bool
+		hasNoRecord                                          bool
 	}
 	lastMark := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 	mark, noMark := look{true, lastMark.Add(-rules.MarkLifetime)}, look{hasAnswered: true}
@@ -46,6 +47,8 @@ func TestProofOfAnArrival(t *testing.T) {
 	}{
 		"the mark":                          {facts{said: mark}, Proven},
 		"the mark, late":                    {facts{was: ProofUnanswered, said: mark}, Proven},
+		"the mark, after the record":        {facts{was: ProofUnanswered, said: mark, hasNoRecord: true}, Proven},
+		"an old mark, after the record":     {facts{was: ProofUnanswered, said: oldMark, hasNoRecord: true}, ProofMissing},
 		"the mark, of a disk given up":      {facts{said: mark, rules: waived}, Proven},
 		"the mark, after it was missing":    {facts{was: ProofMissing, said: mark}, ProofMissing},
 		"an old mark":                       {facts{said: oldMark}, ProofMissing},
@@ -72,6 +75,9 @@ func TestProofOfAnArrival(t *testing.T) {
 		s := Subject{Verification: Verification{Source: "compute-1"},
 			Storage: record.Storage{LastMark: lastMark, Kind: "files", IsShared: c.isShared},
 			Rules:   c.rules}
+		if c.hasNoRecord {
+			s.Storage, s.Since = record.Storage{}, lastMark
+		}
 		server := nova.Server{ID: "a", Host: "compute-2", FromImage: !c.isVolume}
 		a := arrival{Result: Result{Proof: c.was}, server: server, isDeleted: c.isDeleted}
 		got, err := p.proofOf(t.Context(), s, a, c.said, &DiskJudge{API: declaring{isDeclared: c.isDeclared}})

@@ -282,7 +282,8 @@ func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, d
 		return r, nil
 	}
 	r.Name, r.Host = a.server.Name, a.server.Host
-	if rules.IsFresh(said.mark, s.Storage.LastMark) {
+	// A host on Ceph returns without the proofs, and its record takes the time of its last mark along.
+	if rules.IsFresh(said.mark, cmp.Or(s.Storage.LastMark, s.Since)) {
 		return r.withProof(Proven), nil
 	}
 	hasDisk, err := disks.hasDisk(ctx, a.server)
