@@ -82,6 +82,8 @@ func (w *world) repairInstances(r record.Stored) {
 			err = w.cloud.BindPort(m[4], m[3])
 		case m[5] != "":
 			err = w.cloud.RefreshVolumes(id)
+		case strings.Contains(m[0], "domstate") && w.cloud.Instance(id).Host == m[7]:
+			continue // this operator has just followed the manual's other row, and made that host the instance's
 		case m[7] != "": // after domstate, the manual offers this for shared disks
 			w.cloud.Undefine(id, m[7])
 		case m[1] == "set --state active":
