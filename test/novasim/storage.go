@@ -206,6 +206,9 @@ func (c *Cloud) DeletedDisks() []Breach {
 func (c *Cloud) RestoreDisk(id string) error {
 	return c.ask(id, "", "", func(i *instance) error {
 		h := c.host(i.host)
+		if guests := c.guestsOf(i); len(guests) == 1 { // the operator checks the data in the guest, wherever that runs
+			h = c.host(guests[0])
+		}
 		if h == nil || i.data == nil || i.data.in == nil {
 			return fmt.Errorf("instance %s has no host, or no copy of its data", id)
 		}
