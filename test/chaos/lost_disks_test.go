@@ -153,6 +153,7 @@ func (w *world) followDiskAlerts() {
 		if r.Status.Reason == record.ReasonDiskUnproven {
 			w.admitAsAsked(r, host, nil)
 		} else if !r.HoldsGate() {
+			w.disks.dismissed.Store(host, true)
 			_, err := operator.Commands{}.Dismiss(context.Background(), w.records, name)
 			w.log("an operator dismisses the alert about the disks of %s: %v", name, err)
 		}
