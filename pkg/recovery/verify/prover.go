@@ -236,12 +236,12 @@ func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) ma
 	var hosts []string
 	for _, a := range arrivals {
 		mayHaveDisk, _ := rules.HostFacts{}.HasDiskOf(a.server)
-		if mayHaveDisk && a.Proof != ProofMissing && a.server.Host != "" {
+		if mayHaveDisk && a.Proof != ProofMissing && a.server.Host != "" && a.server.Host != s.Source {
 			hosts = append(hosts, a.server.Host, a.rebuiltOn)
 		}
 	}
 	slices.Sort(hosts)
-	hosts = slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" || host == s.Source })
+	hosts = slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" })
 	if s.Patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Patience)
