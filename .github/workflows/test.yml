@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 45
     container:
       # The labs install Debian 12's Pacemaker and Nova, and create namespaces and mounts.
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size=2g
     env:
       GOTOOLCHAIN: auto # the image pins its own version, which may be older than go.mod's

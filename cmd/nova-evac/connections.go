@@ -83,7 +83,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 		Now: time.Now, Machine: machine(), Log: log,
 	}
 	if conn.power != nil {
-		options.Cluster = cluster.Controller{Power: conn.power, Recovery: cluster.Recovery{Node: owner},
+		options.Cluster = cluster.Controller{Power: conn.power, Node: owner,
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
 		options.AskDisks, options.AskGuests = monitors.askDisks, monitors.askGuests
 	}

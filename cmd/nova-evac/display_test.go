@@ -272,7 +272,7 @@ func TestAPictureTakesThePlaceOfTheOneBefore(t *testing.T) {
 func TestAChangeIsALineWhereThereIsNoTerminal(t *testing.T) {
 	var out bytes.Buffer
 	show := newRenderer(&out, nil, false, "", nil)
-	host := status.Host{Host: "compute-1", Phase: "evacuating", Counts: record.Counts{Total: 2, Done: 1}}
+	host := status.Host{Host: "compute-1", Phase: "evacuating", Total: 2, Done: 1}
 	for range 3 {
 		show([]status.Host{host}, nil, false)
 	}

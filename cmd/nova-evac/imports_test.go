@@ -37,7 +37,7 @@ func TestImports(t *testing.T) {
 		if layerOf(pkg) < 0 || !strings.Contains(string(page), "| `pkg/"+layers[layerOf(pkg)]+"` |") {
 			t.Errorf("pkg/%s is in no layer, or its folder has no row in CONTRIBUTING.md", pkg)
 		}
-		for _, dependency := range strings.Fields(dependencies) {
+		for dependency := range strings.FieldsSeq(dependencies) {
 			other, isOurs := strings.CutPrefix(dependency, prefix)
 			isOwnSupervisor := other == "supervisor" && path.Dir(pkg) == other
 			if isOurs && (layerOf(other) < layerOf(pkg) || other == forbidden[pkg] || isOwnSupervisor) {

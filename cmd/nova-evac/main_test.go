@@ -198,8 +198,7 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 
 func codeOf(ts *testscript.TestScript, command []string) string {
 	err := ts.Exec(command[0], command[1:]...)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return strconv.Itoa(exit.ExitCode())
 	}
 	ts.Check(err)

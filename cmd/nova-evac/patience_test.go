@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/agent/fence"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
@@ -21,7 +20,7 @@ func TestStatusNamesHostsThatAreAskedBeforeTheirPowerIsCut(t *testing.T) {
 	if len(hosts) != 2 || hosts[0].Host != "compute-1" || hosts[0].Phase != status.Asked {
 		t.Fatalf("%+v", hosts)
 	}
-	table := status.Table(hosts, status.Viewer{Terminal: screen.Terminal{Width: 80}, Now: now})
+	table := status.Table(hosts, status.Viewer{Width: 80, Now: now})
 	said := strings.Join(strings.Fields(table), " ")
 	for _, part := range []string{"asked", "together with 4 other hosts", "until 2026-03-01T03:01:20Z",
 		"recovers nothing else", "nova-evac host --fence compute-1"} {

@@ -21,7 +21,7 @@ func ParseStored(host, value string) Stored {
 }
 
 // Unparsed returns a value that is stored like a record, but is none. Only its Host and Raw are meaningful.
-func Unparsed(key, value string) Stored { return Stored{Record: Record{Host: key}, raw: value} }
+func Unparsed(key, value string) Stored { return Stored{Host: key, raw: value} }
 
 // Raw returns the value as the store has it.
 func (s Stored) Raw() string { return s.raw }

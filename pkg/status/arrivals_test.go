@@ -8,7 +8,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
@@ -25,7 +24,7 @@ func verified(results ...verify.Result) []verify.Verification {
 }
 
 func evacuatedHost() []Host {
-	return []Host{{Host: "compute-1", Phase: record.Evacuated, Gen: 1, Urgency: record.NoAction, Counts: record.Counts{Total: 9, Done: 9}}}
+	return []Host{{Host: "compute-1", Phase: record.Evacuated, Gen: 1, Urgency: record.NoAction, Total: 9, Done: 9}}
 }
 
 func TestArrivalsRendering(t *testing.T) {
@@ -33,7 +32,7 @@ func TestArrivalsRendering(t *testing.T) {
 	crashed := verify.Result{State: verify.NeedsLook, Cause: verify.NotRunning, Instance: "id-4", Name: "app-4", Host: "compute-2"}
 	all := verified(working, starting, suspect, broken, anonymous, crashed, unknown, unknown, verify.Result{State: verify.Exempt})
 	recorded, returned := WithVerifications(evacuatedHost(), all), WithVerifications(nil, all)
-	view := Viewer{Terminal: screen.Terminal{Width: 100}, Now: now}
+	view := Viewer{Width: 100, Now: now}
 	detailed := view
 	detailed.Instances = true
 	data, err := json.MarshalIndent(returned[0].Arrivals, "", "  ")

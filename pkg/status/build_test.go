@@ -23,7 +23,7 @@ func TestBuildListsAHostOnceWithItsFirstEntry(t *testing.T) {
 		add   func(*Sources)
 	}{
 		{record.Evacuating, "", func(s *Sources) {
-			s.Records = []record.Stored{{Record: record.Record{Host: host, Gen: 1, Phase: record.Evacuating}}}
+			s.Records = []record.Stored{{Host: host, Gen: 1, Phase: record.Evacuating}}
 		}},
 		{Unfenced, FencingFailed, known(Unfenced, FencingFailed)},
 		{Asked, "", func(s *Sources) { s.Asked = []Host{{Host: host, Phase: Asked}} }},

@@ -12,7 +12,7 @@ import (
 // midway returns a host of whose 24 instances 6 have moved, after a change.
 func midway(change func(*Host)) []Host {
 	h := Host{Host: "c1", Phase: record.Evacuating, Gen: 1, Owner: "ctl1", Since: now,
-		Counts: record.Counts{Done: 6, Total: 24},
+		Done: 6, Total: 24,
 		Reason: record.ReasonInProgress, Urgency: record.NoAction, WaitingFor: "12 queued."}
 	change(&h)
 	return []Host{h}

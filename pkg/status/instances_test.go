@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/support/golden"
 )
 
@@ -16,8 +15,8 @@ var troubled = []Instance{
 }
 
 func TestInstanceListSaysWhetherGuestsMayBeRemoved(t *testing.T) {
-	view := Viewer{Terminal: screen.Terminal{Width: 100}, Instances: true}
-	held := Host{Host: "compute-1", Phase: Held, Power: "off", Counts: record.Counts{Total: 3}}
+	view := Viewer{Width: 100, Instances: true}
+	held := Host{Host: "compute-1", Phase: Held, Power: "off", Total: 3}
 	var b strings.Builder
 	for _, removal := range []record.Removal{
 		record.RemovalNeedsHold, record.RemovalWaits, record.RemovalUnconfirmed, record.RemovalSafe,

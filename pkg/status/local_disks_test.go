@@ -26,7 +26,7 @@ func TestStoragesShowWhoSharesDisks(t *testing.T) {
 	if got := Storages(Viewer{Census: census}); got != strings.Join(want, "\n")+"\n" {
 		t.Errorf("text: got %q, want %q", got, want)
 	}
-	if got := (Page{Snapshot: Snapshot{Census: census}}).data().Storages; !slices.Equal(got, want) {
+	if got := (Page{Census: census}).data().Storages; !slices.Equal(got, want) {
 		t.Errorf("page: got %q, want %q", got, want)
 	}
 	if got := census.DiskPeersOf("c10"); !slices.Equal(got, []string{"c1", "c2"}) {

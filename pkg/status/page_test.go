@@ -46,13 +46,13 @@ func pageOf(n int, hosts ...Host) Page {
 			census.ProtectedNames = append(census.ProtectedNames, name)
 		}
 	}
-	return Page{Snapshot: Snapshot{Hosts: hosts, Census: census}, Node: "ctl1", Now: now}
+	return Page{Hosts: hosts, Census: census, Node: "ctl1", Now: now}
 }
 
 func evacuating(name string) Host {
 	return Host{
 		Host: name, Phase: record.Evacuating, Gen: 1, Owner: "ctl2", Power: "off",
-		Counts: record.Counts{Total: 40, Done: 26}, Since: now.Add(-78 * time.Second), Updated: now.Add(-2 * time.Second),
+		Total: 40, Done: 26, Since: now.Add(-78 * time.Second), Updated: now.Add(-2 * time.Second),
 		Arrivals: Arrivals{Working: 22, Starting: 4},
 	}.WithStatus(record.Join(record.NoActionNeeded(record.ReasonInProgress,
 		"Instances: 14 starting on other hosts (5 on compute-1, 5 on compute-5, 4 on compute-9).", "")))
@@ -60,7 +60,7 @@ func evacuating(name string) Host {
 
 func paused(name string) Host {
 	return Host{
-		Host: name, Phase: Held, Gen: 1, Power: "off", Counts: record.Counts{Total: 12, Done: 3},
+		Host: name, Phase: Held, Gen: 1, Power: "off", Total: 12, Done: 3,
 		Since: now.Add(-9 * time.Minute), Updated: now.Add(-8 * time.Minute),
 	}.WithStatus(record.Join(record.OperatorHoldMessage(name, "storage is being checked")))
 }
@@ -68,7 +68,7 @@ func paused(name string) Host {
 func withFindings(name string, results ...verify.Result) Host {
 	h := Host{
 		Host: name, Phase: record.Evacuated, Gen: 1, Power: "off", Urgency: record.NoAction,
-		Counts: record.Counts{Total: 18, Done: 18}, Since: now.Add(-6 * time.Minute), Updated: now.Add(-4 * time.Minute),
+		Total: 18, Done: 18, Since: now.Add(-6 * time.Minute), Updated: now.Add(-4 * time.Minute),
 	}
 	results = append(results, slices.Repeat([]verify.Result{working}, h.Total-len(results))...)
 	h.Arrivals = arrivalsOf(verify.Verification{Results: results})

@@ -19,8 +19,8 @@ func hosts() []Host {
 	since := func(s int) time.Time { return now.Add(-time.Duration(s) * time.Second) }
 	return []Host{
 		{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl2", Power: "off", Urgency: record.NoAction,
-			Counts: record.Counts{Total: 60, Done: 22, Failed: 1},
-			Since:  since(133), Updated: since(3),
+			Total: 60, Done: 22, Failed: 1,
+			Since: since(133), Updated: since(3),
 			WaitingFor: "db-4 could not be started on compute-3 (No valid host was found). nova-evac tries again by " +
 				"itself. Instances: 14 starting on other hosts (7 on compute-2, 7 on compute-3), 22 queued (16 at a " +
 				"time). Nothing to do.",
@@ -33,13 +33,13 @@ func hosts() []Host {
 				{ID: "8d7e1a9e-6f0c-4c5b-9a50-3a2f7e0d1c13", State: "waiting"},
 			}},
 		{Host: "compute-2.a-rather-long-domain.example.org", Phase: "held", Gen: 12, Power: "on",
-			Counts: record.Counts{Total: 123456, Done: 100000, Skipped: 3456},
-			Since:  since(7384), Updated: since(60),
+			Total: 123456, Done: 100000, Skipped: 3456,
+			Since: since(7384), Updated: since(60),
 			WaitingFor: "DANGER: compute-2 is on again, and 20000 of its instances may run there. nova-evac moves " +
 				"none of them, so that none runs twice. To keep them there: nova-evac admit compute-2 | To power it " +
 				"off and move them, if its power device works: nova-evac host --fence compute-2 | 7 instances have arrived; Nova " +
 				"is still writing that down."},
-		{Host: "計算機-三", Phase: "evacuated", Gen: 2, Power: "off", Counts: record.Counts{Total: 3, Done: 2, Skipped: 1},
+		{Host: "計算機-三", Phase: "evacuated", Gen: 2, Power: "off", Total: 3, Done: 2, Skipped: 1,
 			Urgency: record.NoAction, Since: since(900), Updated: since(800), WaitingFor: "音声認識サーバー本番環境二号機 stays on 計算機-三: Nova does not " +
 				"evacuate an instance that is suspended. Its user can start it there when the host is back. Nothing " +
 				"to do."},
@@ -60,7 +60,7 @@ func live(hosts []Host, view Viewer) string {
 }
 
 func pictures(width int, colour bool) string {
-	view := Viewer{Terminal: screen.Terminal{Width: width, Colour: colour}, Now: now}
+	view := Viewer{Width: width, Colour: colour, Now: now}
 	all := view
 	all.Instances = true
 	few := hosts()
@@ -68,7 +68,7 @@ func pictures(width int, colour bool) string {
 		few[n].Instances = nil
 	}
 	lost := []Host{{
-		Host: "compute-1", Phase: Unfenced, Counts: record.Counts{Total: 12},
+		Host: "compute-1", Phase: Unfenced, Total: 12,
 		Since: now.Add(-3 * time.Minute), Updated: now.Add(-20 * time.Second),
 		WaitingFor: "The cluster could not cut its power. Cut its power yourself. " +
 			"Then run: stonith_admin --confirm=compute-1",
@@ -133,7 +133,7 @@ func TestColourIsForThoseWhoWantIt(t *testing.T) {
 }
 
 func TestAnEstimateThatHasPassedIsNotRepeated(t *testing.T) {
-	h := Host{Phase: record.Evacuating, Counts: record.Counts{Done: 12, Total: 16}, Since: now.Add(-3 * time.Minute), Updated: now}
+	h := Host{Phase: record.Evacuating, Done: 12, Total: 16, Since: now.Add(-3 * time.Minute), Updated: now}
 	for after, want := range map[time.Duration]bool{0: true, time.Minute: true, 61 * time.Second: false} {
 		if estimate, known := (Pace{}).remaining(h, now.Add(after)); known != want {
 			t.Errorf("after %v: %v, %v", after, estimate, known)
@@ -178,7 +178,7 @@ func TestTheFirstInstancesOfAGroupDoNotTellHowLongTheRestTakes(t *testing.T) {
 		{1, 20, false}, {9, 20, false}, {10, 20, true}, {99, 200, false}, {100, 200, true}, {127, 400, false}, {128, 400, true}, {1, 2, true},
 	} {
 		h := Host{Host: "compute-1", Phase: record.Evacuating, Gen: 1, Since: now.Add(-2 * time.Minute),
-			Counts: record.Counts{Total: c.total, Done: c.done}}
+			Total: c.total, Done: c.done}
 		if _, known := (Pace{}).remaining(h, now); known != c.known {
 			t.Errorf("%d of %d are back: known is %v, expected %v", c.done, c.total, known, c.known)
 		}
@@ -190,7 +190,7 @@ func TestALongNameTakesNoRoomFromTheOtherHosts(t *testing.T) {
 	hosts := append(hosts()[3:4], Host{Host: long, Phase: record.Fenced, Gen: 1, Power: "off", Since: now,
 		Updated: now})
 	for _, width := range []int{0, 80, 120} {
-		_, table, _ := strings.Cut(Table(hosts, Viewer{Terminal: screen.Terminal{Width: width}, Now: now}), "\n\n")
+		_, table, _ := strings.Cut(Table(hosts, Viewer{Width: width, Now: now}), "\n\n")
 		lines := strings.Split(table, "\n")
 		if at := strings.Index(lines[0], "PHASE"); at < 0 || at > 60 || at != strings.Index(lines[1], "fenced") {
 			t.Errorf("%d columns: the second row is not in its columns:\n%s", width, table)

@@ -5,13 +5,12 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 func TestAMaintenanceIsCalledDisarmedOnlyForScripts(t *testing.T) {
 	hosts := Build(Sources{Disarmed: []record.Disarmed{{Host: "c1", At: now, Parks: true}}}).Hosts
 	for width, want := range map[int]string{0: "c1 disarmed", 100: "c1 in maintenance"} {
-		got := Table(hosts, Viewer{Terminal: screen.Terminal{Width: width}, Now: now})
+		got := Table(hosts, Viewer{Width: width, Now: now})
 		if !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
 			t.Errorf("width %d: want %q in:\n%s", width, want, got)
 		}

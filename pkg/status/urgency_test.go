@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
 func TestHeadline(t *testing.T) {
@@ -78,17 +77,17 @@ func TestUrgencyFromAnEarlierSupervisor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer := []Host{{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 1}, Updated: r.Updated, WaitingFor: "2 sent"}}
+	answer := []Host{{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Total: 8, Done: 1, Updated: r.Updated, WaitingFor: "2 sent"}}
 	if h := Newest([]record.Stored{{Record: r}}, answer)[0]; h.NeedsOperator(now) || h.Done != 1 || !h.NeedsOperator(now.Add(time.Hour)) {
 		t.Errorf("%+v", h)
 	}
 }
 
 func TestRecordsTextIsNotShownBesideNewerCounts(t *testing.T) {
-	r := record.Record{Host: "h", Phase: record.Evacuating, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: 4},
+	r := record.Record{Host: "h", Phase: record.Evacuating, Gen: 1, Owner: "ctl1", Total: 8, Done: 4,
 		Status: record.Join(record.NoActionNeeded(record.ReasonInProgress, "4 are starting.", ""))}
 	for done, isShown := range map[int]bool{3: true, 4: true, 8: false} {
-		live := Host{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Counts: record.Counts{Total: 8, Done: done}}
+		live := Host{Host: "h", Phase: r.Phase, Gen: 1, Owner: "ctl1", Total: 8, Done: done}
 		if h := Newest([]record.Stored{{Record: r}}, []Host{live})[0]; strings.Contains(h.WaitingFor, "4 are") != isShown {
 			t.Errorf("%d done: %q", done, h.WaitingFor)
 		}
@@ -98,7 +97,7 @@ func TestRecordsTextIsNotShownBesideNewerCounts(t *testing.T) {
 func TestNoTimeIsPromisedForAFailingInstance(t *testing.T) {
 	moving := record.Join(record.NoActionNeeded(record.ReasonInProgress, "It goes on.", ""))
 	for failed, want := range []string{", back in about 30s.", "; it is being started on another host."} {
-		h := Host{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3, Done: 2, Failed: failed},
+		h := Host{Host: "h", Phase: record.Evacuating, Total: 3, Done: 2, Failed: failed,
 			Since: now.Add(-time.Minute), Updated: now}.WithStatus(moving)
 		if got := Summary([]Host{h}, Pace{}, Viewer{Now: now}); !strings.HasSuffix(got, want) {
 			t.Errorf("%d failed: %s", failed, got)
@@ -112,7 +111,7 @@ func TestTheThingToDoComesFirst(t *testing.T) {
 	withBroken := calm
 	withBroken.Host = "compute-1"
 	hosts := WithVerifications([]Host{calm, withBroken}, verified(broken))
-	view := Viewer{Terminal: screen.Terminal{Width: 100}, Now: now}
+	view := Viewer{Width: 100, Now: now}
 	var live Live
 	live.Saw(hosts, now)
 	for name, shown := range map[string]string{
@@ -129,7 +128,7 @@ func TestAReturnToServiceIsExplained(t *testing.T) {
 	rebooted := record.NewlyRebooted("ctl3", "", record.Outage{From: now, To: now}, 5, record.Stamp{At: now})
 	for _, owner := range []string{"", "ctl1"} {
 		for _, width := range []int{0, 120} {
-			shown := Table([]Host{OfRecord(rebooted.Returned(owner, now), nil)}, Viewer{Now: now, Terminal: screen.Terminal{Width: width}})
+			shown := Table([]Host{OfRecord(rebooted.Returned(owner, now), nil)}, Viewer{Now: now, Width: width})
 			if strings.Contains(shown, "are being started") != (owner != "") {
 				t.Errorf("owner %q:\n%s", owner, shown)
 			}
@@ -144,8 +143,8 @@ func TestTheHeadlineWarnsIfNoSupervisorCanEvacuate(t *testing.T) {
 	}{
 		{nil, "WARNING."},
 		{Build(Sources{Disarmed: []record.Disarmed{{Host: "h"}}}).Hosts, "WARNING."},
-		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}, Updated: now}}, "WARNING."},
-		{[]Host{{Host: "h", Phase: record.Evacuating, Counts: record.Counts{Total: 3}}}, "YOU HAVE TO ACT for h."},
+		{[]Host{{Host: "h", Phase: record.Evacuating, Total: 3, Updated: now}}, "WARNING."},
+		{[]Host{{Host: "h", Phase: record.Evacuating, Total: 3}}, "YOU HAVE TO ACT for h."},
 	} {
 		for _, census := range []*Census{nil, {Hosts: 3, Protected: 3}} {
 			for _, view := range []Viewer{{Degraded: true}, {Unsupervised: true}, {Unsupervised: true, NoSupervisor: true}} {

@@ -439,8 +439,8 @@ func TestSurvey(t *testing.T) {
 		s.shutDown("compute-2")
 		time.Sleep(2 * time.Minute)
 		account, err := supervisor.Survey(s.Context(), fakes{
-			Options: supervisor.Options{Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Now: time.Now},
-			Power:   s.fakePower, Uptime: s.uptime, Coverage: s.coverage,
+			Records: s.records, Members: s.members, Nova: novasim.Direct{Cloud: s.cloud}, Now: time.Now,
+			Power: s.fakePower, Uptime: s.uptime, Coverage: s.coverage,
 			Fencings: func(context.Context) ([]cluster.Fencing, error) { return nil, nil },
 		}.options())
 		s.must(err)

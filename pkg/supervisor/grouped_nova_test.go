@@ -71,7 +71,7 @@ func TestOnlyManyClaimsSlowPollsAndWritesDown(t *testing.T) {
 		writes  bool // after progressInterval, to a file
 	}{{1, 0, true}, {20, 0, true}, {21, 10 * time.Millisecond, false}, {200, 1800 * time.Millisecond, false}} {
 		now := time.Now()
-		s := &Supervisor{Options: Options{Now: func() time.Time { return now }}}
+		s := &Supervisor{Now: func() time.Time { return now }}
 		s.claims.byHost = map[string]*claim{}
 		for n := range c.claims {
 			s.claims.byHost[string(rune('a'+n))] = nil

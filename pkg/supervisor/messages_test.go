@@ -20,10 +20,10 @@ func TestMessages(t *testing.T) {
 	several := hostname.Match{Name: "compute-1", Service: silent, Candidates: []nova.Service{silent, {Host: "compute-1.new"}}}
 	refused := &nova.Error{Op: "enable", Kind: nova.ErrRefused, Message: "Service is not up."}
 	bmc := errors.New("the BMC does not answer")
-	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
+	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Skipped: 2}
 	var c wording.Catalog
 	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1"}, ""))
-	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}, "new fans"))
+	c.Add("PowerHoldMessage", record.PowerHoldMessage(record.Record{Host: "compute-1", Skipped: 2}, "new fans"))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", ""))
 	c.Add("OperatorHoldMessage", record.OperatorHoldMessage("compute-1", "the disks are looked at"))
 	c.Add("hostUnknown", hostUnknown("blade-17", nil))

@@ -67,8 +67,8 @@ func (s *Supervisor) keepsOldDisks(r record.Record) bool {
 func (s *Supervisor) proofSubject(r record.Record, service nova.Service) verify.Subject {
 	since := s.facts.FencingTime(r, service).ArrivalsSince().UTC().Truncate(time.Second)
 	return verify.Subject{
-		Verification: verify.Verification{Host: r.Host, Source: service.Host, Since: since},
-		Storage:      s.storageToProve(r), Rules: s.Policy.For(r).Rules, Patience: proofPatience,
+		Host: r.Host, Source: service.Host, Since: since,
+		Storage: s.storageToProve(r), Rules: s.Policy.For(r).Rules, Patience: proofPatience,
 	}
 }
 

@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
-	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/support/golden"
 )
@@ -23,7 +22,7 @@ func (w *world) compareStatus(scenario, node string) {
 	view, err := w.members.View(w.Context())
 	w.must(err)
 	shown := status.Table(answer.Hosts, status.Viewer{
-		Terminal: screen.Terminal{Width: 100}, Instances: true, NoQuorum: !view.Quorum, Now: time.Now(),
+		Width: 100, Instances: true, NoQuorum: !view.Quorum, Now: time.Now(),
 	})
 	golden.Compare(w.T, "testdata/status/"+scenario+".golden", shown)
 }
@@ -33,7 +32,7 @@ func (w *world) compareStatus(scenario, node string) {
 func (w *world) requireStatusShows(node string, parts ...string) {
 	w.Helper()
 	answer := w.running[node].Handle(w.Context(), control.Request{Op: control.OpStatus, Instances: true})
-	shown := status.Table(answer.Hosts, status.Viewer{Terminal: screen.Terminal{Width: 100}, Instances: true, Now: time.Now()})
+	shown := status.Table(answer.Hosts, status.Viewer{Width: 100, Instances: true, Now: time.Now()})
 	for _, part := range parts {
 		if !strings.Contains(shown, part) {
 			w.Errorf("%q is not in:\n%s", part, shown)

@@ -337,9 +337,9 @@ func (w *world) start(node string) *process {
 	policy.Total, policy.Reserve = cmp.Or(w.totalSlots, policy.Total), w.reserve
 	configured := settings.Settings{Policy: policy, Guard: w.guard, EvacuateDelay: w.delay, ManualReturn: w.manualReturn,
 		Flapping: w.flapping, HealthyDelay: w.healthyDelay, KeepOff: w.keepOff, Refence: w.refence, Reserve: w.reserve}
-	o := fakes{Options: supervisor.Options{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications},
+	o := fakes{Settings: configured, Owner: node, Records: mortalRecords{w.records, p, w.noNotifications},
 		Members: w.members, Nova: mortalNova{novasim.Direct{Cloud: w.cloud}, p}, Now: time.Now, Only: w.only, Commands: w.commands,
-		Log: logrus.NewEntry(logger)}, Coverage: w.coverage,
+		Log: logrus.NewEntry(logger), Coverage: w.coverage,
 		Fencings: func(context.Context) ([]cluster.Fencing, error) { return w.history.orElse(w.fencings), nil }}
 	if w.fakePower != nil {
 		o.Power = mortalPower{w.fakePower, p}

@@ -18,8 +18,8 @@ func TestForeignEvacuationCountsAsFollowedOnlyOnceTheRecordIsReopened(t *testing
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	recordStore, ctx := &store.Memory{}, context.Background()
-	w := watch{s: &Supervisor{facts: &facts.Facts{Options: facts.Options{Records: recordStore}},
-		Options: Options{Records: recordStore, Log: logrus.NewEntry(log)}}, memories: map[string]*hostMemory{}}
+	w := watch{s: &Supervisor{facts: &facts.Facts{Records: recordStore},
+		Records: recordStore, Log: logrus.NewEntry(log)}, memories: map[string]*hostMemory{}}
 	outdated, err := recordStore.Create(ctx, record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(t0))
 	if err != nil {
 		t.Fatal(err)

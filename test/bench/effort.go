@@ -64,14 +64,14 @@ func compareRuns(loop, engine, ours [2]run) []result {
 	}
 }
 
-var uuid = regexp.MustCompile(`[0-9a-f-]{32,36}`)
+var anyID = regexp.MustCompile(`[0-9a-f-]{32,36}`)
 
 // countByKind says how many of the requests have each method and path. It ignores IDs and queries.
 func countByKind(requests []string) string {
 	counts := map[string]int{}
 	for _, request := range requests {
 		kind, _, _ := strings.Cut(request, "?")
-		counts[uuid.ReplaceAllString(kind, "ID")]++
+		counts[anyID.ReplaceAllString(kind, "ID")]++
 	}
 	var parts []string
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {

@@ -3,7 +3,7 @@ package main
 import "testing"
 
 func TestAddedWorkIsRelativeToTheCheaperLoop(t *testing.T) {
-	of := func(work, apiWork int64) run { return run{effort: effort{work: work, apiWork: apiWork}} }
+	of := func(work, apiWork int64) run { return run{work: work, apiWork: apiWork} }
 	ours := [2]run{of(1080, 170), of(1100, 190)}
 	for _, loop := range [][2]run{{of(1000, 100), of(1020, 110)}, {of(1020, 100), of(1000, 110)}} {
 		rows := compareRuns(loop, [2]run{of(1030, 120), of(1040, 130)}, ours)

@@ -160,7 +160,7 @@ func judgeMarks(
 	ctx context.Context, hosts []hostmonitor.HostState, marks shareddisks.Reports, round time.Duration,
 ) error {
 	var pool declaredPool
-	request := localdisks.Request{Site: localdisks.Site{Reports: marks}, IsFinal: true}
+	request := localdisks.Request{Reports: marks, IsFinal: true}
 	for _, h := range hosts {
 		pool.hosts = append(pool.hosts, h.Node)
 		request.Services = append(request.Services, nova.Service{Host: h.Node, Up: true, Enabled: true})

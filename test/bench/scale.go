@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
-	"crypto/rand"
 	"fmt"
 	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
@@ -75,7 +75,7 @@ func storedFindings(hosts, instances int) error {
 		for n := range instances {
 			v.Results = append(v.Results, verify.Result{
 				Evacuation: 1_000_000 + n*hosts + host, State: verify.NeedsLook, Cause: verify.NoWrites,
-				Instance: randomUUID(), Name: fmt.Sprint("database-", n), Subject: randomUUID(),
+				Instance: uuid.New().String(), Name: fmt.Sprint("database-", n), Subject: uuid.New().String(),
 				Host: fmt.Sprintf("compute-%d.example.org", hosts+n),
 			})
 		}
@@ -99,10 +99,4 @@ func storedFindings(hosts, instances int) error {
 		fmt.Sprintf("%d KiB, %d KiB with gzip; %d of %d findings are counted", values.Len()>>10, compressed.Len()>>10,
 			findings, hosts*instances), "128 KiB; all")
 	return nil
-}
-
-func randomUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

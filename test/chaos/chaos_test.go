@@ -110,14 +110,12 @@ func run(t *testing.T, seed uint64, g guards, verbose bool, only ...string) (o o
 		}
 		var troubles sync.WaitGroup
 		schedule := func(about string, after time.Duration, do func()) {
-			troubles.Add(1)
-			go func() {
-				defer troubles.Done()
+			troubles.Go(func() {
 				time.Sleep(after + time.Duration(w.chance("strike "+about)*float64(time.Millisecond)))
 				if w.strikes(about) {
 					do()
 				}
-			}()
+			})
 		}
 		if scripted {
 			schedule("scenario", time.Second, func() { script.play(w) })

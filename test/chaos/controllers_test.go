@@ -122,8 +122,8 @@ func (w *world) start(n *node) {
 	logger.AddHook(traceHook{p})
 	delay := time.Duration(max(0, w.chance("evacuate_delay")-0.8) * float64(2*time.Minute))
 	o := supervisor.Options{
-		Settings: settings.Settings{Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
-			Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn},
+		Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
+		Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn,
 		Owner: n.name, Records: p.store(), Members: p, Nova: p.cloudByLoop(), Cluster: processCluster{process: p},
 		Without: w.omittedDuties(),
 		Now:     w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}

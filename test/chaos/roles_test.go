@@ -3,6 +3,7 @@ package chaos
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -127,9 +128,7 @@ func (s *surroundings) restricted(all http.Handler) http.Handler {
 		case role == noSource && strings.HasSuffix(r.URL.Path, "/os-migrations"):
 			body = without(body, "migrations", func(m map[string]any) { m["source_compute"], m["dest_compute"] = nil, nil })
 		}
-		for key, values := range answer.Header() {
-			out.Header()[key] = values
-		}
+		maps.Copy(out.Header(), answer.Header())
 		out.Header().Del("Content-Length")
 		out.WriteHeader(answer.Code)
 		_, _ = out.Write(body)

@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // ---- operators who take a host of a site into maintenance, with the real command
@@ -44,7 +43,7 @@ func (s *site) mayMaintain(about string) {
 
 // maintenanceCommand returns the command as it runs on a controller.
 func (s *site) maintenanceCommand() maintenance.Command {
-	p := &siteProcess{Direct: novasim.Direct{Cloud: s.cloud}, s: s, node: "ctl1", began: time.Now()}
+	p := &siteProcess{Cloud: s.cloud, s: s, node: "ctl1", began: time.Now()}
 	m := maintenance.Command{
 		Cluster: p, Disarmings: siteWindows{s.records, s}, Records: s.records, View: p.View, Coverage: p.Coverage,
 		Probe: p.Probe, BeingSwitched: func(context.Context) ([]string, error) { return nil, nil }, Nova: p,

@@ -59,7 +59,7 @@ func (s *site) fenceThroughSharedBMC(name string, requested bool) {
 		coverage = s.coverage()
 	})
 	hook := fence.Hook{
-		Protocol:   fence.Protocol{As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard},
+		As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard,
 		Records:    func(string) (store.Records, error) { return s.records, nil },
 		Nova:       func(parameters.Config) (fence.Nova, error) { return nil, errors.New("the hook does not reach Nova") },
 		Connection: hookConnection{s},

@@ -102,7 +102,7 @@ func newStorySite(t *testing.T, l layout, off guards) *site {
 	w := &world{t: t, seed: 1, began: time.Now(), records: &store.Memory{}, counter: map[string]int{}, isStory: true,
 		guards: off, verbose: *seed != 0}
 	s := &site{world: w, recommended: true, gated: true, packaged: true, keepsParked: true,
-		siteNetwork: siteNetwork{spares: true}, startedAt: w.began.Add(-24 * time.Hour),
+		spares: true, startedAt: w.began.Add(-24 * time.Hour),
 		running: map[string]*siteProcess{}, nodeLists: emptyNodeLists(), faults: map[string]int{}}
 	cfg := novasim.Config{Seed: w.seed, Now: w.clock(novaClock), Conductors: conductors, RebuildTime: l.rebuildTime,
 		ScheduleTime: time.Second, SyncDelay: 30 * time.Second, DeadConnectionTime: 3 * time.Minute,

@@ -128,7 +128,7 @@ func evacuateWithFakeMonitors(ctx context.Context, client *nova.Client) error {
 	log, died, policy := logrus.New(), time.Now(), settings.DefaultPolicy
 	log.SetLevel(logrus.WarnLevel)
 	ask := func(_ context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-		answer := instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: host, Kind: instancemonitor.Files}}
+		answer := instancemonitor.DiskAnswer{Host: host, Kind: instancemonitor.Files}
 		if host != hostWithoutDisks {
 			answer.Mark, answer.Found = died, q.Instances
 		}

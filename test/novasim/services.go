@@ -27,10 +27,8 @@ func (c *Cloud) service(h *host) Service {
 	return Service{
 		Number: h.number, Hypervisor: h.hypervisor, Answers: h.compute, Capacity: h.capacity,
 		Address: cmp.Or(h.address, "127.0.0.1"),
-		Service: nova.Service{
-			ID: h.id, Host: h.name, Up: c.up(h), Enabled: h.enabled, ForcedDown: h.forced, DisabledReason: h.reason,
-			Updated: seconds(c.shown(h)), Zone: h.zone(),
-		},
+		ID:      h.id, Host: h.name, Up: c.up(h), Enabled: h.enabled, ForcedDown: h.forced, DisabledReason: h.reason,
+		Updated: seconds(c.shown(h)), Zone: h.zone(),
 	}
 }
 

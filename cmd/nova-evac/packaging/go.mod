@@ -1,6 +1,6 @@
 module github.com/nova-evac/nova-evac/packaging
 
-go 1.26.8
+go 1.27.0
 
 tool github.com/goreleaser/nfpm/v2/cmd/nfpm
 

@@ -44,8 +44,7 @@ func TestDetectionsShareOneDelayedQuery(t *testing.T) {
 		time.Sleep(time.Minute)
 		d.observe(event.Event{Name: event.Claimed, Host: "compute-1", Node: "node-1", Gen: 1, ID: "a"})
 		d.observe(event.Event{Name: event.Fenced, Host: "compute-1", Node: "node-1", Gen: 2, ID: "a", Since: time.Now()})
-		time.Sleep(time.Minute)
-		synctest.Wait()
+		synctest.Sleep(time.Minute)
 		if len(queries) != 1 || queries[0] != detectionDelay {
 			t.Errorf("queries after %v", queries)
 		}

@@ -83,8 +83,7 @@ func TestSnapshots(t *testing.T) {
 			if step.noticed {
 				s.stale.Store(true)
 			}
-			time.Sleep(time.Minute)
-			synctest.Wait()
+			synctest.Sleep(time.Minute)
 			got, now := "", s.Snapshot()
 			for _, h := range now.Hosts {
 				got += fmt.Sprint(h.Host, " ", h.Phase)

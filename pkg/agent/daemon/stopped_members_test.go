@@ -64,8 +64,7 @@ func startMembersSite(ctx context.Context, stopped ...string) *membersSite {
 func (c *membersSite) after(change func(), d time.Duration) (events string) {
 	c.do(func() { change(); c.events, c.queries = nil, 0 })
 	c.stale.Store(true)
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 	c.do(func() { events = strings.Join(c.events, ", ") })
 	return events
 }

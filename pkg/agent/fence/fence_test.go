@@ -88,7 +88,7 @@ func connected(t *testing.T, dir string, n *cloud, to Connection, stdin string, 
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	a := Hook{
-		Protocol:   Protocol{As: ocf.Hook, Version: "1.2.3", Stdout: &stdout, Stderr: &stderr},
+		As: ocf.Hook, Version: "1.2.3", Stdout: &stdout, Stderr: &stderr,
 		Connection: to,
 		Records: func(string) (store.Records, error) {
 			if dir == "" {
@@ -543,9 +543,9 @@ func TestOffRecordsWhyTheHostWasFenced(t *testing.T) {
 			var output bytes.Buffer
 			records := &store.Memory{}
 			hook := Hook{
-				Protocol: Protocol{As: ocf.Hook, Stdout: &output, Stderr: &output},
-				Records:  func(string) (store.Records, error) { return records, nil },
-				Nova:     func(config.Config) (Nova, error) { return up(), nil },
+				As: ocf.Hook, Stdout: &output, Stderr: &output,
+				Records: func(string) (store.Records, error) { return records, nil },
+				Nova:    func(config.Config) (Nova, error) { return up(), nil },
 				WhyFenced: func(ctx context.Context, node string) (record.Cause, error) {
 					if cause == record.CauseUnknown || node != "node-1" {
 						<-ctx.Done()

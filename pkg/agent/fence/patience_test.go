@@ -48,8 +48,8 @@ func (n *network) ask(t *testing.T, stdin string, args ...string) (r result, too
 		n.began = time.Now()
 		var stdout, stderr bytes.Buffer
 		p := Patience{
-			Protocol: Protocol{As: ocf.Patience, Version: "1.0", Stdout: &stdout, Stderr: &stderr},
-			CIB:      n.cib, Records: func(context.Context) ([]record.Stored, error) { return n.records, nil },
+			As: ocf.Patience, Version: "1.0", Stdout: &stdout, Stderr: &stderr,
+			CIB: n.cib, Records: func(context.Context) ([]record.Stored, error) { return n.records, nil },
 			Probe: func(_ context.Context, node string) (cluster.ProbeResult, error) {
 				answer := n.answer(node, time.Since(n.began))
 				if answer == cluster.Unreachable {

@@ -44,8 +44,8 @@ func TestItAnswersAsItsPredecessor(t *testing.T) {
 			ask := func(agent, parameters string) string {
 				var stdout bytes.Buffer
 				a := Hook{
-					Protocol: Protocol{As: known[agent], Stdout: &stdout, Stderr: t.Output()},
-					Records:  func(string) (store.Records, error) { return records, nil },
+					As: known[agent], Stdout: &stdout, Stderr: t.Output(),
+					Records: func(string) (store.Records, error) { return records, nil },
 					Nova: func(cfg config.Config) (Nova, error) {
 						if strings.Contains(cfg.Nova.AuthURL, ":9/") {
 							return nil, errors.New("Keystone is away")
@@ -85,10 +85,10 @@ func TestFenceEvacuateTakesALostLibvirtForNoFencing(t *testing.T) {
 		n := &cloud{services: []nova.Service{{Host: "compute-1", DisabledReason: reason}}}
 		records := &store.Memory{}
 		a := Hook{
-			Protocol: Protocol{As: ocf.FenceEvacuate, Stdout: t.Output(), Stderr: t.Output()},
-			Records:  func(string) (store.Records, error) { return records, nil },
-			Nova:     func(config.Config) (Nova, error) { return n, nil },
-			Now:      time.Now, CloudsDirs: []string{t.TempDir()},
+			As: ocf.FenceEvacuate, Stdout: t.Output(), Stderr: t.Output(),
+			Records: func(string) (store.Records, error) { return records, nil },
+			Nova:    func(config.Config) (Nova, error) { return n, nil },
+			Now:     time.Now, CloudsDirs: []string{t.TempDir()},
 		}
 		if code := a.Run(t.Context(), nil, strings.NewReader("action=off\nport=compute-1\n"+cloudParams)); code != want {
 			t.Errorf("disabled with %q: exit %d, want %d", reason, code, want)
@@ -106,8 +106,8 @@ func TestAPasswordScriptIsNoLineForAShell(t *testing.T) {
 		var got string
 		var stderr bytes.Buffer
 		a := Hook{
-			Protocol: Protocol{As: ocf.FenceCompute, Stdout: t.Output(), Stderr: &stderr},
-			Now:      time.Now, CloudsDirs: []string{t.TempDir()},
+			As: ocf.FenceCompute, Stdout: t.Output(), Stderr: &stderr,
+			Now: time.Now, CloudsDirs: []string{t.TempDir()},
 			Records: func(string) (store.Records, error) { return &store.Memory{}, nil },
 			Nova: func(cfg config.Config) (Nova, error) {
 				got = string(cfg.Nova.Password)

@@ -37,7 +37,7 @@ func TestOffRecordsNoFencingThroughASharedBMC(t *testing.T) {
 		var got outcome
 		records, cloud := &store.Memory{}, up()
 		h := Hook{
-			Protocol:   Protocol{As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard},
+			As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard,
 			Records:    func(string) (store.Records, error) { return records, nil },
 			Nova:       func(config.Config) (Nova, error) { return cloud, nil },
 			Connection: connection{do: func(string) { got.isBanned = true }},

@@ -62,7 +62,7 @@ func TestOffRoundTrips(t *testing.T) {
 			dir, n, recordStore := t.TempDir(), up(), &c.store
 			recordStore.Records = store.File{Path: filepath.Join(dir, "records")}
 			a := Hook{
-				Protocol:   Protocol{As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard},
+				As: ocf.Hook, Stdout: io.Discard, Stderr: io.Discard,
 				Connection: connection{nil, func(node string) { recordStore.calls = append(recordStore.calls, "ban "+node) }},
 				Supervised: func(context.Context) bool { return c.supervised },
 				Records:    func(string) (store.Records, error) { return recordStore, nil },

@@ -26,7 +26,7 @@ type view struct {
 
 func (v view) View(context.Context) (cluster.View, error) {
 	nodes := map[string]cluster.Node{}
-	for _, name := range strings.Fields(v.nodes) {
+	for name := range strings.FieldsSeq(v.nodes) {
 		nodes[name] = cluster.Node{Online: true, Remote: true}
 	}
 	return cluster.View{Quorum: v.quorum, Nodes: nodes}, v.err

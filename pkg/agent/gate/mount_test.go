@@ -102,8 +102,7 @@ func startMountless(ctx context.Context, t *testing.T, change func(*Gate)) *moun
 }
 
 func pass(d time.Duration) {
-	time.Sleep(d)
-	synctest.Wait()
+	synctest.Sleep(d)
 }
 
 func (m *mountless) expectWaiting(t *testing.T) {

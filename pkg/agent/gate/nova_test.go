@@ -30,7 +30,7 @@ type night struct {
 func newNight(t *testing.T) *night {
 	cloud := novasim.New(novasim.Config{Hosts: []string{"compute-1", "compute-2", "compute-3"}, Now: time.Now,
 		RebuildTime: time.Second, Instances: []novasim.Batch{{Host: "compute-1"}, {Host: "compute-2"}}})
-	n := &night{Direct: novasim.Direct{Cloud: cloud}, t: t,
+	n := &night{Cloud: cloud, t: t,
 		ours: cloud.Servers("compute-1")[0].ID, theirs: cloud.Servers("compute-2")[0].ID,
 		marker: record.NewlyFenced("compute-1", "", record.Stamp{At: time.Now()}).NovaMarker()}
 	must(t, cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))

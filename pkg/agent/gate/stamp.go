@@ -62,7 +62,8 @@ func (s *Stamp) boot() (string, error) {
 	}
 	// The start time is the 20th field after the process's name, which may contain spaces: see proc_pid_stat(5).
 	const startTime = 19
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
+	_, afterName, _ := strings.CutLast(string(stat), ")")
+	fields := strings.Fields(afterName)
 	bootID := strings.TrimSpace(string(id))
 	if bootID == "" || len(fields) <= startTime {
 		return "", fmt.Errorf("%s does not identify this boot", s.proc)

@@ -161,9 +161,9 @@ func TestWhatAnAgentOfBeforeHasHalfDoneIsFinished(t *testing.T) {
 				logger, _ := logtest.NewNullLogger()
 				log, records := logrus.NewEntry(logger), &store.Memory{}
 				s := supervisor.New(supervisor.Options{
-					Settings: settings.Settings{Policy: settings.DefaultPolicy},
-					Without:  supervisor.Forecasting | supervisor.ProbingAddresses,
-					Owner:    "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
+					Policy:  settings.DefaultPolicy,
+					Without: supervisor.Forecasting | supervisor.ProbingAddresses,
+					Owner:   "ctl1", Records: records, Members: members{view}, Nova: direct, Now: time.Now, Log: log})
 				a := &attributes{values: map[string]string{"compute-1": value}}
 				m := Mirror{Node: "ctl1", Attributes: a, Members: members{view}, Log: log,
 					Manual: operator.ManualEvacuation{Nova: direct, Records: slowRecords{records}, Now: time.Now}}

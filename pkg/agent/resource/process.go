@@ -86,7 +86,8 @@ func procStat(pid int) (state, started string) {
 		return "", ""
 	}
 	// The second field, the command, may contain spaces and parentheses.
-	fields := strings.Fields(string(data[strings.LastIndexByte(string(data), ')')+1:]))
+	_, afterCommand, _ := strings.CutLast(string(data), ")")
+	fields := strings.Fields(afterCommand)
 	if len(fields) < 20 {
 		return "", ""
 	}

@@ -11,8 +11,8 @@ import (
 // cloudOf is a cloud of hosts of 8 CPUs and 4096 MB in one zone.
 func cloudOf(hosts ...string) *Facts {
 	c := &Cloud{Accounts: []Credentials{{Roles: []string{"admin"}}}, Reached: true,
-		Cloud: forecast.Cloud{Instances: map[string]forecast.Result[[]nova.Server]{},
-			Placement: forecast.Result[forecast.Placement]{Value: forecast.Placement{Usage: map[string]nova.ProviderUsage{}}}}}
+		Instances: map[string]forecast.Result[[]nova.Server]{},
+		Placement: forecast.Result[forecast.Placement]{Value: forecast.Placement{Usage: map[string]nova.ProviderUsage{}}}}
 	for _, host := range hosts {
 		c.Services.Value = append(c.Services.Value,
 			nova.Service{Host: host, Zone: "nova", Up: true, Enabled: true, Updated: noon})

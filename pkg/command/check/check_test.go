@@ -74,8 +74,8 @@ func sound(t *testing.T, change edits) Facts {
 		resources = append(resources, cluster.Resource{ID: id, Active: true, Managed: true, Nodes: []string{"ctl1"}})
 	}
 	c := &Cloud{Accounts: []Credentials{{Resources: "nova-evacuate, fence-nova", Roles: []string{"admin"}}}, Reached: true,
-		Cloud: forecast.Cloud{Instances: map[string]forecast.Result[[]nova.Server]{},
-			Placement: forecast.Result[forecast.Placement]{Value: forecast.Placement{Usage: map[string]nova.ProviderUsage{}}}}}
+		Instances: map[string]forecast.Result[[]nova.Server]{},
+		Placement: forecast.Result[forecast.Placement]{Value: forecast.Placement{Usage: map[string]nova.ProviderUsage{}}}}
 	for n := 1; n <= 3; n++ {
 		host := fmt.Sprintf("compute-%d", n)
 		view.Nodes[host] = cluster.Node{Online: true, Remote: true}
@@ -819,7 +819,7 @@ func TestFindings(t *testing.T) {
 		{"a host that is forced down with a record is being evacuated", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
 			s.Up, s.ForcedDown = false, true
-			f.Records = []record.Stored{{Record: record.Record{Host: "compute-1", Phase: record.Evacuating, Since: noon}}}
+			f.Records = []record.Stored{{Host: "compute-1", Phase: record.Evacuating, Since: noon}}
 		}, []string{"hint down compute-1"}},
 		{"a host that we have disabled without a record is nobody's", nil, func(f *Facts) {
 			s := f.Cloud.service("compute-1")
@@ -850,7 +850,7 @@ func TestFindings(t *testing.T) {
 			*f.Cloud.service("compute-1") = nova.Service{Host: "compute-1", Partial: true}
 		}, []string{"warning nova compute-1", "hint n+1 "}},
 		{"a record may be malformed", nil, func(f *Facts) {
-			f.Records = []record.Stored{{Record: record.Record{Host: "compute-9"}, Err: errors.New("no phase")}}
+			f.Records = []record.Stored{{Host: "compute-9", Err: errors.New("no phase")}}
 		}, []string{"warning down compute-9"}},
 
 		// Instances.

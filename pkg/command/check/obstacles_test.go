@@ -67,7 +67,7 @@ func withAggregate(metadata specs, hosts ...string) quirk {
 
 // predicted is the engine's prediction for an active instance.
 func predicted(id string, turn int) evacuate.Prediction {
-	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id}, Turn: turn}
+	return evacuate.Prediction{ID: id, Name: id, Turn: turn}
 }
 
 // planOf returns a cloud of the hosts a and b with the instance vm on a, and what the plan for a rests on.

@@ -61,7 +61,7 @@ func simulateWith(t *testing.T, cfg novasim.Config, test func(s *site)) {
 		client, err := nova.Connect(nova.Options{AuthURL: "http://127.0.0.1:5000/v3", Username: "admin", Password: "secret",
 			ProjectName: "admin", Dial: pipe.Dial})
 		s.must(err)
-		s.options = Options{Limits: Limits{Parallel: 1, Timeout: 20 * time.Second}, Nova: client, Hosts: []string{"a"},
+		s.options = Options{Parallel: 1, Timeout: 20 * time.Second, Nova: client, Hosts: []string{"a"},
 			Now: time.Now}
 		s.options.Records = func(context.Context) ([]record.Stored, []record.Disarmed, error) { return s.fenced, s.windows, nil }
 		test(s)

@@ -10,7 +10,7 @@ import (
 )
 
 func running(changes ...func(*instance)) instance {
-	i := instance{Server: nova.Server{ID: "vm", Host: "a", VMState: "active", PowerState: nova.PowerRunning},
+	i := instance{ID: "vm", Host: "a", VMState: "active", PowerState: nova.PowerRunning,
 		source: "a", wasOnSource: true, limits: Limits{Timeout: time.Minute}}
 	for _, change := range changes {
 		change(&i)
@@ -117,7 +117,7 @@ func TestOnlyACopyThatWasRolledBackIsRepeated(t *testing.T) {
 	} {
 		i := running(withRecord(c.status))
 		i.abort = intervention{c.aborts, nova.ErrUnknownOutcome}
-		i.setbacks = []setback{{record: i.migration, MigrationFailure: nova.MigrationFailure{WasCancelled: c.wasCancelled}}}
+		i.setbacks = []setback{{record: i.migration, WasCancelled: c.wasCancelled}}
 		if got := i.judge().state; got != c.want {
 			t.Errorf("%s: %s", name, got)
 		}

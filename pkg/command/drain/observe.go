@@ -184,7 +184,7 @@ func (d *Drain) fetch(ctx context.Context, host string, ids []string) error {
 		case server.ID != "":
 			d.update(host, server)
 		case i == nil:
-			d.known[id] = &instance{Server: nova.Server{ID: id, Name: id}, source: host, isGone: true}
+			d.known[id] = &instance{ID: id, Name: id, source: host, isGone: true}
 		default:
 			i.isGone, i.Partial, i.TaskState = true, false, ""
 		}

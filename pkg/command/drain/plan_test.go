@@ -13,7 +13,7 @@ import (
 )
 
 func TestAnEvacuationComesFirst(t *testing.T) {
-	left := record.Record{Phase: record.Evacuated, Counts: record.Counts{Skipped: 1}}
+	left := record.Record{Phase: record.Evacuated, Skipped: 1}
 	for name, c := range map[string]struct {
 		record                           record.Record
 		isDisarmed, lacksRoom, isRefused bool

@@ -71,7 +71,7 @@ func (d *Drain) migrate(ctx context.Context, i *instance, route nova.Route) {
 	}
 	if route.Host != "" && nova.IsRefusedDestination(err) {
 		i.setbacks = append(i.setbacks,
-			setback{named: route.Host, MigrationFailure: nova.MigrationFailure{Message: nova.MessageOf(err)}})
+			setback{named: route.Host, Message: nova.MessageOf(err)})
 		return
 	}
 	i.requests++

@@ -236,7 +236,7 @@ func TestWhatBecomesOfAStalledMigration(t *testing.T) {
 
 // libvirt's job may vanish before Nova sees that it was aborted.
 func TestAnAbortThatEndsAsFailedAlsoGivesWay(t *testing.T) {
-	d, i := Drain{Options: Options{Now: time.Now}}, running(withRecord(nova.StatusRunning))
+	d, i := Drain{Now: time.Now}, running(withRecord(nova.StatusRunning))
 	i.abort, i.abortedFor = intervention{count: 1}, NotConverging
 	d.follow(&i, nova.Migration{ID: 1, Live: true, Dest: "b", Status: nova.StatusFailed})
 	if v := i.judge(); v.state != Waiting || !v.isPostponed() {

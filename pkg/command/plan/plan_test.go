@@ -15,7 +15,7 @@ import (
 )
 
 func foreseen(id, state, rule string, turn int) evacuate.Prediction {
-	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id},
+	return evacuate.Prediction{ID: id, Name: id,
 		Server: nova.Server{ID: id, VMState: state}, Turn: turn, Rule: rule}
 }
 

@@ -19,7 +19,7 @@ func (s *simulation) askDisks(
 	case look.Err != nil:
 		return instancemonitor.DiskAnswer{}, look.Err
 	}
-	answer := instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: h.Service.Host, Kind: look.Kind}}
+	answer := instancemonitor.DiskAnswer{Host: h.Service.Host, Kind: look.Kind}
 	if !look.Mark.IsZero() {
 		answer.Mark = s.Now.Add(look.Mark.Sub(looks.LastMark))
 	}

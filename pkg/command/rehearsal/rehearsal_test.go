@@ -20,7 +20,7 @@ import (
 func cloudOf(n int) Facts {
 	f := Facts{Now: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC), FailingHosts: []string{"compute-1"},
 		Controllers: []string{"ctl1", "ctl2", "ctl3"},
-		Settings:    settings.Settings{Policy: settings.DefaultPolicy, Guard: settings.Guard{Share: 50}}, Instances: map[string][]nova.Server{},
+		Policy:      settings.DefaultPolicy, Guard: settings.Guard{Share: 50}, Instances: map[string][]nova.Server{},
 		Rebuild: 20 * time.Second, Latency: 50 * time.Millisecond}
 	f.Policy.MaxInFlight = 4
 	for n := range 4 {

@@ -30,8 +30,8 @@ type outage struct {
 func newOutage() *outage {
 	r := record.NewlyFenced("compute-1", "", record.Stamp{At: t0, By: "ctl1"}).Claimed("ctl1", false, t0)
 	o := &outage{
-		fakeNova: fakeNova{records: []nova.Migration{evacuated(1, "moved", "compute-1", 2)},
-			deleted: []string{"removed"}},
+		records: []nova.Migration{evacuated(1, "moved", "compute-1", 2)},
+		deleted: []string{"removed"},
 		service: nova.Service{Host: "compute-1", ForcedDown: true, DisabledReason: r.NovaMarker().DisabledReason()},
 		record:  &r, onHost: map[string]nova.Server{}, logs: map[string][]nova.Action{},
 	}

@@ -63,13 +63,13 @@ func weekSources(namesErr error) Sources {
 		m.Status, m.Updated = nova.StatusCompleted, after(began+300)
 		return m
 	}
-	cloud := week{namesErr: namesErr, fakeNova: fakeNova{records: []nova.Migration{
+	cloud := week{namesErr: namesErr, records: []nova.Migration{
 		completed(1, "shop-1", "compute-1.example.org", 2),
 		completed(2, "shop-2", "compute-1.example.org", 3*day+2), completed(3, "mail-3", "compute-1.example.org",
 			3*day+2),
 		completed(4, "mail-4", "compute-3.example.org", 4*day+2), completed(5, "shop-5", "compute-1.example.org",
 			5*day+2),
-	}}}
+	}}
 	journal := []event.Event{
 		{Time: after(3 * day), Name: event.Fenced, Since: after(3 * day), By: "ctl1", Heartbeat: after(3*day - 20)},
 		{Time: after(3*day + 20), Name: event.Evacuated}, {Time: after(3*day + 320), Name: event.RecordDeleted},

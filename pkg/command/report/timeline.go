@@ -300,7 +300,7 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 		}
 		g := latest[causeOf(e)]
 		if g == nil || when.Sub(g.Time) >= groupWindow {
-			g = &group{TimelineEntry: TimelineEntry{Time: when, Name: e.Name}, why: e.Why}
+			g = &group{Time: when, Name: e.Name, why: e.Why}
 			groups, latest[causeOf(e)] = append(groups, g), g
 		}
 		if !slices.Contains(g.Instances, e.Instance) {

@@ -108,7 +108,7 @@ func (b *builder) levelsToChange(c compute, hook string) (levels []cib.Level, de
 // levelSteps returns the steps that turn a node's levels into the desired ones.
 func (b *builder) levelSteps(node string, levels []cib.Level, desired []desiredLevel) (steps []Step) {
 	for n := range max(len(desired), len(levels)) {
-		l := SetLevel{Level: cib.Level{Target: node, Index: n + 1}}
+		l := SetLevel{Target: node, Index: n + 1}
 		if n < len(levels) {
 			l = SetLevel{Level: levels[n], Old: levels[n].Devices}
 		} else {
@@ -140,9 +140,8 @@ func (b *builder) levelSteps(node string, levels []cib.Level, desired []desiredL
 func (b *builder) solePowerDevice(node string, levels []cib.Level) string {
 	ids := func(devices []cib.Primitive) string { return strings.Join(cib.IDs(devices), ", ") }
 	devices, candidates := b.cfg.PowerDevices(node)
-	first := SetLevel{Level: cib.Level{
-		ID: freeID("fl-"+node+"-1", b.ids), Target: node, Index: 1, Devices: []string{"DEVICE"},
-	}}
+	first := SetLevel{
+		ID: freeID("fl-"+node+"-1", b.ids), Target: node, Index: 1, Devices: []string{"DEVICE"}}
 	remedy := "Then run setup again. To add a level: cibadmin " + first.createArguments()
 	switch {
 	case len(levels) > 0:

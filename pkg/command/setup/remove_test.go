@@ -174,7 +174,7 @@ func TestNovaEvacsRemovalIsRefused(t *testing.T) {
 		"unclean":           {node(cluster.Node{Online: true, Unclean: true}), IsOffline},
 		"not yet connected": {node(cluster.Node{Online: true, Remote: true}), IsOffline},
 		"a record": {func(s *State, _ *Uninstallation) {
-			s.Records = []record.Stored{{Record: record.Record{Host: "n1"}}}
+			s.Records = []record.Stored{{Host: "n1"}}
 		}, HasRecord},
 		"disarmed": {func(s *State, _ *Uninstallation) { s.Windows = []record.Disarmed{{Host: "*"}} }, IsBusy},
 		"parked":   {func(s *State, _ *Uninstallation) { s.Config.IDs[cib.ParkPrefix+"n1"] = true }, IsBusy},

@@ -84,7 +84,7 @@ func Script(tool Tool, steps []Step) string {
 func comment(text string) string {
 	const width = 98
 	lines, length := "#", 0
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		if length > 0 && length+len(word) > width {
 			lines, length = lines+"\n#", 0
 		}

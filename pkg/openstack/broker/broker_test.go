@@ -80,7 +80,7 @@ func TestWhatTheAnswersConfirm(t *testing.T) {
 		{"F YYY", Unconfirmed, "F"},
 	} {
 		var verdicts []verdict
-		for _, cell := range strings.Fields(c.cells) {
+		for cell := range strings.FieldsSeq(c.cells) {
 			if cell == "F" {
 				verdicts = append(verdicts, verdict{err: CheckFile("/missing")})
 				continue

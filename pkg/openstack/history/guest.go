@@ -45,7 +45,7 @@ const (
 
 // guestStateOn returns the state of a guest that has been started on a host.
 func (r *reader) guestStateOn(host string) GuestState {
-	return r.guestState(Evacuation{Migration: nova.Migration{Dest: host, Status: nova.StatusDone}})
+	return r.guestState(Evacuation{Dest: host, Status: nova.StatusDone})
 }
 
 // guest returns where an instance may have a guest by Nova's records: on the destination of the last evacuation whose

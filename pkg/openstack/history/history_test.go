@@ -73,7 +73,7 @@ func TestTexts(t *testing.T) {
 func carryOut(t *testing.T, text string) string {
 	t.Helper()
 	var out strings.Builder
-	for _, part := range strings.Split(strings.TrimRight(text, "\n"), "\n\n") {
+	for part := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n\n") {
 		input, _, is := strings.Cut(part, "\n----")
 		out.WriteString(input)
 		if is {

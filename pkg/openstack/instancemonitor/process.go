@@ -209,8 +209,7 @@ type procReader struct {
 }
 
 func (r *procReader) fail(err error) {
-	var ofPath *fs.PathError
-	if errors.As(err, &ofPath) { // its path is that of a descriptor
+	if ofPath, ok := errors.AsType[*fs.PathError](err); ok { // its path is that of a descriptor
 		err = fmt.Errorf("read its %s: %w", filepath.Base(ofPath.Path), ofPath.Err)
 	}
 	if r.err == nil {
@@ -245,8 +244,8 @@ func (r *procReader) rights() rights {
 
 func (r *procReader) sinceBoot() time.Duration {
 	const startField = 19 // after the program's name, which may contain anything
-	text := r.text("stat")
-	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
+	_, afterName, _ := strings.CutLast(r.text("stat"), ")")
+	fields := strings.Fields(afterName)
 	if len(fields) <= startField {
 		r.fail(errors.New("its stat has no start time"))
 		return 0

@@ -49,7 +49,7 @@ func onHost(t *testing.T, test func(*testing.T, *fakeHost)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &fakeHost{t: t, began: time.Now(), guests: map[string]*fakeGuest{}}
 		for _, id := range []string{leftover, neighbour} {
-			h.guests[id] = &fakeGuest{Inspection: Inspection{Created: h.created(), State: Running}, obeysPress: 1}
+			h.guests[id] = &fakeGuest{Created: h.created(), State: Running, obeysPress: 1}
 		}
 		h.start(func(*RemoverOptions) {})
 		test(t, h)

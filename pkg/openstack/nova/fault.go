@@ -14,11 +14,11 @@ const detailHead, detailTail = 60, 140
 // detail returns the text of the exception that ends the traceback, on one line, or "" if it adds nothing to
 // Message.
 func (f serverFault) detail() string {
-	at := strings.LastIndex(f.Details, f.Message+": ")
-	if f.Message == "" || strings.Contains(f.Message, " ") || at < 0 {
+	_, last, found := strings.CutLast(f.Details, f.Message+": ")
+	if f.Message == "" || strings.Contains(f.Message, " ") || !found {
 		return ""
 	}
-	text := []rune(strings.Join(strings.Fields(f.Details[at+len(f.Message+": "):]), " "))
+	text := []rune(strings.Join(strings.Fields(last), " "))
 	if len(text) > detailHead+detailTail {
 		return string(text[:detailHead]) + " ... " + string(text[len(text)-detailTail:])
 	}

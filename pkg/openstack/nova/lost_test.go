@@ -50,7 +50,7 @@ func (l *lossy) answer(w http.ResponseWriter, r *http.Request) {
 	l.requests = append(l.requests, path)
 	rows := func(ids string, form string) string {
 		var all []string
-		for _, id := range strings.Fields(ids) {
+		for id := range strings.FieldsSeq(ids) {
 			all = append(all, fmt.Sprintf(form, id, id[0]-'a'+1))
 		}
 		return strings.Join(all, ",")

@@ -13,7 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
-func uuid(t *testing.T, text string) UUID {
+func mustParse(t *testing.T, text string) UUID {
 	t.Helper()
 	id, err := ParseUUID(text)
 	if err != nil {
@@ -23,7 +23,7 @@ func uuid(t *testing.T, text string) UUID {
 }
 
 func TestABMCIsProvenOnlyByItsMachinesUUID(t *testing.T) {
-	ours, other := uuid(t, "00112233-4455-6677-8899-aabbccddeeff"), uuid(t, "10112233-4455-6677-8899-aabbccddeeff")
+	ours, other := mustParse(t, "00112233-4455-6677-8899-aabbccddeeff"), mustParse(t, "10112233-4455-6677-8899-aabbccddeeff")
 	has := func(id UUID) []System { return []System{{UUID: id}} }
 	type known = map[string][]UUID
 	const proven, unproven = "proven", "unproven"
@@ -33,8 +33,8 @@ func TestABMCIsProvenOnlyByItsMachinesUUID(t *testing.T) {
 		verdict string
 	}{
 		"the same bytes":    {Trial{Systems: has(ours)}, ours, proven},
-		"SMBIOS's order":    {Trial{Systems: has(uuid(t, "33221100554477668899aabbccddeeff"))}, ours, proven},
-		"IPMI's order":      {Trial{Systems: has(uuid(t, "ffeeddccbbaa99887766554433221100"))}, ours, proven},
+		"SMBIOS's order":    {Trial{Systems: has(mustParse(t, "33221100554477668899aabbccddeeff"))}, ours, proven},
+		"IPMI's order":      {Trial{Systems: has(mustParse(t, "ffeeddccbbaa99887766554433221100"))}, ours, proven},
 		"no UUID":           {Trial{}, ours, unproven},
 		"zeros":             {Trial{Systems: has(UUID{}), Known: known{"n2": {{}}}}, UUID{}, unproven},
 		"the sample":        {Trial{Systems: has(sampleUUID)}, sampleUUID, unproven},
@@ -86,7 +86,7 @@ func TestRedfishIsOnlyReadAndGetsThePasswordOnlyAtItsOwnAddress(t *testing.T) {
 		t.Errorf("an unverified certificate was accepted: %v", got)
 	}
 	a.options["ssl_insecure"] = "1"
-	want := []System{{UUID: uuid(t, id), URI: "/s/1"}, {URI: "/s/gpu", LacksSwitch: true}}
+	want := []System{{UUID: mustParse(t, id), URI: "/s/1"}, {URI: "/s/gpu", LacksSwitch: true}}
 	if diff := cmp.Diff(want, a.systems(t.Context())); diff != "" {
 		t.Error(diff)
 	}

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
+	"uuid"
 )
 
 // UUID identifies a machine. The zero value is an unknown one.
@@ -25,9 +25,7 @@ func ParseUUID(text string) (UUID, error) {
 }
 
 // String returns the usual notation.
-func (u UUID) String() string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-}
+func (u UUID) String() string { return uuid.UUID(u).String() }
 
 // identifies is false for what firmware without a UUID reports.
 func (u UUID) identifies() bool {

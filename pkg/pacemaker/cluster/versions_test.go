@@ -25,8 +25,7 @@ func TestAnAttributeIsKeptFromTheStartToTheEnd(t *testing.T) {
 			told = append(told, value)
 			return ctx.Err()
 		})
-		time.Sleep(time.Duration(len(minutes))*time.Minute - time.Second)
-		synctest.Wait()
+		synctest.Sleep(time.Duration(len(minutes))*time.Minute - time.Second)
 		cancel()
 		synctest.Wait()
 		// An unchanged value is set again only after the change in the cluster, which may have forgotten it.

@@ -75,7 +75,7 @@ func (s scene) withoutTexts() scene {
 // destinations d1 and d2 alive.
 func newScene(change func(*scene)) scene {
 	s := scene{
-		Situation: Situation{Now: t0.Add(time.Minute), Attempts: map[string]Attempt{}, DisabledReason: "nova-evac"}, Since: t0,
+		Now: t0.Add(time.Minute), Attempts: map[string]Attempt{}, DisabledReason: "nova-evac", Since: t0,
 		Snapshot: history.Snapshot{
 			Began: t0.Add(time.Minute),
 			Services: []nova.Service{{Host: "src", ForcedDown: true, DisabledReason: "nova-evac"},

@@ -435,9 +435,9 @@ func (e *Engine) finished(done bool, h history.History) bool {
 // report builds the Progress for a plan and emits it.
 func (e *Engine) report(plan Plan, s Situation) {
 	p := Progress{
-		Counts: record.Counts{Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
-			Failed: plan.Count(record.InstanceFailed), Skipped: plan.Count(record.InstanceSkipped),
-			Off: plan.countFor(OffWithDisk) + plan.countFor(NeverRan)},
+		Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
+		Failed: plan.Count(record.InstanceFailed), Skipped: plan.Count(record.InstanceSkipped),
+		Off:      plan.countFor(OffWithDisk) + plan.countFor(NeverRan),
 		InFlight: plan.Count(record.InstanceSent, record.InstanceRebuilding) + len(plan.Send),
 		Messages: e.messages(plan, s), Instances: plan.Instances,
 		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted,

@@ -626,8 +626,7 @@ func orphans(all []record.Message) record.Message {
 
 // errorText returns an error's message without the operation, which the reader knows already.
 func errorText(err error) string {
-	var e *nova.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*nova.Error](err); ok {
 		return e.Message
 	}
 	return err.Error()

@@ -34,7 +34,7 @@ func TestEachReasonSaysWhatToDo(t *testing.T) {
 		Message: "Policy doesn't allow it to be performed."}
 	of := history.Instance{Server: nova.Server{ID: "6f0c8a52", VMState: "paused", Fault: "No valid host was found.",
 		Exception: nova.Exception{Kind: nova.NoValidHost}},
-		Last: &history.Evacuation{Migration: nova.Migration{Status: nova.StatusFailed, Dest: "compute-2"}, Target: "compute-2",
+		Last: &history.Evacuation{Status: nova.StatusFailed, Dest: "compute-2", Target: "compute-2",
 			Events: history.RebuildEvents{Err: "MessagingTimeout"}},
 		Guest: history.Guest{Host: "compute-2"}, StaleRequestOn: "compute-3"}
 	s := Situation{Now: t0, CanReturn: true, UnsupportedHypervisor: "ironic", InFlight: history.InFlightWindow{Until: t0.Add(6 * time.Minute)},

@@ -121,7 +121,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 		Metadata: map[string]string{some("rack", rules.SharedDisks): some("1", "true")}})
 	cloud.SetImage("w", novas.Image{Tags: []string{"windows"}})
 	cloud.SetImage("l", novas.Image{Properties: map[string]string{"os_type": "linux"}})
-	nova := &tierRecorder{Direct: novasim.Direct{Cloud: cloud}, canStop: r.IntN(4) > 0, tiers: map[string]int{}}
+	nova := &tierRecorder{Cloud: cloud, canStop: r.IntN(4) > 0, tiers: map[string]int{}}
 
 	aggregates, err := nova.Aggregates(t.Context())
 	if err != nil {

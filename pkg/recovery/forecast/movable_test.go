@@ -11,7 +11,7 @@ import (
 
 // predicted is the engine's prediction for an active instance.
 func predicted(id string, turn int) evacuate.Prediction {
-	return evacuate.Prediction{Verdict: evacuate.Verdict{ID: id, Name: id},
+	return evacuate.Prediction{ID: id, Name: id,
 		Server: nova.Server{ID: id, VMState: "active"}, Turn: turn}
 }
 

@@ -19,7 +19,7 @@ var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 func services(t *testing.T, hosts string) []nova.Service {
 	t.Helper()
 	var all []nova.Service
-	for _, word := range strings.Fields(hosts) {
+	for word := range strings.FieldsSeq(hosts) {
 		host, ago, _ := strings.Cut(word, "~")
 		s := nova.Service{ID: "id-of-" + host, Host: host, Up: ago == "", Enabled: true, Updated: t0}
 		if ago != "" {
@@ -155,7 +155,7 @@ func TestOfAHostInTwoCellsTheServiceCountsThatWasHeardLast(t *testing.T) {
 
 func TestWhichRecordANameMeans(t *testing.T) {
 	records := func(text string) (all []record.Stored) {
-		for _, word := range strings.Fields(text) {
+		for word := range strings.FieldsSeq(text) {
 			host, node, _ := strings.Cut(word, "=")
 			all = append(all, record.Stored{Record: record.NewlyFenced(host, node, record.Stamp{At: t0})})
 		}

@@ -12,7 +12,7 @@ import (
 func TestHostsWhereAllNeedsEveryRecordOfAHost(t *testing.T) {
 	services := []nova.Service{{Host: "a.org"}, {Host: "b.org"}, {Host: "c.org"}, {Host: "d.org"}, {Host: "d.com"}}
 	owned := func(host, owner string) record.Stored {
-		return record.Stored{Record: record.Record{Host: host, Owner: owner}}
+		return record.Stored{Host: host, Owner: owner}
 	}
 	all := []record.Stored{
 		owned("a", "x"), owned("a.org", "x"), owned("b", ""), owned("b.org", "x"), owned("c", "x"), owned("c.org", ""),

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -98,9 +99,7 @@ func TestWhenAHostRestartsItsNovaCompute(t *testing.T) {
 				QueryRestartWatch: {OK: true},
 				QueryEvacuations:  evacuations(nova.StatusPreMigrating, nova.StatusCompleted),
 			}
-			for q, res := range c.facts {
-				known[q] = res
-			}
+			maps.Copy(known, c.facts)
 			s, asked := decided(h, known)
 			got := record.Restart{Number: s.Next.Restart.Number, Needed: s.Next.Restart.Needed}
 			if s.Action != Write || s.Next.Status != record.Join(c.status) || got != c.restart ||

@@ -92,7 +92,7 @@ func TestDecide(t *testing.T) {
 		"it is joining the cluster", "an instance of another host is headed for it", "an operator lets it in",
 		"it was fenced too often", "it has not been well for long", "a health attribute is not good",
 	}
-	empty, occupied := record.Record{Host: "compute-1"}, record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}
+	empty, occupied := record.Record{Host: "compute-1"}, record.Record{Host: "compute-1", Skipped: 2}
 	justStopped := func(facts map[Query]Result) map[Query]Result {
 		facts[QueryVetoes] = Result{Vetoes: permit.ConnectionStopped}
 		return facts
@@ -240,7 +240,7 @@ func TestDecide(t *testing.T) {
 		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(QueryBootOverdue)), "", FenceAgain, blocker{}},
 		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,
 			stranded(map[Query]Result{QueryBootOverdue: {OK: true}, QueryNoBootBlocker: {Blocker: cellDown("compute-1")}}),
-			on + " skipped=2 powered=1 waiting_for=" + stored(record.Join(cellDown("compute-1"), InstancesWait(record.Record{Host: "compute-1", Counts: record.Counts{Skipped: 2}}))), Write, blocker{}},
+			on + " skipped=2 powered=1 waiting_for=" + stored(record.Join(cellDown("compute-1"), InstancesWait(record.Record{Host: "compute-1", Skipped: 2}))), Write, blocker{}},
 		{"it has not booted, and somebody else had powered it on", on + " skipped=2", burnt, stranded(yes(QueryBootOverdue)), "", Write, notMember("compute-1", true)},
 		{"it has not booted, and its instances may not move", on + " skipped=2 powered=1", burnt, yes(QueryBootOverdue), "", Write, notMember("compute-1", true)},
 		{"it has not booted for the second time", on + " skipped=2 powered=2 noboot=1", func(h *State) { burnt(h); h.Gen = 2 }, stranded(yes(QueryBootOverdue)), "", Write, notMember("compute-1", true)},
@@ -308,7 +308,7 @@ func TestDecide(t *testing.T) {
 		{"one of them can be started now", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
 		{"but after a boot not during maintenance", on + " failed=1 cold=1", func(h *State) { h.View.MaintenanceMode = true },
 			map[Query]Result{QueryDownInstances: {Blocker: cellDown("compute-1"), Count: 1, OK: true}}, "", Write,
-			guestsWait(record.Record{Host: "compute-1", Counts: record.Counts{Failed: 1}}, permit.ClusterMaintenance, false)},
+			guestsWait(record.Record{Host: "compute-1", Failed: 1}, permit.ClusterMaintenance, false)},
 		{"Nova has refused that, as the record says", on + " failed=1", nil, map[Query]Result{QueryDownInstances: {Count: 1}}, "", Write, blocker{}},
 		{"all of it runs", on + " failed=1", nil, nil, on + " failed=1 owner=ctl1", ReturnToService, blocker{}},
 

@@ -15,7 +15,7 @@ import (
 // Each message tells an operator what is wrong, what happens next, and what to do.
 func TestMessages(t *testing.T) {
 	window := record.Disarmed{Host: "compute-1", At: t0, Until: t0.Add(2 * time.Hour), By: "ctl1", Reason: "new PSU"}
-	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Counts: record.Counts{Skipped: 2}}
+	burnt := record.Record{Host: "compute-1", Phase: record.Returning, Skipped: 2}
 	var c wording.Catalog
 	c.Add("diedDisarmed", Resumable(diedDisarmed(window), "compute-1"))
 	c.Add("diedDisarmed", Resumable(diedDisarmed(record.Disarmed{Reason: "new PSU"}), "compute-1"))

@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"maps"
 	"testing"
 	"time"
 
@@ -53,9 +54,7 @@ func TestNoComputeStartsWhileAProofIsLacking(t *testing.T) {
 			}
 			c.known(&h)
 			facts := map[Query]Result{QueryUnprovenDisks: proofs}
-			for q, result := range c.facts {
-				facts[q] = result
-			}
+			maps.Copy(facts, c.facts)
 			s, _ := decided(h, facts)
 			return s
 		}

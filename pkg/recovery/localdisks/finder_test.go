@@ -32,13 +32,13 @@ func (c *cloud) Servers(ctx context.Context, host string) ([]nova.Server, error)
 var hosts = []nova.Service{{Host: "a"}, {Host: "b"}}
 
 func newFinder(batches ...novasim.Batch) (*Finder, *cloud) {
-	c := &cloud{Direct: novasim.Direct{Cloud: novasim.New(novasim.Config{Hosts: []string{"a", "b"}, Instances: batches})}}
+	c := &cloud{Cloud: novasim.New(novasim.Config{Hosts: []string{"a", "b"}, Instances: batches})}
 	return &Finder{Nova: c, Now: time.Now}, c
 }
 
 // find returns the hosts with a trouble.
 func find(t *testing.T, f *Finder) ([]string, error) {
-	found, err := f.Find(t.Context(), Request{Site: Site{Services: hosts}, Hosts: hosts})
+	found, err := f.Find(t.Context(), Request{Services: hosts, Hosts: hosts})
 	return slices.Sorted(maps.Keys(found.Troubles)), err
 }
 

@@ -48,7 +48,7 @@ func TestTroublesOfAHost(t *testing.T) {
 				site.Services = append(site.Services,
 					nova.Service{Host: host, Up: true, Enabled: !strings.Contains(c.disabled, host), Updated: now})
 				r := shareddisks.Report{Err: instancemonitor.ErrRefused}
-				for _, storage := range strings.Fields(c.storages) {
+				for storage := range strings.FieldsSeq(c.storages) {
 					if strings.Contains(storage, host) {
 						r = shareddisks.Report{Answers: true,
 							Marks: instancemonitor.Marks{Written: now, Seen: map[string]time.Time{}}}

@@ -76,7 +76,7 @@ func (l LateMembers) Admit(ctx context.Context, o Commands, names ...string) err
 
 // admit stores the request first, so that no supervisor begins to evacuate a host that is booting.
 func (l LateMembers) admit(ctx context.Context, o Commands, h Host) (r record.Stored, waits bool, err error) {
-	t := target{name: h.Name, lookupResult: lookupResult{record: &h.Record}, needed: true}
+	t := target{name: h.Name, record: &h.Record, needed: true}
 	r, waits, err = o.store(ctx, t, record.RequestAdmit)
 	if !waits {
 		return r, false, err

@@ -35,7 +35,7 @@ func TestWhichHostsAnAdmissionOfAllSkips(t *testing.T) {
 		{"disarmed under its node's name", func(r *record.Stored) { r.Node = "rack-2" }, "it is disarmed"},
 		{"in maintenance mode", func(r *record.Stored) { r.Status.Reason = record.ReasonMaintenance }, "it failed during maintenance"},
 	} {
-		r := record.Stored{Record: record.Record{Host: "a", Phase: record.Fenced, Hold: record.HeldByGuard}}
+		r := record.Stored{Host: "a", Phase: record.Fenced, Hold: record.HeldByGuard}
 		r.Status.Reason = record.ReasonStorm
 		tt.change(&r)
 		if got := whySkipped(r, hostname.Match{State: hostname.Unique}, []record.Disarmed{{Host: "rack-2"}}); got != tt.want {

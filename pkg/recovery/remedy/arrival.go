@@ -18,7 +18,7 @@ import (
 // ByReset, ByStop, ByWaiting or ByOperator if a lost write may be the cause, and otherwise 0. The host need not have
 // returned. An error means that the cause is unknown.
 func (in Inspection) Arrival(ctx context.Context, id string) (Instance, error) {
-	i := touched{Server: nova.Server{ID: id}}
+	i := touched{ID: id}
 	if err := in.read(ctx, &i); err != nil {
 		return Instance{}, err
 	}

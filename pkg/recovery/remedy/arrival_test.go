@@ -31,7 +31,7 @@ func TestArrivalIsJudgedByItsFaultIfItsEventShowsNoCause(t *testing.T) {
 		}
 		evacuation := nova.Action{Name: "evacuate", Started: rebuild.Started}
 		l := leftover{
-			Server:  nova.Server{Host: "new", VMState: "error", Updated: erred, Exception: c.fault},
+			Host: "new", VMState: "error", Updated: erred, Exception: c.fault,
 			actions: []nova.Action{evacuation}, now: history.Stamp(erred.Add(c.age)),
 			runs: true, stoppedByRule: c.stoppedByRule,
 		}

@@ -20,7 +20,7 @@ func TestTheRemedyForALeftover(t *testing.T) {
 		return e
 	}
 	op := func(name string, minute int, steps ...nova.ActionEvent) nova.Operation {
-		return nova.Operation{Action: nova.Action{Name: name, Started: at(minute)}, Steps: steps}
+		return nova.Operation{Name: name, Started: at(minute), Steps: steps}
 	}
 	const ok, failed, running = "Success", "Error", ""
 	arrival, replay := op("evacuate", 1, step("new", 2, ok)), op("evacuate", 0, step("old", 15, failed))
@@ -93,7 +93,7 @@ func TestTheRemedyForALeftover(t *testing.T) {
 			ops{arrival, op("evacuate", -80, step("old", -80, ok))}, 0, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := leftover{Server: nova.Server{ID: "a", Host: "new", VMState: c.state, TaskState: c.task, Updated: at(15)},
+			l := leftover{ID: "a", Host: "new", VMState: c.state, TaskState: c.task, Updated: at(15),
 				returned: "old", outage: history.Outage(history.Stamp(at(0)), history.Stamp(at(0))),
 				now: history.Stamp(at(20)), left: at(1), runs: c.runs}
 			for _, o := range c.operations {

@@ -17,7 +17,7 @@ func TestMessages(t *testing.T) {
 	var c wording.Catalog
 	off := Instance{Server: web, Remedy: ByOperator, Why: offAgain(web)}
 	c.Add("Summary", Summary("compute-1", []Instance{off}))
-	c.Add("Summary", Summary("compute-1", []Instance{off, {Server: nova.Server{Name: "web-2"}}}))
+	c.Add("Summary", Summary("compute-1", []Instance{off, {Name: "web-2"}}))
 	off.Why = misplaced(web, nova.StaleBindings{Ports: make([]string, 20)}, false)
 	c.Add("Summary", Summary("compute-1", []Instance{off}))
 	off.Why, off.FailedStarts = startFailed(web, true), 1

@@ -47,7 +47,7 @@ func (in Inspection) touchedInstances(ctx context.Context) (map[string]*touched,
 			continue
 		}
 		if all[m.Instance] == nil {
-			all[m.Instance] = &touched{Server: nova.Server{ID: m.Instance}}
+			all[m.Instance] = &touched{ID: m.Instance}
 		}
 		i := all[m.Instance]
 		if m.Evacuation && m.Source == in.Host && in.mayFollowAnOutage(m.Created) && m.Created.After(i.left) {

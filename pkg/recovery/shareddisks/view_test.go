@@ -31,7 +31,7 @@ func reportsOf(lines ...string) Reports {
 		host, isSilent := strings.CutSuffix(head, "!")
 		r := Report{Answers: !isSilent, Marks: instancemonitor.Marks{Written: clockOf(host),
 			Storage: instancemonitor.Storage{Host: host}, Seen: map[string]time.Time{host: clockOf(host)}}}
-		for _, mark := range strings.Fields(marks) {
+		for mark := range strings.FieldsSeq(marks) {
 			writer, text, _ := strings.Cut(mark, "-")
 			lag, _ := time.ParseDuration(text)
 			r.Marks.Seen[writer] = clockOf(writer).Add(-lag)
@@ -105,7 +105,7 @@ func TestAskPutsOneQuestionForEachSource(t *testing.T) {
 				_ context.Context, host string, q instancemonitor.DiskQuestion,
 			) (instancemonitor.DiskAnswer, error) {
 				asked = append(asked, host)
-				answer := instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: host}}
+				answer := instancemonitor.DiskAnswer{Host: host}
 				switch mark, wasSeen := reports[host].Marks.Seen["a"]; {
 				case host == c.fails:
 					return answer, errors.New("the storage hangs")
@@ -136,7 +136,7 @@ func TestAskSpreadsItsQuestions(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		questions[host]++
-		return instancemonitor.DiskAnswer{Storage: instancemonitor.Storage{Host: host}, Mark: noon}, nil
+		return instancemonitor.DiskAnswer{Host: host, Mark: noon}, nil
 	}
 	var sources []Source
 	for _, host := range []string{"a", "b", "c"} {
@@ -151,7 +151,7 @@ func TestAskSpreadsItsQuestions(t *testing.T) {
 func TestOnlyTheMarkOfAHostThatIsGoneIsRetired(t *testing.T) {
 	const old = "a: x-800h"
 	listed, partial := []nova.Service{{Host: "a"}}, []nova.Service{{Host: "a", Partial: true}}
-	records := []record.Stored{{Record: record.Record{Host: "x"}}}
+	records := []record.Stored{{Host: "x"}}
 	for name, c := range map[string]struct {
 		earlier, now []string
 		services     []nova.Service

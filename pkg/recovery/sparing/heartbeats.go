@@ -127,7 +127,7 @@ func (w *HeartbeatWatch) CountSilent(f Facts, unanswered []string) int {
 	w.forgetBeatsOfAnswering(f.Others, unanswered)
 	silent := 1
 	for _, node := range unanswered {
-		other := Evidence{Facts: Facts{Earlier: f.OthersEarlier[node], InGap: f.InGap}}
+		other := Evidence{Earlier: f.OthersEarlier[node], InGap: f.InGap}
 		other.Heartbeat = w.Of(node, other.Earlier)
 		if other.awaitsNova() {
 			return 0

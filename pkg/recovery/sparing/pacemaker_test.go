@@ -57,7 +57,7 @@ func TestFactsOfARemoteNode(t *testing.T) {
 		return func(s *state) { s.fencings = []cluster.Fencing{{Target: node, Completed: s.now.Add(-ago)}} }
 	}
 	recorded := func(host string, phase record.Phase) func(*state) {
-		return func(s *state) { s.records = []record.Stored{{Record: record.Record{Host: host, Phase: phase}}} }
+		return func(s *state) { s.records = []record.Stored{{Host: host, Phase: phase}} }
 	}
 	for name, c := range map[string]struct {
 		site   site

@@ -1,6 +1,7 @@
 package sparing
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -19,10 +20,10 @@ func checkOrder(t *testing.T, e Evidence, rules []Rule, rows []row) {
 	if got := Decide(e); got.Reason != "" || len(rows) != len(rules) {
 		t.Fatalf("%d rows for %d rules; without evidence: %+v", len(rows), len(rules), got)
 	}
-	for n := len(rows) - 1; n >= 0; n-- {
-		rows[n].add(&e)
-		if got := Decide(e); got.Outcome != rows[n].want || got.Reason != rules[n].Reason {
-			t.Errorf("row %d: got %q because %s, want %q", n+1, got.Outcome, got.Reason, rows[n].want)
+	for n, row := range slices.Backward(rows) {
+		row.add(&e)
+		if got := Decide(e); got.Outcome != row.want || got.Reason != rules[n].Reason {
+			t.Errorf("row %d: got %q because %s, want %q", n+1, got.Outcome, got.Reason, row.want)
 		}
 	}
 }
@@ -51,7 +52,7 @@ func TestTheRulesForARemoteNode(t *testing.T) {
 }
 
 func TestTheRulesForAFullMember(t *testing.T) {
-	checkOrder(t, Evidence{Facts: Facts{Member: true}, PowerAsked: true}, memberRules, []row{
+	checkOrder(t, Evidence{Member: true, PowerAsked: true}, memberRules, []row{
 		{func(e *Evidence) { e.NoLevels = true }, SparedSilent},
 		{func(e *Evidence) { e.Requested = true }, Cut},
 		{func(e *Evidence) { e.NoQuorum = true }, SparedSilent},
@@ -68,7 +69,7 @@ func TestTheRulesForAFullMember(t *testing.T) {
 func TestNoCutRestsOnAnOldAnswer(t *testing.T) {
 	for _, power := range []cluster.PowerStatus{cluster.ReportedOn, cluster.ReportedOff, cluster.PowerUnknown} {
 		for _, isMember := range []bool{false, true} {
-			e := Evidence{Facts: Facts{Member: isMember}, Silent: 1, TimedOut: true, PowerAsked: true, Power: power}
+			e := Evidence{Member: isMember, Silent: 1, TimedOut: true, PowerAsked: true, Power: power}
 			e.PowerAge = 25 * time.Second
 			fresh := Decide(e).Outcome
 			e.PowerAge++
@@ -84,7 +85,7 @@ func TestHowManySilentHostsAreSpared(t *testing.T) {
 		silent, hosts int
 		want          Outcome
 	}{{1, 1, Cut}, {1, 2, Cut}, {2, 2, SparedSilent}, {2, 3, SparedSilent}, {2, 4, Cut}, {3, 100, SparedSilent}} {
-		e := Evidence{Facts: Facts{Others: make([]string, c.hosts-1)}, Silent: c.silent, PowerAsked: true, TimedOut: true}
+		e := Evidence{Others: make([]string, c.hosts-1), Silent: c.silent, PowerAsked: true, TimedOut: true}
 		if got := Decide(e).Outcome; got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}

@@ -20,7 +20,7 @@ func (*retriedInstance) Evacuations(context.Context, string, time.Time) ([]nova.
 
 func TestALateRequestReopensAVerification(t *testing.T) {
 	evacuation := func(host string, requested, ended time.Duration) nova.Operation {
-		return nova.Operation{Action: nova.Action{Name: "evacuate", Started: t0.Add(requested * time.Minute)},
+		return nova.Operation{Name: "evacuate", Started: t0.Add(requested * time.Minute),
 			Steps: []nova.ActionEvent{{Host: host, Result: "Success", Finished: t0.Add(ended * time.Minute)}}}
 	}
 	// The copy's success has replaced the failure of the late request, whose host is the instance's.

@@ -28,7 +28,7 @@ func (c *openRecord) Servers(context.Context, string) ([]nova.Server, error) {
 
 func TestAnArrivalIsVerifiedAlthoughItsRecordStaysOpen(t *testing.T) {
 	for host, want := range map[string]struct{ results, lists int }{"new": {1, 1}, "old": {0, 3}} {
-		cloud, now := &openRecord{oneInstance: oneInstance{Evidence: healthy()}}, t0
+		cloud, now := &openRecord{Evidence: healthy()}, t0
 		cloud.Evidence.Server.Host = host
 		tracker := Tracker{Nova: cloud, Timeout: usualTimeout, Now: func() time.Time { return now }}
 		tracker.Track(Verification{Host: "c1", Source: "old", Since: t0})

@@ -72,14 +72,14 @@ func TestProofOfAnArrival(t *testing.T) {
 		"a deletion":                        {facts{was: ProofMissing, isDeleted: true}, ProofWaived},
 	} {
 		p := &Prover{Now: time.Now, IsOutside: func(string) bool { return c.isOutside }}
-		s := Subject{Verification: Verification{Source: "compute-1"},
+		s := Subject{Source: "compute-1",
 			Storage: record.Storage{LastMark: lastMark, Kind: "files", IsShared: c.isShared},
 			Rules:   c.rules}
 		if c.hasNoRecord {
 			s.Storage, s.Since = record.Storage{}, lastMark
 		}
 		server := nova.Server{ID: "a", Host: "compute-2", FromImage: !c.isVolume}
-		a := arrival{Result: Result{Proof: c.was}, server: server, isDeleted: c.isDeleted}
+		a := arrival{Proof: c.was, server: server, isDeleted: c.isDeleted}
 		got, err := p.proofOf(t.Context(), s, a, c.said, &DiskJudge{API: declaring{isDeclared: c.isDeclared}})
 		if err != nil || got.Proof != c.want {
 			t.Errorf("%s: got %q (%v), want %q", name, got.Proof, err, c.want)
@@ -97,7 +97,7 @@ func TestAMigrationHidesNoBlankDisk(t *testing.T) {
 		"it has died since":                    {ProofAwaited, look{}, mark},
 		"it has lost the mark after the proof": {Proven, noMark, mark},
 	} {
-		a := arrival{Result: Result{Evacuation: 7, Proof: c.was}, server: nova.Server{Host: "present"}}
+		a := arrival{Evacuation: 7, Proof: c.was, server: nova.Server{Host: "present"}}
 		a.rebuiltOn = destinationOf(a.Result, []nova.Migration{{ID: 7, Dest: "first"}})
 		if got := a.decisiveLook(map[string]look{"first": c.first, "present": mark}); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)

@@ -82,7 +82,7 @@ func (t *Restarts) Add(host, instance string, at time.Time) {
 		return
 	}
 	r := Result{Evacuation: restartID(instance), State: Starting, Instance: instance, Host: host}
-	t.host(host).guests[r.Evacuation] = &guest{Result: r, timers: timers{seen: at, probed: at}, isPending: true}
+	t.host(host).guests[r.Evacuation] = &guest{Result: r, seen: at, probed: at, isPending: true}
 }
 
 // Load takes all verifications of restarts that the store has. A finding that has left the store is resolved or
@@ -108,7 +108,7 @@ func (t *Restarts) Load(all []Verification) {
 func (h *restartHost) adopt(r Result, now time.Time) {
 	switch g := h.guests[r.Evacuation]; {
 	case g == nil:
-		h.guests[r.Evacuation] = &guest{Result: r, timers: timers{probed: now}}
+		h.guests[r.Evacuation] = &guest{Result: r, probed: now}
 	case !g.isFinding():
 	case g.Cause == r.Cause:
 		g.isUnsaved = false

@@ -14,7 +14,7 @@ import (
 // entry returns an entry of status.
 func entry(host string, phase record.Phase, cause status.Cause, urgency record.Urgency, reason record.Reason,
 	text string) status.Host {
-	h := status.Host{Host: host, Phase: phase, Cause: cause, Since: t0, Updated: t0, Counts: record.Counts{Total: 2}}
+	h := status.Host{Host: host, Phase: phase, Cause: cause, Since: t0, Updated: t0, Total: 2}
 	return h.WithStatus(record.Join(record.Message{Reason: reason, Urgency: urgency, Problem: text}))
 }
 

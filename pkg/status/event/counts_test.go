@@ -14,7 +14,7 @@ func TestACallForAnOperatorCountsTheInstancesThatAreDown(t *testing.T) {
 	failure := record.Join(record.Message{Reason: record.ReasonNovaUnavailable, Problem: "Nova fails."})
 	var shown status.Snapshot
 	for n := range minGroup {
-		h := status.Host{Host: fmt.Sprint("c", n), Phase: record.Evacuating, Counts: record.Counts{Total: 8, Done: 3}}
+		h := status.Host{Host: fmt.Sprint("c", n), Phase: record.Evacuating, Total: 8, Done: 3}
 		shown.Hosts = append(shown.Hosts, h.WithStatus(failure))
 	}
 	var got []string

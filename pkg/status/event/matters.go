@@ -71,10 +71,8 @@ func mattersOf(s status.Snapshot, degraded, machine string, now time.Time) []mat
 	controller := func(cause status.Cause, reason record.Reason, text string, after time.Duration) {
 		all = append(all, matter{
 			topic: topic{machine, controllerNeeds}, onset: now.String(), after: after,
-			Notification: Notification{
-				Name: NeedsOperator, Host: machine, Cause: cause, ReasonCode: reason, Reason: text,
-				Urgency: record.ActionRequired, localOnly: true,
-			},
+			Name: NeedsOperator, Host: machine, Cause: cause, ReasonCode: reason, Reason: text,
+			Urgency: record.ActionRequired, localOnly: true,
 		})
 	}
 	switch {
@@ -91,10 +89,8 @@ func mattersOf(s status.Snapshot, degraded, machine string, now time.Time) []mat
 		for _, host := range s.Census.Maintenance {
 			all = append(all, matter{
 				topic: topic{host, whyListed}, onset: roughTime(now),
-				Notification: Notification{
-					Name: Maintenance, Host: host, Cause: status.NotMonitored, ReasonCode: record.ReasonMaintenance,
-					Reason: "Down or not monitored during a maintenance.", Urgency: record.Deferred,
-				},
+				Name: Maintenance, Host: host, Cause: status.NotMonitored, ReasonCode: record.ReasonMaintenance,
+				Reason: "Down or not monitored during a maintenance.", Urgency: record.Deferred,
 			})
 		}
 	}
@@ -111,20 +107,16 @@ func mattersOfHost(h status.Host, now time.Time) []matter {
 	of := func(kind topicKind, name Name, c status.Concern, after time.Duration) matter {
 		return matter{
 			topic: topic{h.Host, kind}, onset: onsetOf(h, c), after: after,
-			Notification: Notification{
-				Name: name, Host: h.Host, Node: h.Node, Generation: h.Gen, Phase: h.Phase, Cause: h.Cause,
-				Done: h.Done, Total: h.Total, Reason: c.Text, ReasonCode: c.Reason, Urgency: c.Urgency, down: down,
-			},
+			Name: name, Host: h.Host, Node: h.Node, Generation: h.Gen, Phase: h.Phase, Cause: h.Cause,
+			Done: h.Done, Total: h.Total, Reason: c.Text, ReasonCode: c.Reason, Urgency: c.Urgency, down: down,
 		}
 	}
 	var all []matter
 	if warning := h.RepeatedFailures(); warning != "" {
 		all = append(all, matter{
 			topic: topic{h.Host, keepsFailing}, onset: warning,
-			Notification: Notification{
-				Name: Unprotected, Host: h.Host, Node: h.Node, Phase: status.Unprotected, Cause: status.Unstable,
-				Reason: warning, ReasonCode: record.ReasonUnprotected, Urgency: record.Deferred,
-			},
+			Name: Unprotected, Host: h.Host, Node: h.Node, Phase: status.Unprotected, Cause: status.Unstable,
+			Reason: warning, ReasonCode: record.ReasonUnprotected, Urgency: record.Deferred,
 		})
 	}
 	name, unrecorded := eventOfPhase[h.Phase]

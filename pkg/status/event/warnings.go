@@ -17,10 +17,8 @@ func mattersOfWarnings(s status.Snapshot, now time.Time) (all []matter) {
 	add := func(t topic, cause status.Cause, text string, after time.Duration) {
 		all = append(all, matter{
 			topic: t, detail: string(cause), onset: roughTime(now) + " " + string(cause), after: after,
-			Notification: Notification{
-				Name: Unprotected, Host: t.host, Cause: cause, Reason: text, ReasonCode: record.ReasonUnprotected,
-				Urgency: record.Deferred,
-			},
+			Name: Unprotected, Host: t.host, Cause: cause, Reason: text, ReasonCode: record.ReasonUnprotected,
+			Urgency: record.Deferred,
 		})
 	}
 	for _, w := range s.Warnings.Open() {

@@ -288,8 +288,7 @@ func (w *Webhook) post(ctx context.Context, n Notification) error {
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		w.reloadCAs()
 	}
-	var withURL *url.Error
-	if errors.As(err, &withURL) {
+	if withURL, ok := errors.AsType[*url.Error](err); ok {
 		err = withURL.Err
 	}
 	if err != nil {

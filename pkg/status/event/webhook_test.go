@@ -86,8 +86,7 @@ func TestANoticeReachesItsReceiver(t *testing.T) {
 				go w.Run(ctx)
 				w.Enqueue(Notification{ID: "a", Name: Fenced, Host: "compute-1", Time: time.Now()})
 				w.Enqueue(Notification{ID: "b", Name: Held, Host: "compute-1", Time: time.Now()})
-				time.Sleep(c.after)
-				synctest.Wait()
+				synctest.Sleep(c.after)
 				if got := r.has(); got != c.want {
 					t.Errorf("it got %q, expected %q", got, c.want)
 				}
@@ -127,8 +126,7 @@ func TestOneSupervisorTellsAndTheNextOneWhenItDies(t *testing.T) {
 		mu.Lock()
 		first = true
 		mu.Unlock()
-		time.Sleep(reviewInterval)
-		synctest.Wait()
+		synctest.Sleep(reviewInterval)
 		if got := r.has(); got != "mine new" {
 			t.Errorf("when that one is dead: %q", got)
 		}

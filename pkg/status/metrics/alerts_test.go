@@ -139,7 +139,7 @@ func TestAlerts(t *testing.T) {
 		var expectations []object
 		for _, moment := range slices.Sorted(maps.Keys(c.want)) {
 			var alerts []object
-			for _, alert := range strings.Fields(c.want[moment]) {
+			for alert := range strings.FieldsSeq(c.want[moment]) {
 				alert, cluster, labelled := strings.Cut(alert, "/")
 				labels := fmt.Sprintf(`alertname="NovaEvac%s"`, alert)
 				if labelled {
@@ -275,7 +275,7 @@ func TestEachCriticalAlertCountsTheInstances(t *testing.T) {
 // Routes and silences match on an alert's name.
 func TestAlertsKeepTheirNames(t *testing.T) {
 	rules := allRules(t)
-	for _, name := range strings.Fields(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
+	for name := range strings.FieldsSeq(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
 		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
 		CannotFence GuestsMayHang HostsCutOff HostFailed FailureSeries ControllerDown HostsOutsideCluster StatusIncomplete`) {

@@ -42,11 +42,11 @@ var troubled = status.Snapshot{Census: &status.Census{Hosts: 3}, Warnings: statu
 }}
 
 var threeHosts = fakeSupervisor{cluster: troubled, hosts: []status.Host{
-	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Counts: record.Counts{Total: 10, Done: 4, Failed: 1, Skipped: 2},
+	{Host: "compute-1", Phase: "evacuating", Gen: 1, Owner: "ctl1", Since: at, Total: 10, Done: 4, Failed: 1, Skipped: 2,
 		Arrivals: status.Arrivals{Working: 2, Starting: 1, NeedsLook: 1,
 			ReplacedDisks: []status.ReplacedDisk{{Accepted: true}}}},
 	{Host: "compute-2", Phase: "held", Gen: 3, Since: at, WaitingFor: "<b>an operator</b>"},
-	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Cause: status.FencingFailed, Since: at, Counts: record.Counts{Total: 7}, WaitingFor: "See to its power."},
+	{Host: "compute-3", Node: "node-3", Phase: status.Unfenced, Cause: status.FencingFailed, Since: at, Total: 7, WaitingFor: "See to its power."},
 	{Host: "*", Phase: status.Unprotected, Cause: status.FencingOff, Since: at, WaitingFor: "Switch fencing on."},
 }}
 

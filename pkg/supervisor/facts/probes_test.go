@@ -54,7 +54,7 @@ func TestProbesThatFailTogetherCountOnce(t *testing.T) {
 // Its record may be lost, and nothing else tells whether it was off.
 func TestAHostThatIsDownInNovaAndHasNoRecordMayRun(t *testing.T) {
 	now := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	f := &Facts{Cache: newRecordCache(), Options: Options{Cluster: &cluster.Power{}}}
+	f := &Facts{Cache: newRecordCache(), Cluster: &cluster.Power{}}
 	f.Now = func() time.Time { return now }
 	f.Views.view = cluster.View{Nodes: map[string]cluster.Node{"compute-1": {Remote: true}, "ctl1": {}}}
 	down := func(host, claim string, at time.Time) nova.Service {

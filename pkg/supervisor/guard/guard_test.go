@@ -30,7 +30,7 @@ func TestTheGuardCountsTheHostsThatAreDown(t *testing.T) {
 	forced := func(s *nova.Service) { s.Up, s.Enabled, s.ForcedDown, s.DisabledReason = false, false, true, ours }
 	withoutLibvirt := func(s *nova.Service) { s.Enabled, s.DisabledReason = false, "AUTO: Connection to libvirt lost" }
 	fenced := func(back record.PowerSeen) []record.Stored {
-		return []record.Stored{{Record: record.Record{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}}
+		return []record.Stored{{Host: "a", Phase: record.Fenced, Gen: 1, Since: t0, Power: back}}
 	}
 	node := func(n cluster.Node) cluster.View { return cluster.View{Nodes: map[string]cluster.Node{"a": n}} }
 	for _, c := range []struct {
@@ -130,7 +130,7 @@ func TestTheGuardCountsHostsThatHaveOtherNamesInTheCluster(t *testing.T) {
 	silent := func(host string, since time.Duration) nova.Service {
 		return nova.Service{Host: host, Enabled: true, Updated: t0.Add(-since)}
 	}
-	fenced := []record.Stored{{Record: record.Record{Host: "nova-1", Node: "node-1", Phase: record.Fenced, Gen: 1, Since: t0}}}
+	fenced := []record.Stored{{Host: "nova-1", Node: "node-1", Phase: record.Fenced, Gen: 1, Since: t0}}
 	live, lost, controller := cluster.Node{Remote: true, Online: true}, cluster.Node{Remote: true, Unclean: true}, cluster.Node{Online: true}
 	three := []nova.Service{up("nova-1"), up("nova-2"), up("nova-3")}
 	for _, c := range []struct {

@@ -57,7 +57,7 @@ func (m *memory) noteCrashes(h *host, isFirst bool) {
 	})
 	for id, d := range h.domains {
 		if d.HasCrashed() && h.crashes[id] == nil && h.name != "" {
-			h.crashes[id] = &crash{inquiry: inquiry{changedAt: m.now}, id: id, preexisting: isFirst}
+			h.crashes[id] = &crash{changedAt: m.now, id: id, preexisting: isFirst}
 		}
 	}
 	if len(h.crashes) == 0 {

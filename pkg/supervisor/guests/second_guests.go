@@ -90,7 +90,7 @@ func (m *memory) place(h *host, ids []string) {
 // suspectAll makes suspects of the instances that unplacedOn returns.
 func (m *memory) suspectAll(h *host) {
 	for _, id := range m.unplacedOn(h) {
-		m.suspects[id] = &suspect{inquiry: inquiry{changedAt: m.now}}
+		m.suspects[id] = &suspect{changedAt: m.now}
 	}
 }
 

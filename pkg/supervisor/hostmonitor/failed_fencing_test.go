@@ -24,7 +24,7 @@ func after(seconds int) time.Time { return died.Add(time.Duration(seconds) * tim
 // S40, and a human has confirmed at H40.
 func tried(t *testing.T, events string) (all []cluster.Fencing) {
 	t.Helper()
-	for _, event := range strings.Fields(events) {
+	for event := range strings.FieldsSeq(events) {
 		at, err := strconv.Atoi(event[1:])
 		if err != nil {
 			t.Fatal(err)
@@ -37,7 +37,7 @@ func tried(t *testing.T, events string) (all []cluster.Fencing) {
 // TestOnlyWhereAllAgreesAHostCountsAsOff breaks each condition of a host that is off, one at a time.
 func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 	stored := func(phase record.Phase, back record.PowerSeen, updated int) *record.Stored {
-		return &record.Stored{Record: record.Record{Host: "compute-1", Phase: phase, Gen: 1, Power: back, Updated: after(updated)}}
+		return &record.Stored{Host: "compute-1", Phase: phase, Gen: 1, Power: back, Updated: after(updated)}
 	}
 	// forgotten has the host forced down with a reason. Nova dates that like a heartbeat.
 	forgotten := func(l *host, reason string) {

@@ -27,12 +27,11 @@ type rack struct {
 }
 
 func newRack() *rack {
-	r := &rack{Facts: Facts{
+	r := &rack{
 		Now: died, Acts: true, Memory: map[string]*Memory{}, Health: HealthReadings{"storage": {}, "tenant": {}, "#health": {}},
 		View:           cluster.View{Quorum: true, Nodes: map[string]cluster.Node{"ctl1": {Online: true}}},
 		Coverage:       cluster.Coverage{Nodes: map[string]cluster.Cover{}},
-		HealthSettings: settings.Health{Attributes: []string{"storage", "tenant"}, FenceAfter: 5 * time.Minute},
-	}}
+		HealthSettings: settings.Health{Attributes: []string{"storage", "tenant"}, FenceAfter: 5 * time.Minute}}
 	r.Coverage.Probed = map[string]map[string]bool{"storage": {}, "tenant": {}}
 	for n := range 4 {
 		name := fmt.Sprint("c", n+1)
@@ -79,7 +78,7 @@ func (r *rack) set(health cluster.Health, nodes ...string) {
 func (r *rack) setNode(name string, node cluster.Node) { r.View.Nodes[name] = node }
 
 func (r *rack) record(host string, phase record.Phase) {
-	r.Records = []record.Stored{{Record: record.Record{Host: host, Phase: phase, Gen: 1}}}
+	r.Records = []record.Stored{{Host: host, Phase: phase, Gen: 1}}
 }
 
 func (r *rack) configure(change func(*cluster.Cover)) {

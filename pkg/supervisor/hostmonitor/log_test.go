@@ -24,7 +24,7 @@ func TestConditionsHaveDistinctNames(t *testing.T) {
 func TestLogHasEachChangeOfAConditionWithItsRule(t *testing.T) {
 	r := newRack()
 	logger, log := logtest.NewNullLogger()
-	m := &Monitor{Options: Options{Log: logrus.NewEntry(logger)}}
+	m := &Monitor{Log: logrus.NewEntry(logger)}
 	c1 := r.Memory["c1"]
 	for _, step := range []struct {
 		name   string

@@ -61,7 +61,7 @@ func newSite(t *testing.T, test func(s *site)) {
 		}
 		logger, _ := logtest.NewNullLogger()
 		s.options = Options{
-			Settings: settings.Settings{Flapping: settings.Flapping{Within: 3 * time.Hour}},
+			Flapping: settings.Flapping{Within: 3 * time.Hour},
 			Nova:     s, Site: s.site, Windows: s.readWindows, StateDir: dir, Log: logrus.NewEntry(logger),
 		}
 		s.restart()

@@ -53,10 +53,9 @@ func (s *Server) listServices(r *request) (any, error) {
 	dead := s.cloud.HostsOfDeadCell()
 	for n, c := range controllers {
 		if wanted(q, "host", "controller") && wanted(q, "binary", c.binary) {
-			list = append(list, serviceBody(r, c.binary, novasim.Service{Number: 1000 + n, Service: nova.Service{
+			list = append(list, serviceBody(r, c.binary, novasim.Service{Number: 1000 + n,
 				ID: c.id, Host: "controller", Zone: "internal", Up: true, Enabled: true,
-				Updated: s.cloud.ControllerBeat(),
-			}}))
+				Updated: s.cloud.ControllerBeat()}))
 		}
 	}
 	for _, service := range s.cloud.Services() {

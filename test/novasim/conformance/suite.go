@@ -912,7 +912,7 @@ func (s *suite) sentTwice() { // A
 	s.until("two guests", dest+" "+other, func() string { return s.on(id) })
 	s.until("records", "done failed", func() string {
 		var status []string
-		for _, r := range strings.Split(s.records(id), ", ") {
+		for r := range strings.SplitSeq(s.records(id), ", ") {
 			word, _, _ := strings.Cut(r, " ")
 			status = append(status, word)
 		}
