@@ -29,8 +29,8 @@ func (b *builder) planConnections() {
 	for _, p := range connections {
 		if p.Parameters["reconnect_interval"] != "" {
 			b.setParameter(p, "reconnect_interval", "",
-				"reconnect_interval can delay the fencing of a failed host, "+
-					"because Pacemaker first tries to reconnect")
+				"reconnect_interval can delay the fencing of a failed host: "+
+					"Pacemaker first tries to reconnect")
 		}
 	}
 	rounds := map[string]cib.ReconnectRound{}

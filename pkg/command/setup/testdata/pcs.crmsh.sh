@@ -86,7 +86,7 @@ CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-1-monito
 # compute-2 with op monitor interval=3s timeout=10s; currently: interval=20 timeout=the default
 CIB_file="$dir/after.xml" cibadmin --modify --xml-text '<op id="compute-2-monitor-interval-20" interval="3s" timeout="10s"/>'
 
-# reconnect_interval can delay the fencing of a failed host, because Pacemaker first tries to reconnect
+# reconnect_interval can delay the fencing of a failed host: Pacemaker first tries to reconnect
 # compute-1 without reconnect_interval; currently: 60
 CIB_file="$dir/after.xml" crm resource param compute-1 delete reconnect_interval
 # compute-2 without reconnect_interval; currently: 60

@@ -147,7 +147,7 @@
       <nvpair id="ipmi-compute-2-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- reconnect_interval can delay the fencing of a failed host, because Pacemaker first tries to reconnect -->
+  <!-- reconnect_interval can delay the fencing of a failed host: Pacemaker first tries to reconnect -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='compute-1']/instance_attributes[@id='compute-1-instance_attributes']/nvpair[@id='compute-1-instance_attributes-reconnect_interval']">
     <nvpair id="compute-1-instance_attributes-reconnect_interval" name="reconnect_interval" value="60"/>
   </change>
@@ -177,7 +177,7 @@
       <nvpair id="compute-1-meta_attributes-resource-stickiness" name="resource-stickiness" value="1"/>
     </meta_attributes>
   </change>
-  <!-- reconnect_interval can delay the fencing of a failed host, because Pacemaker first tries to reconnect -->
+  <!-- reconnect_interval can delay the fencing of a failed host: Pacemaker first tries to reconnect -->
   <change operation="delete" path="/cib/configuration/resources/primitive[@id='compute-2']/instance_attributes[@id='compute-2-instance_attributes']/nvpair[@id='compute-2-instance_attributes-reconnect_interval']">
     <nvpair id="compute-2-instance_attributes-reconnect_interval" name="reconnect_interval" value="60"/>
   </change>

@@ -103,7 +103,7 @@ pcs -f "$dir/after.xml" resource update compute-1 op monitor interval=3s timeout
 # compute-2 with op monitor interval=3s timeout=10s; currently: interval=20 timeout=the default
 pcs -f "$dir/after.xml" resource update compute-2 op monitor interval=3s timeout=10s
 
-# reconnect_interval can delay the fencing of a failed host, because Pacemaker first tries to reconnect
+# reconnect_interval can delay the fencing of a failed host: Pacemaker first tries to reconnect
 # compute-1 without reconnect_interval; currently: 60
 pcs -f "$dir/after.xml" resource update compute-1 reconnect_interval=
 # compute-2 without reconnect_interval; currently: 60
