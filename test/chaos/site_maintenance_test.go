@@ -35,6 +35,9 @@ func (s *site) mayMaintain(about string) {
 		return
 	}
 	defer s.locked(func() { h.hasOperator = false })
+	if !s.strikes("maintenance " + about) {
+		return
+	}
 	if s.beginMaintenance(h) {
 		s.work(about, h)
 	}

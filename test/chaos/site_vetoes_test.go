@@ -61,7 +61,7 @@ func (s *site) mayObject(about string, h *siteHost) {
 		isRefused := h.member && v.kind == stoppedConnection || h.hasOperator && v.kind == disarming
 		possible = !s.clusterDown && !s.has(v.kind, v.host) && !isRefused
 	})
-	if !possible || s.setVeto(v, true) != nil {
+	if !possible || !s.strikes("veto "+about) || s.setVeto(v, true) != nil {
 		return
 	}
 	s.locked(func() { s.faults["a veto: "+string(v.kind)]++ })
