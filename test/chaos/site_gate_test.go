@@ -92,6 +92,7 @@ func (s *site) endGuestsSlowly(about string, h *siteHost) (reset func()) {
 		s.locked(func() { s.faults["nova-compute lingers in a shutdown"]++ })
 		s.log("the guests of %s end, and its nova-compute lingers", h.name)
 		s.pause("lingering "+about, time.Minute, 160*time.Second)
+		s.locked(func() { h.computeHasExited = h.computeStarted })
 		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
 	}
 	for _, id := range ended {
