@@ -250,6 +250,7 @@ func (s *clusterSetup) busyHosts() (names []string, err error) {
 	if r.view != nil {
 		found.View = *r.view
 	}
+	found.Disarmed = record.WithoutTrial(found.Disarmed)
 	for _, h := range status.Build(found).Hosts {
 		if !slices.Contains([]record.Phase{status.Unprotected, status.Verifying}, h.Phase) {
 			names = append(names, h.Host)

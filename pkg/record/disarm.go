@@ -2,6 +2,7 @@ package record
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -9,13 +10,12 @@ import (
 // AllHosts is the Host of a Disarmed that covers the whole cloud. No host has this name.
 const AllHosts = "*"
 
-// Disarmed is an operator's maintenance window. Hosts that die during it are fenced and recorded, and evacuated when it
-// ends.
+// Disarmed is an operator's maintenance window. Hosts that fail during it are evacuated when it ends.
 type Disarmed struct {
 	// Host is one of the names of the host, or AllHosts.
 	Host string
-	// At is when the window began, and Until is when it ends, both on the clock of By. Until is zero if the stored
-	// value cannot be parsed; the window then lasts until an operator ends it.
+	// At is when the window began, and Until is when it ends, both on the clock of By. Until is zero in a trial, and
+	// if the stored value cannot be parsed; the window then lasts until an operator ends it.
 	At, Until time.Time
 	// By is the machine on which the operator began the window.
 	By string
@@ -26,6 +26,20 @@ type Disarmed struct {
 
 	read bool   // parsed from a store
 	raw  string // the stored value, if read is true
+}
+
+// NewTrial returns the window with which a site is installed that wants to watch nova-evac before trusting it.
+func NewTrial(at time.Time, by string) Disarmed {
+	return Disarmed{Host: AllHosts, At: at, By: by, Reason: "a trial"}
+}
+
+// IsTrial reports whether the window covers the whole cloud until an operator arms it. Nobody has chosen that the
+// instances of a failed host wait for so long, so they raise a critical alert.
+func (d Disarmed) IsTrial() bool { return d.Host == AllHosts && d.Until.IsZero() && !d.At.IsZero() }
+
+// WithoutTrial returns the windows that say that an operator is at work. A trial does not.
+func WithoutTrial(windows []Disarmed) []Disarmed {
+	return slices.DeleteFunc(slices.Clone(windows), Disarmed.IsTrial)
 }
 
 // Encode returns the value to store: one line of key=value pairs, the reason last.
@@ -92,6 +106,10 @@ func (d Disarmed) Message() Message {
 	if d.Parks {
 		return AsConfigured(ReasonMaintenance, fmt.Sprintf("Maintenance (%s).", Foreign(d.Reason)),
 			d.Host+" is neither switched nor evacuated.").WithCommand("end that", "nova-evac maintenance --end "+d.Host)
+	}
+	if d.IsTrial() {
+		return AsConfigured(ReasonMaintenance, "Disarmed for a trial.",
+			"nova-evac reports failed hosts, and recovers none.").WithCommand("protect the hosts", "nova-evac arm")
 	}
 	host, command := d.Host, "nova-evac arm "+d.Host
 	if host == AllHosts {

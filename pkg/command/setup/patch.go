@@ -68,10 +68,11 @@ func (p Patch) Text() string {
 }
 
 // UndoText returns the reverse patch, as input for Undo. It has no version, since the CIB may change before an operator
-// uses it. Instead it contains the values that Undo expects to find.
+// uses it. Instead it contains the values that Undo expects to find. It omits the window of a trial, because the
+// supervisors and 'nova-evac arm' change that property set.
 func (p Patch) UndoText() string {
 	reverse := Patch{before: p.after, after: p.before}
-	return cib.NewElement("diff", "format", "2").Add(reverse.changes()...).String()
+	return cib.NewElement("diff", "format", "2").Add(slices.DeleteFunc(reverse.changes(), isInRecordsSet)...).String()
 }
 
 // Undo parses the output of UndoText, and returns the patch that undoes the setup in the current CIB. It returns

@@ -54,6 +54,7 @@ type Uninstallation struct {
 // PlanRemoval returns what is left to do to take nova-evac out of a cluster. It is pure.
 func PlanRemoval(s State, u Uninstallation) Removal {
 	var r Removal
+	s.Windows = record.WithoutTrial(s.Windows) // a site must not have to arm nova-evac in order to remove it
 	ours := slices.DeleteFunc(slices.Clone(s.Config.Primitives), func(p cib.Primitive) bool { return !isOurs(p) })
 	if len(ours) > 0 {
 		r.checkIdle(s, u.Busy)

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Input holds the facts from which a Proposal is made.
@@ -40,6 +41,8 @@ type Input struct {
 	MasakariErr error
 	// MasakariMonitorStopped is the operator's statement with MasakariFlag.
 	MasakariMonitorStopped bool
+	// Trial, if not nil, is the window with which a first setup begins: see TrialFlag.
+	Trial *record.Disarmed
 	// NewHost, if not nil, is to become a remote node. Only Applier.AddHost may write such a proposal.
 	NewHost *NewHost
 
@@ -141,6 +144,7 @@ func New(in Input) Proposal {
 	b.planSupervisors()
 	b.planAlert()
 	b.planACLs()
+	b.planTrial()
 	b.requireNewHost()
 	return b.Proposal
 }

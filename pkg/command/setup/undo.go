@@ -65,19 +65,19 @@ func (a *Applier) PrepareUndo(ctx context.Context, file string) (Patch, error) {
 	return patch, nil
 }
 
-// Revert writes a patch from PrepareUndo. If that removes the supervisors, it also deletes their stored verifications,
-// which nothing else would.
+// Revert writes a patch from PrepareUndo. If that removes the supervisors, it also deletes their stored verifications
+// and the window of a trial, which nothing else would.
 func (a *Applier) Revert(ctx context.Context, patch Patch) error {
 	if err := a.Write(ctx, patch); err != nil {
 		return err
 	}
-	if err := deleteOrphanedVerifications(ctx); err != nil {
-		return fmt.Errorf("the setup is undone, but verification results may remain in the CIB: %w", err)
+	if err := deleteOrphanedState(ctx); err != nil {
+		return fmt.Errorf("the setup is undone, but verification results or a trial may remain in the CIB: %w", err)
 	}
 	return nil
 }
 
-func deleteOrphanedVerifications(ctx context.Context) error {
+func deleteOrphanedState(ctx context.Context) error {
 	text, err := cluster.ReadCIB(ctx)
 	if err != nil {
 		return err
@@ -95,5 +95,5 @@ func deleteOrphanedVerifications(ctx context.Context) error {
 	for _, v := range all {
 		err = errors.Join(err, recordStore.DeleteVerification(ctx, v.Key()))
 	}
-	return err
+	return errors.Join(err, endTrial(ctx))
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -47,6 +48,13 @@ func (p Pacemaker) Disarm(ctx context.Context, d record.Disarmed) error {
 		return fmt.Errorf("disarm %s: %w", d.Host, err)
 	}
 	return nil
+}
+
+// SetWithWindow returns the property set with one window, for a caller that merges it into the CIB itself.
+func SetWithWindow(d record.Disarmed) *cib.Element {
+	name := disarmedKey(d.Host)
+	return cib.NewElement("cluster_property_set", "id", setID).Add(
+		cib.NewElement("nvpair", "id", setID+"-"+name, "name", name, "value", d.Encode()))
 }
 
 // Arm deletes the nvpair if it still has the value of d.

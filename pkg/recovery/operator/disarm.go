@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -41,8 +42,8 @@ func WindowName(view cluster.View, name string, askNova func() (hostname.Directo
 }
 
 // Disarm stores window for each name, which is a result of WindowName, or record.AllHosts. It stores none if one of the
-// hosts is in maintenance. After each write it calls done, with the hosts under that name whose evacuation has started
-// and continues.
+// hosts is in maintenance, or if that would end a trial. After each write it calls done, with the hosts under that name
+// whose evacuation has started and continues.
 func Disarm(
 	ctx context.Context, w Windows, window record.Disarmed, names []string, done func(name string, continuing []string),
 ) error {
@@ -54,6 +55,9 @@ func Disarm(
 		if existing.Parks && slices.Contains(names, existing.Host) { // the new window would end by itself
 			return fmt.Errorf("disarm: %s is in maintenance, and so disarmed until you run "+
 				"'nova-evac maintenance --end %[1]s'", existing.Host)
+		}
+		if existing.IsTrial() && slices.Contains(names, existing.Host) { // likewise
+			return errors.New("disarm: the whole cloud is in its trial, and so disarmed until you run 'nova-evac arm'")
 		}
 	}
 	for _, name := range names {
