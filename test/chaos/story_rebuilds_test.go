@@ -29,6 +29,8 @@ var rebuildCommands = []storyCommand{
 			s.must(s.cloud.SetShutdownTime(id, novasim.IgnoresPowerButton))
 		}
 	}},
+	{`rebuilds on ` + someHosts + ` fail within seconds`, false,
+		changeHosts(novasim.HostChange{Fail: new("No space left on device"), RebuildTime: "2s"})},
 	{`the nova-compute of (compute-\d+) is stuck`, false, changeHosts(novasim.HostChange{Compute: "kill"})},
 
 	{`expect ` + someInstances + ` to be active`, true, func(s *stage, names string) {

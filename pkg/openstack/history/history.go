@@ -106,8 +106,9 @@ type History struct {
 	// GuestReports are as in Snapshot.
 	GuestReports GuestReports
 
-	onHost map[string]bool // the instances on the host, by id
-	reader *reader
+	onHost  map[string]bool // the instances on the host, by id
+	movedTo map[string]bool // the destinations of the instances that MovedCount counts
+	reader  *reader
 }
 
 // Instance is an instance on the fenced host, with the outcomes of its evacuations.
@@ -256,12 +257,13 @@ func (s Snapshot) inOrder() []tieredServer {
 // count sets the host-wide fields that derive from the evacuation records.
 func (h *History) count(r *reader) {
 	moved, unfinalized := make(map[string]bool, len(r.byInstance)), map[string]bool{}
+	h.movedTo = map[string]bool{}
 	for _, e := range r.evacuations {
 		id := e.Instance
 		h.Intact = h.Intact && !(e.Source == r.Host && e.destroysGuestOnStart())
 		h.EvacuationStarted = h.EvacuationStarted || r.sinceFencing(e)
 		if r.sinceFencing(e) && !h.onHost[id] && !e.unsuccessful() {
-			moved[id] = true
+			moved[id], h.movedTo[e.Dest] = true, true
 			if e.Status == nova.StatusPreMigrating && r.services.Of(e.Dest).Up {
 				unfinalized[id] = true
 			}
@@ -345,6 +347,9 @@ func (h History) Arrivals() map[string]string {
 	}
 	return hosts
 }
+
+// HasMovedTo reports whether an evacuation has moved an instance from the host to dest since the fencing.
+func (h History) HasMovedTo(dest string) bool { return h.movedTo[dest] }
 
 // HasInstance reports whether Nova has the given instance on the host.
 func (h History) HasInstance(instance string) bool { return h.onHost[instance] }

@@ -39,8 +39,9 @@ func (t *tally) take(s Situation) (o outcomes) {
 			continue
 		}
 		t.failed[id] = last.ID
-		if s.History.Age(last.Updated) < throttleMemory && mayBeOverload(inst, s) {
-			o.failures = append(o.failures, failure{dest: last.Dest, took: last.Updated.Sub(last.Created)})
+		f := failure{dest: last.Dest, took: last.Updated.Sub(last.Created)}
+		if s.History.Age(last.Updated) < throttleMemory && mayBeOverload(inst, s) && !f.isOfBrokenHost(s.History) {
+			o.failures = append(o.failures, f)
 		}
 	}
 	return o
@@ -56,6 +57,11 @@ func mayBeOverload(inst history.Instance, s Situation) bool {
 	isBackendDown := s.Obstacles[inst.Server.ID].DownBackend != ""
 	return !hasOwnCause(inst.Server.Exception) && !hasOwnCause(inst.Last.Events.Exception) && !isBackendDown
 }
+
+// isOfBrokenHost reports whether a rebuild has failed quickly, on a host where none has succeeded. Broken hosts are
+// empty, so the scheduler prefers them, and their failures alternate like those of a shared service. But a service
+// that is overloaded fails a rebuild only after a wait.
+func (f failure) isOfBrokenHost(h history.History) bool { return !f.isTimeout() && !h.HasMovedTo(f.dest) }
 
 // countRebuilds counts the rebuilds that load the cloud's services: they have begun, and are not overdue.
 func countRebuilds(h history.History) (n int) {

@@ -145,3 +145,24 @@ func TestRefusedDisksDoNotNarrowTheWave(t *testing.T) {
 		}
 	})
 }
+
+func TestQuickFailuresNarrowTheWaveOnlyWhereARebuildHasSucceeded(t *testing.T) {
+	for name, c := range map[string]struct {
+		haveSucceeded, wantNarrowed bool
+	}{"broken hosts": {false, false}, "hosts that have worked": {true, true}} {
+		t.Run(name, func(t *testing.T) {
+			simulateLargeHost(t, novasim.Batch{}, novasim.SlowServices{}, func(w *world) {
+				if c.haveSucceeded {
+					w.engine.Policy.MaxInFlight = 6
+					w.runFor(10 * time.Second)
+					w.engine.Policy.MaxInFlight = settings.DefaultPolicy.MaxInFlight
+				}
+				w.changeHosts(novasim.HostChange{Fail: new("Connection refused"), RebuildTime: "10s"}, "d1", "d2", "d3")
+				w.runFor(30 * time.Second)
+				if isNarrowed := w.countLogged(narrowedLog) > 0; isNarrowed != c.wantNarrowed {
+					w.Errorf("narrowed: got %t, want %t", isNarrowed, c.wantNarrowed)
+				}
+			})
+		})
+	}
+}

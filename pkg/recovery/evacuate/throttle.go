@@ -56,6 +56,8 @@ type failure struct {
 	took time.Duration
 }
 
+func (f failure) isTimeout() bool { return f.took >= minTimeout }
+
 // observe notes a poll of a host, and returns the value of Situation.Width for that host. limit is how many rebuilds
 // the operator's settings allow all hosts together.
 func (t *Throttle) observe(host string, d demand, o outcomes, limit int, now time.Time) int {
@@ -131,7 +133,7 @@ func (w width) after(o outcomes, inFlight, limit int, now time.Time) width {
 	for _, f := range o.failures {
 		// A shared service fails rebuilds everywhere. Failures in a row on one destination are that host's, unless they
 		// are timeouts during which nothing has succeeded: it may be the only host with room.
-		isStalled := f.took >= minTimeout && now.Sub(w.lastSuccess) > f.took
+		isStalled := f.isTimeout() && now.Sub(w.lastSuccess) > f.took
 		if isStalled || w.lastDest != "" && f.dest != w.lastDest {
 			w.slots = w.narrowed(f, inFlight, limit)
 		}
@@ -144,7 +146,7 @@ func (w width) after(o outcomes, inFlight, limit int, now time.Time) width {
 // failure may come while the wave is still growing, or from a service that is down, and so has less effect.
 func (w width) narrowed(f failure, inFlight, limit int) float64 {
 	from, least := float64(limit), float64(Burst)
-	if f.took >= minTimeout {
+	if f.isTimeout() {
 		from, least = min(from, float64(w.peak)), minWidth // overdue rebuilds take the peak beyond the limit
 	}
 	if w.slots > 0 {
