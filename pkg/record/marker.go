@@ -33,11 +33,13 @@ type NovaMarker struct {
 	// Unproven is true if the host waits for the proof of an evacuated instance's disk. It is for such a gate too, and
 	// Released ends it.
 	Unproven bool
+	// Maintenance is that of the record. It gets the room that the other fields leave.
+	Maintenance MaintenanceNote
 }
 
 // NovaMarker returns the marker that Nova should hold for this record.
 func (r Record) NovaMarker() NovaMarker {
-	return NovaMarker{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node}
+	return NovaMarker{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node, Maintenance: r.Maintenance}
 }
 
 // OtherRecord reports whether two markers belong to different records of the host. The host then returned to service
@@ -68,6 +70,12 @@ func (m NovaMarker) SameFencing(other NovaMarker) bool {
 
 // DisabledReason encodes the marker as a disabled_reason.
 func (m NovaMarker) DisabledReason() string {
+	fields, end := m.encode()
+	return fields + m.Maintenance.fieldWithin(maxReason-len(fields+end)) + end
+}
+
+// encode returns the two parts of a disabled_reason that stand before and after the note of a maintenance.
+func (m NovaMarker) encode() (fields, end string) {
 	text := fmt.Sprintf("%s gen=%d", ReasonPrefix, m.Gen)
 	if m.ID != "" {
 		text += " id=" + m.ID
@@ -86,12 +94,12 @@ func (m NovaMarker) DisabledReason() string {
 		text += node
 	}
 	if m.Released { // in place of the explanation, which is longer
-		return text + " released=yes"
+		return text, " released=yes"
 	}
 	if m.Unproven {
-		return text + " unproven=yes"
+		return text, " unproven=yes"
 	}
-	return text + explanation
+	return text, explanation
 }
 
 // explanation ends a disabled_reason that is nova-evac's own.
@@ -101,14 +109,21 @@ const explanation = ": fenced; 'nova-evac status' says more"
 // then the marker in brackets. marker is a result of NovaMarker.DisabledReason. If both do not fit, AppendMarker returns
 // the operator's reason alone, and false.
 func AppendMarker(operators, marker string) (reason string, fits bool) {
-	reason = "[" + strings.TrimSuffix(marker, explanation) + "]"
+	opening := "["
 	if operators != "" {
-		reason = operators + " " + reason
+		opening = operators + " ["
 	}
-	if utf8.RuneCountInString(reason) > maxReason {
+	room := maxReason - utf8.RuneCountInString(opening+"]")
+	marker = strings.TrimSuffix(marker, explanation)
+	if m, _ := ParseMarker(marker); m.Maintenance.Serial > 0 { // the note must not crowd the marker out
+		fields, end := m.encode()
+		end = strings.TrimSuffix(end, explanation)
+		marker = fields + m.Maintenance.fieldWithin(room-len(fields+end)) + end
+	}
+	if utf8.RuneCountInString(marker) > room {
 		return operators, false
 	}
-	return reason, true
+	return opening + marker + "]", true
 }
 
 // CutMarker splits a result of AppendMarker. For any other disabled_reason it returns that reason, "" and false.
@@ -151,6 +166,8 @@ func ParseMarker(reason string) (m NovaMarker, ours bool) {
 			m.Claim = value
 		case "node":
 			m.Node = value
+		case maintenanceKey:
+			m.Maintenance = parseMaintenanceNote(value)
 		case "released":
 			m.Released = value == "yes"
 		case "unproven":
