@@ -44,7 +44,7 @@ func (ck *checker) checkCluster(f Facts, h computeHosts) {
 	ck.checkPatching(c, h)
 	ck.checkLeftovers(c.Config)
 	ck.checkPower(c, h, f.Supervisor)
-	ck.checkGates(c, h.nodes, f.Supervisor.Refence, f.Version)
+	ck.checkGates(c, h.nodes, f.Version)
 	ck.checkSharedPower(c.Config)
 	ck.checkReliability(c.Config, h)
 	ck.checkRetries(c.Config, h)

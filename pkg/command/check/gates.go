@@ -1,10 +1,6 @@
 package check
 
-import (
-	"slices"
-
-	"github.com/nova-evac/nova-evac/ocf"
-)
+import "slices"
 
 // gateRemedy says how to get a current gate, and how to verify one that has not announced itself.
 const gateRemedy = "install or upgrade nova-evac-compute there. " +
@@ -13,7 +9,7 @@ const gateRemedy = "install or upgrade nova-evac-compute there. " +
 
 // checkGates reports the compute hosts that are not known to have a gate. Broker access is no substitute: a purge may be
 // confirmed only after the host has booted, or never.
-func (ck *checker) checkGates(c Cluster, nodes []node, refence bool, version string) {
+func (ck *checker) checkGates(c Cluster, nodes []node, version string) {
 	ck.checkMounts(c)
 	var rebooting, others, outdated []string
 	current := 0
@@ -39,11 +35,7 @@ func (ck *checker) checkGates(c Cluster, nodes []node, refence bool, version str
 			gateRemedy)
 	}
 	if len(others) > 0 {
-		severity := Hint
-		if current+len(outdated) > 0 || !refence || len(c.Config.OfType(ocf.Gate.Name)) > 0 {
-			severity = Warning
-		}
-		ck.add(severity, Gate, soleName(others),
+		ck.add(Warning, Gate, soleName(others),
 			unknown+abridged(others)+". If somebody powers on such a host after its fencing, its "+harm, gateRemedy)
 	}
 	if len(outdated) > 0 {

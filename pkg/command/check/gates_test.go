@@ -10,8 +10,6 @@ import (
 
 func TestGates(t *testing.T) {
 	reboots := []string{`name="stonith-action"`, `name="other"`}
-	resource := []string{`<primitive id="bmc" `,
-		`<primitive id="gate" class="ocf" provider="openstack" type="nova-evac-gate"/><primitive id="bmc" `}
 	none := func(f *Facts) { f.Cluster.GateVersions = nil }
 	allButOne := func(f *Facts) { delete(f.Cluster.GateVersions, "compute-2") }
 	for _, c := range []struct {
@@ -22,15 +20,12 @@ func TestGates(t *testing.T) {
 	}{
 		{"all are current", nil, func(*Facts) {}, []string{"fine gate "}},
 		{"all are current, and reboot", reboots, func(*Facts) {}, []string{"fine gate "}},
-		{"none is known", nil, none, []string{"hint gate "}},
+		{"none is known", nil, none, []string{"warning gate "}},
 		{"none is known, and the hosts reboot", reboots, none, []string{"warning gate "}},
 		{"the broker is no substitute", reboots, func(f *Facts) {
 			none(f)
 			f.Queues = &RPCQueues{Brokers: make([]broker.Report, 1)}
 		}, []string{"warning gate "}},
-		{"refence=no suggests older gates", nil, func(f *Facts) { none(f); f.Supervisor.Refence = false },
-			[]string{"warning gate "}},
-		{"a resource with an older agent", resource, none, []string{"warning gate "}},
 		{"one was not upgraded", nil, allButOne, []string{"warning gate compute-2", "fine gate "}},
 		{"one is older", nil, func(f *Facts) { f.Cluster.GateVersions["compute-2"] = "0.8.0" },
 			[]string{"hint gate compute-2", "fine gate "}},
