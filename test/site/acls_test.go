@@ -32,16 +32,8 @@ func expectACLs(s *site) {
 func (s *site) expectNoACLs() {
 	s.Helper()
 	if out, err := s.try("ctl1", "cibadmin --query --scope configuration | grep -E 'enable-acl|<acl'"); err == nil {
-		s.Errorf("the playbook has added ACLs to a cluster that it has not built:\n%s", out)
+		s.Errorf("the cluster has got ACLs:\n%s", out)
 	}
-}
-
-// enableACLs follows the manual for a cluster that the playbook has not built.
-func enableACLs(s *site) {
-	s.expectNoACLs()
-	s.run("ctl1", "crm_attribute --name enable-acl --update true")
-	s.applySetup("")
-	expectACLs(s)
 }
 
 // rebootUnannounced reboots a host without a maintenance, so that it has to park itself, and to pass its gate.

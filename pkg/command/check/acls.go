@@ -6,10 +6,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
-// checkACLs reports the compute hosts to which the cluster's ACLs deny what nova-evac needs there. It does not ask
-// whether a host has a gate, because the ACLs may hide that.
+// checkACLs reports a cluster without ACLs, or the compute hosts to which they deny what nova-evac needs there. It does
+// not ask whether a host has a gate, because the ACLs may hide that.
 func (ck *checker) checkACLs(c Cluster, h computeHosts) {
 	if !c.Config.HasACLs() {
+		if slices.ContainsFunc(h.nodes, func(n node) bool { return n.remote }) {
+			ck.add(Hint, ACLs, "", "The cluster has no ACLs, so root on a compute host can forge a record, "+
+				"and read the passwords in the CIB", `turn them on, as in docs/reference/cluster.md, "ACLs"`)
+		}
 		return
 	}
 	if c.AccessErr != nil {

@@ -46,3 +46,27 @@ func TestACLs(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckHintsAtACLsWhileRemoteNodesHaveNone(t *testing.T) {
+	for _, test := range []struct {
+		name   string
+		change func(f *Facts)
+		want   bool
+	}{
+		{"the cluster has not chosen", func(*Facts) {}, true},
+		{"they are off", func(f *Facts) { f.Cluster.Config.Properties["enable-acl"] = "false" }, true},
+		{"they are on", func(f *Facts) { withACLs(f, "compute-1", "compute-2", "compute-3") }, false},
+		{"all hosts are full members", func(f *Facts) {
+			c := &f.Cluster.Config
+			c.Primitives = slices.DeleteFunc(c.Primitives, cib.Primitive.IsConnection)
+			c.Nodes = []cib.Node{{Name: "compute-1"}, {Name: "compute-2"}, {Name: "compute-3"}}
+		}, false},
+	} {
+		f := sound(t, nil)
+		test.change(&f)
+		got := slices.ContainsFunc(Findings(f), func(f Finding) bool { return brief(f) == "hint acls " })
+		if got != test.want {
+			t.Errorf("%s: got the hint %v, want %v", test.name, got, test.want)
+		}
+	}
+}

@@ -111,8 +111,8 @@ const (
 	// a refence setting that
 	// conflicts with the gate.
 	Gate Topic = "gate"
-	// ACLs: with enable-acl=true, compute hosts that cannot read the cluster's state or the records, or that lack a write
-	// permission. The check reads a copy of the CIB as those nodes.
+	// ACLs: remote nodes without ACLs; with enable-acl=true, compute hosts that cannot read the cluster's state or the
+	// records, or that lack a write permission. The check reads a copy of the CIB as those nodes.
 	ACLs Topic = "acls"
 	// Queues: no transport_url_file; a file that is unusable on this controller; a broker that is unreachable, or
 	// refuses the login or a purge; a URL with one address; a node that does not see what others see; a TLS name that

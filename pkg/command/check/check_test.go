@@ -152,7 +152,7 @@ func readable(t *testing.T, f Finding) {
 }
 
 func TestNothingIsFoundWhereAllIsWell(t *testing.T) {
-	findings := withoutSparingHint(Findings(sound(t, nil)))
+	findings := withoutUsualHints(Findings(sound(t, nil)))
 	if len(findings) != 3 || Worst(findings) != Fine || findings[0].Topic != Gate ||
 		findings[1].Found != "The supervisors of ctl1, ctl2, ctl3 run, and report no fault (version 1.0)" || findings[2].Topic != NPlusOne {
 		t.Errorf("%+v", findings)
@@ -990,7 +990,7 @@ func TestFindings(t *testing.T) {
 			if test.change != nil {
 				test.change(&f)
 			}
-			findings := withoutSparingHint(Findings(f))
+			findings := withoutUsualHints(Findings(f))
 			var got []string
 			for _, finding := range findings {
 				found[finding.Topic] = true

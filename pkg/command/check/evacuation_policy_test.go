@@ -28,7 +28,7 @@ func TestEvacuationPolicy(t *testing.T) {
 			f := sound(t, nil)
 			f.Cloud.Accounts = []Credentials{{Roles: c.roles, IsProbed: true, EvacuationErr: c.err}}
 			var got []string
-			for _, finding := range withoutSparingHint(Findings(f)) {
+			for _, finding := range withoutUsualHints(Findings(f)) {
 				if finding.Severity != Fine {
 					readable(t, finding)
 					got = append(got, brief(finding))

@@ -34,7 +34,7 @@ func TestExpiringCredentials(t *testing.T) {
 // faults returns the findings that are not fine, in brief.
 func faults(t *testing.T, f Facts) (found []string) {
 	t.Helper()
-	for _, finding := range withoutSparingHint(Findings(f)) {
+	for _, finding := range withoutUsualHints(Findings(f)) {
 		readable(t, finding)
 		if finding.Severity != Fine {
 			found = append(found, brief(finding))

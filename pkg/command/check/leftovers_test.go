@@ -22,7 +22,7 @@ func TestLeftoversOfARemovedHost(t *testing.T) {
 		{"hint level gone", `cibadmin --delete --xml-text '<fencing-level id="theirs"/>'`},
 		{"hint power ipmi-gone", "crm_resource --delete -t primitive -r ipmi-gone"},
 	}
-	got := slices.DeleteFunc(withoutSparingHint(Findings(f)), func(f Finding) bool { return f.Severity == Fine })
+	got := slices.DeleteFunc(withoutUsualHints(Findings(f)), func(f Finding) bool { return f.Severity == Fine })
 	if len(got) != len(want) {
 		t.Fatalf("%+v", got)
 	}

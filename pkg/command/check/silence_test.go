@@ -9,9 +9,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
-// withoutSparingHint drops the hint that the recorded cluster always gets, since it does not spare silent hosts.
-func withoutSparingHint(findings []Finding) []Finding {
-	return slices.DeleteFunc(findings, func(f Finding) bool { return brief(f) == "hint patience " })
+// withoutUsualHints drops the hints that the recorded cluster always gets: it spares no silent host, and has no ACLs.
+func withoutUsualHints(findings []Finding) []Finding {
+	return slices.DeleteFunc(findings, func(f Finding) bool {
+		return brief(f) == "hint patience " || brief(f) == "hint acls "
+	})
 }
 
 func TestTheDevicesThatSpareSilentHosts(t *testing.T) {

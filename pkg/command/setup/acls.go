@@ -5,16 +5,23 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
 const whyACLs = "with enable-acl=true, a remote node has no access to the CIB: its gate has to read the cluster's " +
 	"state, and a host that shuts down has to park its connection"
 
-// planACLs gives each compute host that is a remote node the access that it needs. ACLs do not restrict root on a full
-// member.
+// planACLs turns ACLs on where that is safe, and gives each compute host that is a remote node the access that it
+// needs. ACLs do not restrict root on a full member.
 func (b *builder) planACLs() {
-	if !b.cfg.HasACLs() {
+	turnsOn := b.mayTurnACLsOn()
+	if turnsOn {
+		b.addStep(Step{Change: Property{cib.ACLOption, "true"},
+			Why: "keep root on a compute host from forging a record, and from reading passwords in the CIB. " +
+				"Users of the group haclient then need roles, except root and hacluster"})
+	}
+	if !turnsOn && !b.cfg.HasACLs() {
 		return
 	}
 	var readers []string
@@ -37,6 +44,24 @@ func (b *builder) planACLs() {
 		b.note("Your own ACLs let %s read the CIB, and are left unchanged. They may expose credentials. "+
 			"'nova-evac check' tests whether they suffice for the gate", abridged(readers))
 	}
+}
+
+// mayTurnACLsOn reports whether this is a first setup, of a cluster that has not chosen, and in which ACLs would
+// restrict only the compute hosts. Whatever else runs on a remote node may need the CIB, and would lose it.
+func (b *builder) mayTurnACLsOn() bool {
+	_, hasChosen := b.cfg.Properties[cib.ACLOption]
+	// A role that is not in force today could hide the records from a gate.
+	hasOwnRoles := slices.ContainsFunc(b.cfg.ACLs.Find("acl_role"),
+		func(role *cib.Element) bool { return !cib.IsOurRole(role.Attr("id")) })
+	hasOthers := len(b.cfg.Bundles) > 0 || slices.ContainsFunc(b.cfg.Primitives, b.isOfOthers)
+	return b.IsFirst() && !hasChosen && !hasOwnRoles && !hasOthers
+}
+
+// isOfOthers reports whether a resource is anything but a fence device, the gate, or a compute host's connection. A
+// guest node is such a resource.
+func (b *builder) isOfOthers(p cib.Primitive) bool {
+	connectsCompute := slices.ContainsFunc(b.computes, func(c compute) bool { return c.resource == p.ID })
+	return !p.IsFenceDevice() && p.Type != ocf.Gate.Name && !connectsCompute
 }
 
 // planRoles defines roles, and gives them to a node.

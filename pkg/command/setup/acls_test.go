@@ -60,3 +60,46 @@ func TestACLsOfComputeHosts(t *testing.T) {
 		})
 	}
 }
+
+func TestFirstSetupTurnsACLsOnUnlessOthersMayNeedTheCIB(t *testing.T) {
+	const guest = `<primitive id="vm" class="ocf" provider="heartbeat" type="VirtualDomain">` +
+		`<meta_attributes id="m"><nvpair id="g" name="remote-node" value="guest"/></meta_attributes></primitive>`
+	for _, c := range []struct {
+		name, options, resources, acls string
+		want                           bool
+	}{
+		{name: "only compute hosts and fence devices", want: true},
+		{name: "the gate is a resource", resources: agent("gate", "nova-evac-gate"), want: true},
+		{name: "our roles are left", acls: `<acls><acl_role id="nova-evac-acl-read"/></acls>`, want: true},
+		{name: "the cluster has chosen", options: nvpair("enable-acl", "false")},
+		{name: "the operator has roles", acls: `<acls><acl_role id="own"/></acls>`},
+		{name: "a bundle", resources: `<bundle id="galera"><podman image="galera"/></bundle>`},
+		{name: "a guest node", resources: guest},
+		{name: "a remote node that is no compute host", resources: remote("storage")},
+		{name: "another resource", resources: agent("vip", "IPaddr2")},
+		{name: "the supervisors exist", resources: agent("nova-evacuate", agentType)},
+		{name: "the hook exists", resources: device("fence-nova", hookType)},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			text := cibWith(c.options,
+				remote("n1")+c.resources+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
+			text = strings.Replace(text, "</configuration>", c.acls+"</configuration>", 1)
+			in := Input{Cluster: parse(t, []byte(text)), Services: hosts("n1"), Parameters: credentials}
+			patch, err := NewPatch([]byte(text), New(in).Missing())
+			if err != nil {
+				t.Fatal(err)
+			}
+			after := parse(t, written(patch))
+			if after.HasACLs() != c.want || after.Grants("n1", cib.ReadRole) != c.want {
+				t.Errorf("ACLs are on: %v, and n1 has the roles %q; want %v", after.HasACLs(), after.RolesOf("n1"), c.want)
+			}
+			undo, err := Undo([]byte(patch.UndoText()), written(patch))
+			if err != nil {
+				t.Fatal(err)
+			}
+			if parse(t, written(undo)).HasACLs() {
+				t.Error("the undo has left the ACLs on")
+			}
+		})
+	}
+}

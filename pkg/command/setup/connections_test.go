@@ -43,7 +43,8 @@ func TestTimeoutsFitTheMembers(t *testing.T) {
 				connection += nvpair("failure-timeout", c.expiry)
 			}
 			connection += "</meta_attributes>"
-			text := cibWith("", connection+"</primitive>"+c.more+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
+			text := cibWith(nvpair("enable-acl", "false"),
+				connection+"</primitive>"+c.more+device("bmc", "fence_ipmilan", Pair{"pcmk_host_list", "n1"}), "", "")
 			for n := len(parse(t, []byte(text)).Members()); n < c.members; n++ {
 				text = strings.Replace(text, "</nodes>", fmt.Sprintf(`<node id="1%d" uname="more%[1]d"/></nodes>`, n), 1)
 			}

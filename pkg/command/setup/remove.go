@@ -138,6 +138,10 @@ func (r *Removal) listLeft(c cib.Config) {
 		r.leave("the cluster, with its remote nodes, fence devices and options. It still fences a host that fails, " +
 			"or that reboots too slowly")
 	}
+	if c.HasACLs() {
+		r.leave("the option %s. Once the ACLs are deleted, it keeps the remote nodes from reading the CIB. To turn it "+
+			"off: crm_attribute --name %[1]s --delete", cib.ACLOption)
+	}
 	for _, p := range c.Primitives {
 		if p.Alias != "" || p.Type == ocf.Gate.Name {
 			r.leave("your resource %s, which runs nova-evac. Delete it before you remove the packages", p.ID)

@@ -68,8 +68,11 @@ func (r Role) Element() *Element {
 	return e
 }
 
+// ACLOption is the cluster option that turns ACLs on.
+const ACLOption = "enable-acl"
+
 // HasACLs reports whether the cluster enforces ACLs.
-func (c Config) HasACLs() bool { return IsTrue(c.Property("enable-acl")) }
+func (c Config) HasACLs() bool { return IsTrue(c.Property(ACLOption)) }
 
 // Defines reports whether the cluster has a role with all its permissions. An operator may have added others.
 func (c Config) Defines(r Role) bool {

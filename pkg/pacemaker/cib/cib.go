@@ -29,6 +29,8 @@ type Config struct {
 	Clones     []Clone
 	Levels     []Level
 	Locations  []Location
+	// Bundles are the IDs of the bundles. One need not have a primitive.
+	Bundles []string
 	// Alerts are the paths of the alert agents.
 	Alerts []string
 	// ACLs is the section acls, or nil.

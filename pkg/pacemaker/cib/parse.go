@@ -92,6 +92,7 @@ func (r *parser) resources(parent *Element, clone, group string) {
 			r.Clones = append(r.Clones, Clone{ID: id, Meta: meta})
 			r.resources(x, id, "")
 		case "bundle":
+			r.Bundles = append(r.Bundles, id)
 			r.resources(x, clone, "")
 		}
 	}

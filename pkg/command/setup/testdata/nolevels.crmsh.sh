@@ -90,6 +90,70 @@ location nova-evacuate-on-controllers nova-evacuate-clone resource-discovery=nev
 alert nova-evac-alert "/usr/sbin/nova-evac"
 END
 
+# keep root on a compute host from forging a record, and from reading passwords in the CIB. Users of
+# the group haclient then need roles, except root and hacluster
+CIB_file="$dir/after.xml" crm configure property enable-acl=true
+
+# with enable-acl=true, a remote node has no access to the CIB: its gate has to read the cluster's
+# state, and a host that shuts down has to park its connection
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_role id="nova-evac-acl-read">
+      <acl_permission id="nova-evac-acl-cluster-of-read" kind="read" xpath="/cib"/>
+      <acl_permission id="nova-evac-acl-sections-of-read" kind="deny" xpath="/cib/configuration/*[self::alerts or self::acls or self::fencing-topology]"/>
+      <acl_permission id="nova-evac-acl-bundles-of-read" kind="deny" xpath="/cib/configuration/resources/bundle"/>
+      <acl_permission id="nova-evac-acl-parameters-of-read" kind="deny" xpath="/cib/configuration/*[not(self::nodes)]//instance_attributes"/>
+      <acl_permission id="nova-evac-acl-history-of-read" kind="deny" xpath="/cib/status//lrm_resource[@type!=&apos;remote&apos; and @type!=&apos;nova-evacuate&apos; and @type!=&apos;NovaEvacuate&apos;]"/>
+      <acl_permission id="nova-evac-acl-digests-of-read" kind="deny" xpath="/cib/status//nvpair[starts-with(@name,&apos;#digests&apos;)]"/>
+    </acl_role>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_role id="nova-evac-acl-park-compute-1">
+      <acl_permission id="nova-evac-acl-constraint-of-park-compute-1" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id=&apos;nova-evac-parked-compute-1&apos; and @rsc=&apos;compute-1&apos;]"/>
+    </acl_role>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_target id="nova-evac-acl-user-compute-1" name="compute-1">
+      <role id="nova-evac-acl-read"/>
+      <role id="nova-evac-acl-park-compute-1"/>
+    </acl_target>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_role id="nova-evac-acl-park-compute-2">
+      <acl_permission id="nova-evac-acl-constraint-of-park-compute-2" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id=&apos;nova-evac-parked-compute-2&apos; and @rsc=&apos;compute-2&apos;]"/>
+    </acl_role>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_target id="nova-evac-acl-user-compute-2" name="compute-2">
+      <role id="nova-evac-acl-read"/>
+      <role id="nova-evac-acl-park-compute-2"/>
+    </acl_target>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_role id="nova-evac-acl-park-compute-3">
+      <acl_permission id="nova-evac-acl-constraint-of-park-compute-3" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id=&apos;nova-evac-parked-compute-3&apos; and @rsc=&apos;compute-3&apos;]"/>
+    </acl_role>
+  </acls>
+</configuration>'
+CIB_file="$dir/after.xml" cibadmin --modify --allow-create --scope configuration --xml-text '<configuration>
+  <acls>
+    <acl_target id="nova-evac-acl-user-compute-3" name="compute-3">
+      <role id="nova-evac-acl-read"/>
+      <role id="nova-evac-acl-park-compute-3"/>
+    </acl_target>
+  </acls>
+</configuration>'
+
 # Errors and warnings that the cluster already has, such as an old failure, do not stop the script.
 if ! crm_verify -VV --xml-file "$dir/after.xml" && crm_verify --xml-file "$dir/before.xml"; then
     echo "nothing was written: the resulting configuration would be invalid" >&2

@@ -9,6 +9,7 @@
       <nvpair id="cib-bootstrap-options-stonith-action" name="stonith-action" value="off"/>
       <nvpair id="cib-bootstrap-options-concurrent-fencing" name="concurrent-fencing" value="true"/>
       <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="0%"/>
+      <nvpair id="cib-bootstrap-options-enable-acl" name="enable-acl" value="true"/>
     </cluster_property_set>
   </change>
   <!-- a fence device whose BMC is unreachable must not be restarted or moved, which would delay the fencing of other hosts (docs/reference/cluster.md, "Unreachable BMCs") -->
@@ -160,5 +161,39 @@
     <alerts>
       <alert id="nova-evac-alert" path="/usr/sbin/nova-evac"/>
     </alerts>
+  </change>
+  <!-- with enable-acl=true, a remote node has no access to the CIB: its gate has to read the cluster's state, and a host that shuts down has to park its connection -->
+  <change operation="create" path="/cib/configuration" position="6">
+    <acls>
+      <acl_role id="nova-evac-acl-read">
+        <acl_permission id="nova-evac-acl-cluster-of-read" kind="read" xpath="/cib"/>
+        <acl_permission id="nova-evac-acl-sections-of-read" kind="deny" xpath="/cib/configuration/*[self::alerts or self::acls or self::fencing-topology]"/>
+        <acl_permission id="nova-evac-acl-bundles-of-read" kind="deny" xpath="/cib/configuration/resources/bundle"/>
+        <acl_permission id="nova-evac-acl-parameters-of-read" kind="deny" xpath="/cib/configuration/*[not(self::nodes)]//instance_attributes"/>
+        <acl_permission id="nova-evac-acl-history-of-read" kind="deny" xpath="/cib/status//lrm_resource[@type!='remote' and @type!='nova-evacuate' and @type!='NovaEvacuate']"/>
+        <acl_permission id="nova-evac-acl-digests-of-read" kind="deny" xpath="/cib/status//nvpair[starts-with(@name,'#digests')]"/>
+      </acl_role>
+      <acl_role id="nova-evac-acl-park-compute-1">
+        <acl_permission id="nova-evac-acl-constraint-of-park-compute-1" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id='nova-evac-parked-compute-1' and @rsc='compute-1']"/>
+      </acl_role>
+      <acl_target id="nova-evac-acl-user-compute-1" name="compute-1">
+        <role id="nova-evac-acl-read"/>
+        <role id="nova-evac-acl-park-compute-1"/>
+      </acl_target>
+      <acl_role id="nova-evac-acl-park-compute-2">
+        <acl_permission id="nova-evac-acl-constraint-of-park-compute-2" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id='nova-evac-parked-compute-2' and @rsc='compute-2']"/>
+      </acl_role>
+      <acl_target id="nova-evac-acl-user-compute-2" name="compute-2">
+        <role id="nova-evac-acl-read"/>
+        <role id="nova-evac-acl-park-compute-2"/>
+      </acl_target>
+      <acl_role id="nova-evac-acl-park-compute-3">
+        <acl_permission id="nova-evac-acl-constraint-of-park-compute-3" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id='nova-evac-parked-compute-3' and @rsc='compute-3']"/>
+      </acl_role>
+      <acl_target id="nova-evac-acl-user-compute-3" name="compute-3">
+        <role id="nova-evac-acl-read"/>
+        <role id="nova-evac-acl-park-compute-3"/>
+      </acl_target>
+    </acls>
   </change>
 </diff>

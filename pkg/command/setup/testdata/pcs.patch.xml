@@ -20,6 +20,10 @@
   <change operation="create" path="/cib/configuration/crm_config/cluster_property_set[@id='cib-bootstrap-options']" position="4">
     <nvpair id="cib-bootstrap-options-load-threshold" name="load-threshold" value="0%"/>
   </change>
+  <!-- keep root on a compute host from forging a record, and from reading passwords in the CIB. Users of the group haclient then need roles, except root and hacluster -->
+  <change operation="create" path="/cib/configuration/crm_config/cluster_property_set[@id='cib-bootstrap-options']" position="5">
+    <nvpair id="cib-bootstrap-options-enable-acl" name="enable-acl" value="true"/>
+  </change>
   <!-- reboot a fenced controller, because only compute hosts must stay off -->
   <change operation="create" path="/cib/configuration/resources/primitive[@id='ipmi-ctl1']/instance_attributes[@id='ipmi-ctl1-instance_attributes']" position="5">
     <nvpair id="ipmi-ctl1-instance_attributes-pcmk_off_action" name="pcmk_off_action" value="reboot"/>
@@ -300,5 +304,32 @@
     <alerts>
       <alert id="nova-evac-alert" path="/usr/sbin/nova-evac"/>
     </alerts>
+  </change>
+  <!-- with enable-acl=true, a remote node has no access to the CIB: its gate has to read the cluster's state, and a host that shuts down has to park its connection -->
+  <change operation="create" path="/cib/configuration" position="6">
+    <acls>
+      <acl_role id="nova-evac-acl-read">
+        <acl_permission id="nova-evac-acl-cluster-of-read" kind="read" xpath="/cib"/>
+        <acl_permission id="nova-evac-acl-sections-of-read" kind="deny" xpath="/cib/configuration/*[self::alerts or self::acls or self::fencing-topology]"/>
+        <acl_permission id="nova-evac-acl-bundles-of-read" kind="deny" xpath="/cib/configuration/resources/bundle"/>
+        <acl_permission id="nova-evac-acl-parameters-of-read" kind="deny" xpath="/cib/configuration/*[not(self::nodes)]//instance_attributes"/>
+        <acl_permission id="nova-evac-acl-history-of-read" kind="deny" xpath="/cib/status//lrm_resource[@type!='remote' and @type!='nova-evacuate' and @type!='NovaEvacuate']"/>
+        <acl_permission id="nova-evac-acl-digests-of-read" kind="deny" xpath="/cib/status//nvpair[starts-with(@name,'#digests')]"/>
+      </acl_role>
+      <acl_role id="nova-evac-acl-park-compute-1">
+        <acl_permission id="nova-evac-acl-constraint-of-park-compute-1" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id='nova-evac-parked-compute-1' and @rsc='compute-1']"/>
+      </acl_role>
+      <acl_target id="nova-evac-acl-user-compute-1" name="compute-1">
+        <role id="nova-evac-acl-read"/>
+        <role id="nova-evac-acl-park-compute-1"/>
+      </acl_target>
+      <acl_role id="nova-evac-acl-park-compute-2">
+        <acl_permission id="nova-evac-acl-constraint-of-park-compute-2" kind="write" xpath="/cib/configuration/constraints/rsc_location[@id='nova-evac-parked-compute-2' and @rsc='compute-2']"/>
+      </acl_role>
+      <acl_target id="nova-evac-acl-user-compute-2" name="compute-2">
+        <role id="nova-evac-acl-read"/>
+        <role id="nova-evac-acl-park-compute-2"/>
+      </acl_target>
+    </acls>
   </change>
 </diff>
