@@ -40,6 +40,8 @@ OCF_ERR_CONFIGURED = 6
 CHECK_SECONDS = 600
 # setup joins the lines of these parameters, and refuses any other value that has several.
 RULES = ("instance_rules", "instance_tiers", "restart_rules")
+# The agent only warns of two rules that run together, since a cluster may have them already. setup refuses them.
+RUN_TOGETHER = re.compile(rf"(?:{'|'.join(RULES)}): .* is read as a part of the rule before it.*")
 
 
 def unpack(file: Path) -> Path:
@@ -87,7 +89,8 @@ def as_stored(parameters: dict[str, Any]) -> dict[str, str]:
     """Returns the parameters that setup would store."""
     given = {name.replace("-", "_"): str(value).strip() for name, value in parameters.items()
              if value not in ("", None)}
-    return {name: re.sub(r"[\s,]*\n[\s,]*", ", ", value) if name in RULES else value for name, value in given.items()}
+    return {name: re.sub(r"[\s,]*[\r\n][\s,]*", ", ", value) if name in RULES else value
+            for name, value in given.items()}
 
 
 def parameter_problems(module: AnsibleModule, program: Path, login: dict[str, str]) -> Iterator[Problem]:
@@ -103,6 +106,8 @@ def parameter_problems(module: AnsibleModule, program: Path, login: dict[str, st
     code, _, err = module.run_command([str(agent), "validate-all"], environ_update=variables)
     if code == OCF_ERR_CONFIGURED:
         yield problem("inventory", f"correct nova_evac_parameters: {err.rpartition('ocf-exit-reason:')[2]}", True)
+    for warning in RUN_TOGETHER.findall(err):
+        yield problem("inventory", f"correct nova_evac_parameters: {warning}", True)
 
 
 def main() -> None:

@@ -13,8 +13,7 @@ const Restart = "restart"
 // that matches no rule is left.
 type Restarts List
 
-// ParseRestarts parses comma-separated rules, such as "leave name:test-*, restart metadata:HA_Enabled=true". The error
-// quotes the invalid rule.
+// ParseRestarts is like Parse for rules such as "leave name:test-*, restart metadata:HA_Enabled=true".
 func ParseRestarts(text string) (Restarts, error) {
 	return parseAll(text, func(one string) (Rule, error) { return parseWith(one, Restart, Leave) })
 }

@@ -157,24 +157,9 @@ func (r Rule) String() string {
 	return text
 }
 
-// Parse parses comma-separated rules, such as "leave name:amphora-*, evacuate metadata:HA_Enabled=true, leave all".
-// The error quotes the invalid rule.
+// Parse parses rules that commas or line breaks separate, such as "leave name:amphora-*, evacuate all". The error
+// quotes the invalid rule.
 func Parse(text string) (List, error) { return parseAll(text, parse) }
-
-func parseAll[Rule any](text string, parse func(string) (Rule, error)) ([]Rule, error) {
-	var all []Rule
-	for one := range strings.SplitSeq(text, ",") {
-		if one = strings.TrimSpace(one); one == "" {
-			continue
-		}
-		r, err := parse(one)
-		if err != nil {
-			return nil, fmt.Errorf("%q: %w", one, err)
-		}
-		all = append(all, r)
-	}
-	return all, nil
-}
 
 func parse(text string) (Rule, error) { return parseWith(text, Evacuate, Leave, Stopped) }
 

@@ -75,8 +75,7 @@ func (r TierRule) of(s nova.Server) (tier int, ok bool) {
 	return min(max(n, firstTier), lastTier), true
 }
 
-// ParseTiers parses comma-separated tier rules, such as "1 tag:database, tier flavor:ha:tier, 900 all". The error
-// quotes the invalid rule.
+// ParseTiers is like Parse for tier rules, such as "1 tag:database, tier flavor:ha:tier, 900 all".
 func ParseTiers(text string) (Tiers, error) { return parseAll(text, parseTier) }
 
 func parseTier(text string) (TierRule, error) {

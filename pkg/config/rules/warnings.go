@@ -22,13 +22,18 @@ type pitfall struct {
 
 const quotes = "[\"'`\\p{Pi}\\p{Pf}„‚]"
 
+// severalLines matches a line break, also as Pacemaker 2.1.5 stores it.
+var severalLines = regexp.MustCompile(`[\r\n]|(^|[^\\])\\n`)
+
 // pitfalls are in the order in which to correct them.
 var pitfalls = []pitfall{
-	{sign: regexp.MustCompile(`(^|[\s*])#|\s(//|/\*|;)`), advice: "a comment is read as a part of the rule: remove it"},
+	{sign: regexp.MustCompile(`(^|[\s*]|\\n)#|\s(//|/\*|;)`),
+		advice: "a comment is read as a part of the rule: remove it"},
+	{sign: severalLines, advice: "one of its lines is no rule, so they are all read as one: correct that line"},
 	{sign: regexp.MustCompile(`^\s|\s$`), advice: "a space next to : or = is significant: remove it"},
 	{sign: regexp.MustCompile(`^` + quotes + `|` + quotes + `$`), advice: "quotes are matched literally: remove them"},
 	{sign: regexp.MustCompile(`;$`), advice: "a semicolon is matched literally: separate rules with commas"},
-	{sign: regexp.MustCompile(`[^\pL\pM\pN\pP\pS ]`), advice: "it contains a line break or an invisible character"},
+	{sign: regexp.MustCompile(`[^\pL\pM\pN\pP\pS ]`), advice: "it contains an invisible character"},
 	{sign: regexp.MustCompile(`^=`), advice: "this = is matched literally: remove it"},
 	{sign: regexp.MustCompile(`\*`), appliesTo: func(r Rule) bool { return !r.hasPattern() },
 		advice: "* is a wildcard only after name:"},
@@ -97,9 +102,8 @@ func (r TierRule) covers(other TierRule) bool {
 
 // appendWarning appends the first warning about a rule, if there is one. text is the whole rule.
 func appendWarning(warnings []string, text string, selector Rule) []string {
-	if next := runOn(text); next != "" {
-		return append(warnings,
-			fmt.Sprintf("%q is read as a part of the rule before it: separate rules with commas", next))
+	if next := runOn(text); next != "" && !severalLines.MatchString(text) {
+		return append(warnings, fmt.Sprintf(runsTogether, next))
 	}
 	for _, p := range pitfalls {
 		applies := p.appliesTo == nil || p.appliesTo(selector)
@@ -108,20 +112,4 @@ func appendWarning(warnings []string, text string, selector Rule) []string {
 		}
 	}
 	return warnings
-}
-
-// ruleStart matches the beginning of a rule or a tier rule after white space or a semicolon. Its groups are that
-// beginning and its subject.
-var ruleStart = regexp.MustCompile(`(?i)[\s;]((?:` +
-	strings.Join([]string{Evacuate, Leave, Stopped, Restart, ByTier, ByPriority}, "|") + `|\d+)\s+(\w+)[^\s;]*)`)
-
-// runOn returns the first rule within the text of another one, or "". It lacks the comma before it, and so neither of
-// them matches.
-func runOn(text string) string {
-	for _, match := range ruleStart.FindAllStringSubmatch(text, -1) {
-		if _, known := findSubject(strings.ToLower(match[2])); known {
-			return match[1]
-		}
-	}
-	return ""
 }

@@ -87,6 +87,7 @@ func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
 	for want, parameters := range map[string]object{
 		"":                           {"instance_monitor": false, "before_evacuation": "/not/installed/yet", "metrics": ""},
 		"Did you mean max_in_flight": {"max_inflight": 8},
+		"separate rules with commas": {"instance_rules": "leave name:a leave tag:b"},
 		"has several lines":          {"before_evacuation": "/bin/true\n/bin/false"},
 		"local_disks":                {"local_disks": "keep"},
 	} {
