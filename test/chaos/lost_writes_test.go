@@ -89,7 +89,7 @@ func (w *world) writesAreLost(some injector) {
 	}
 	some("keeps guests", 0.2, 1, 1, func(about string) {
 		refusals := []instancemonitor.Refusal{instancemonitor.KeepsGuests, instancemonitor.NoAccess,
-			instancemonitor.RemovalFailed}
+			instancemonitor.RemovalFailed, instancemonitor.BlockDevice}
 		host, refusal := pick(w, "whose "+about, w.hosts[1:]), pick(w, about, refusals)
 		w.count("a monitor cannot remove guests")
 		w.log("the monitor of %s removes no guest: %s", host, refusal)

@@ -59,7 +59,7 @@ func TestOwnerDiesInWideWave(t *testing.T) {
 	d.followAdvice()
 }
 
-// leftoverProcedure returns the commands of the four steps in the manual, for a failed host.
+// leftoverProcedure returns the commands of the manual's steps for a failed host, without those for block devices.
 func (c *cluster) leftoverProcedure(host string) (hold, look, remove, resume string) {
 	c.Helper()
 	page, err := os.ReadFile("../../docs/recovery.md")
@@ -67,10 +67,10 @@ func (c *cluster) leftoverProcedure(host string) (hold, look, remove, resume str
 	_, section, _ := strings.Cut(string(page), "\n## Leftover guests\n")
 	section, _, _ = strings.Cut(strings.ReplaceAll(section, "HOST", host), "\n## ")
 	steps := regexp.MustCompile(`(?m)(?:^ {7,}\S.*\n)+`).FindAllString(section, -1)
-	if len(steps) != 4 {
-		c.Fatalf("commands of the procedure: got %q, want 4", steps)
+	if len(steps) != 5 {
+		c.Fatalf("commands of the procedure: got %q, want 5", steps)
 	}
-	return steps[0], steps[1], steps[2], steps[3]
+	return steps[0], steps[1], steps[2], steps[4]
 }
 
 // fakeLibvirt stands in for the ssh and the libvirt that the lab's fake hypervisors lack. It prints each call of virsh.

@@ -199,7 +199,8 @@ type HostChange struct {
 	// Monitor is the state of the host's instance monitor.
 	Monitor MonitorState `json:"monitor,omitempty"`
 	// Refusal restarts the monitor, and has it keep guests: KeepsGuests, NoAccess or RemovalFailed. An empty one ends
-	// that. The last two show only after a request for a removal.
+	// that. The last two show only after a request for a removal. With BlockDevice, the host attaches volumes as block
+	// devices, as for iSCSI.
 	Refusal *instancemonitor.Refusal `json:"refusal,omitempty"`
 	// Address is my_ip of the host's nova.conf. By default it is a loopback address, at which nothing is probed.
 	Address string `json:"address,omitempty"`

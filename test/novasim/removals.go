@@ -163,7 +163,13 @@ func (v hypervisor) Inspect(ctx context.Context, id string) (instancemonitor.Ins
 	if err != nil {
 		return instancemonitor.Inspection{}, err
 	}
-	return instancemonitor.Inspection{Created: v.h.defined[id], State: v.h.cloud.domain(i, v.h).State}, nil
+	return instancemonitor.Inspection{
+		Created: v.h.defined[id], State: v.h.cloud.domain(i, v.h).State, HasBlockDevice: v.h.hasBlockDeviceOf(i),
+	}, nil
+}
+
+func (h *host) hasBlockDeviceOf(i *instance) bool {
+	return h.refusal == instancemonitor.BlockDevice && len(i.volumes()) > 0
 }
 
 // change makes a change to a domain, as a part of its guest's Removal.
@@ -212,6 +218,9 @@ func (v hypervisor) Undefine(ctx context.Context, id string) error {
 	return v.change(ctx, id, func(c *Cloud, i *instance, r *Removal) {
 		r.Ended = c.now
 		c.deleteCopy(i, v.h)
+		if v.h.hasBlockDeviceOf(i) {
+			c.breach(StaleDevice, i, "", "the monitor of %s removes its guest, and leaves its volumes' devices", v.h.name)
+		}
 	})
 }
 

@@ -29,6 +29,8 @@ const (
 	DataDeleted = "data_deleted"
 	// AdoptedGuestEnded: a monitor has ended a guest on the host on which Nova has its instance.
 	AdoptedGuestEnded = "adopted_guest_ended"
+	// StaleDevice: a monitor has left the block device of a volume on a host, where it can lead to another volume.
+	StaleDevice = "stale_device"
 	// LiveQueuePurged: the queue of a running nova-compute was purged, which may drop its users' requests.
 	LiveQueuePurged = "live_queue_purged"
 )

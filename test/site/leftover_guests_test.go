@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -21,6 +22,7 @@ func TestRemovalsUnderThePackagedUnit(t *testing.T) {
 		{"a late or misdirected removal is refused", refuseWrongRemovals, nil},
 		{"a repeated removal ends one guest", repeatRemoval, nil},
 		{"the next monitor finishes a removal", interruptRemoval, nil},
+		{"a guest with a block device is left to the manual", keepBlockDevice, nil},
 		{"a guest that hangs is kept", keepHungGuest, nil},
 		{"a socket that asks for a password", protectSocket, nil},
 		{"the playbook forbids removals", forbidRemovals, nil},
@@ -162,6 +164,26 @@ func interruptRemoval(s *site) {
 	s.awaitMonitor()
 	s.expectRemoval(leftover, true, "")
 	s.awaitRemoved(leftover)
+}
+
+// keepBlockDevice has a guest that is off, because a machine of the lab has no device to give away.
+func keepBlockDevice(s *site) {
+	withDevice, without := s.startGuest(20, 0), s.startGuest(21, 0)
+	s.run(guestHost, fmt.Sprintf(`virsh destroy %s
+		virsh attach-device --config %[1]s /dev/stdin \
+			<<<'<disk type="block"><source dev="/dev/dm-7"/><target dev="vdb"/></disk>'`, withDevice.id))
+	s.expectRemoval(withDevice, false, instancemonitor.BlockDevice)
+
+	page, err := os.ReadFile("../../docs/recovery.md")
+	s.must(err)
+	loop := regexp.MustCompile(`(?s)while read -r on id; do .*?; done`).Find(page)
+	printed := s.run(guestHost, fmt.Sprintf(`ssh() { sh -c "$3"; }
+		printf 'there %%s\n' %s %s | %s`, withDevice.id, without.id, loop))
+	if !regexp.MustCompile(`there ` + withDevice.id + `: *block .* /dev/dm-7`).MatchString(printed) {
+		s.Errorf("the manual's command does not print the device: %s", printed)
+	}
+	s.awaitRemoved(without)
+	s.run(guestHost, "virsh undefine "+withDevice.id) // fails if the manual's command has come first
 }
 
 func keepHungGuest(s *site) {

@@ -46,6 +46,11 @@ type Refusal string
 
 // The refusals.
 const (
+	// BlockDevice means that one of the guest's disks is a block device of its host, as volumes on iSCSI and Fibre
+	// Channel are. That device would outlast the guest: the retry has the array unmap the volume, but Nova disconnects
+	// nothing on a host that does not have the instance (nova/virt/block_device.py, _do_detach). os-brick later takes
+	// the stale device for whichever volume gets the same LUN, which may be another project's (Cinder's bug 2004555).
+	BlockDevice Refusal = "block_device"
 	// KeepsGuests means that the monitor runs with --keep-leftover-guests.
 	KeepsGuests Refusal = "keeps_guests"
 	// TooOld means that the guest is older than MaxGuestAge, or that its age is unknown.
@@ -63,6 +68,8 @@ const (
 // Explain returns the refusal as a clause about the guest.
 func (r Refusal) Explain() string {
 	switch r {
+	case BlockDevice:
+		return "it has a block device, which would stay on the host and could lead to another volume"
 	case KeepsGuests:
 		return "the monitor runs with --keep-leftover-guests"
 	case TooOld:

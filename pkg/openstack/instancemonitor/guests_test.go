@@ -101,6 +101,27 @@ func TestOnlyNovasMetadataDatesAGuest(t *testing.T) {
 	}
 }
 
+func TestOnlyADiskOfTheTypeBlockIsABlockDevice(t *testing.T) {
+	const (
+		file  = `<disk type='file' device='disk'><source file='/var/lib/nova/instances/a/disk'/></disk>`
+		ceph  = `<disk type='network' device='disk'><source protocol='rbd' name='volumes/a'/></disk>`
+		iscsi = `<disk type='block' device='disk'><source dev='/dev/dm-3'/></disk>`
+		lun   = `<disk type='block' device='lun'><source dev='/dev/sdb'/></disk>`
+	)
+	for devices, want := range map[string]bool{
+		"":                           false,
+		file + ceph:                  false,
+		`<filesystem type='block'/>`: false,
+		iscsi:                        true,
+		lun:                          true,
+		file + iscsi + ceph:          true,
+	} {
+		if got := hasBlockDevice("<domain><devices>" + devices + "</devices></domain>"); got != want {
+			t.Errorf("%s: got %t, want %t", devices, got, want)
+		}
+	}
+}
+
 func TestASocketWithoutAWritableTwinGivesNoAccess(t *testing.T) {
 	expectError(t, Libvirt{Socket: t.TempDir() + "/sock"}.CheckAccess(t.Context()), "does not end in -ro")
 	expectError(t, Libvirt{Socket: t.TempDir() + "/sock-ro"}.CheckAccess(t.Context()), "/sock: connect: no such file")

@@ -6,6 +6,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,7 +45,9 @@ func inspect(daemon *libvirt.Libvirt, domain libvirt.Domain) (Inspection, error)
 	if err != nil {
 		return Inspection{}, fmt.Errorf("read its definition: %w", err)
 	}
-	return Inspection{Created: creationTime(definition), State: State(state), IsBusy: isBusy}, nil
+	return Inspection{
+		Created: creationTime(definition), State: State(state), IsBusy: isBusy, HasBlockDevice: hasBlockDevice(definition),
+	}, nil
 }
 
 // hasJob reports whether a domain migrates, is being saved, or may be doing so behind a QEMU that hangs.
@@ -95,6 +98,18 @@ func creationTime(definition string) time.Time {
 	}
 	created, _ := time.Parse(time.DateTime, times[0]) // Nova writes UTC
 	return created
+}
+
+// hasBlockDevice reports whether a domain's definition has a disk of the type block. A definition that cannot be read
+// has no creationTime either, so its guest stays too.
+func hasBlockDevice(definition string) bool {
+	type disk struct {
+		Type string `xml:"type,attr"`
+	}
+	var domain struct {
+		Disks []disk `xml:"devices>disk"`
+	}
+	return xml.Unmarshal([]byte(definition), &domain) == nil && slices.Contains(domain.Disks, disk{Type: "block"})
 }
 
 // CheckAccess implements Hypervisor.

@@ -11,6 +11,10 @@ import (
 )
 
 // This file has the steps of a removal that a Remover has accepted.
+//
+// The guest's ports stay in Open vSwitch. That does no harm: the kernel's datapath drops a tap that is deleted, OVN
+// reports its port as down, and the rebuilt guest's tap is opened under the same name (seen with Linux 6.1, Open
+// vSwitch 3.1 and OVN 23.03).
 
 const (
 	// RemovalTimeout is how long after its acceptance a removal has ended or failed.

@@ -48,6 +48,8 @@ type Inspection struct {
 	State   State
 	// IsBusy is true if the domain migrates or has another job, or if that is unknown because its QEMU hangs.
 	IsBusy bool
+	// HasBlockDevice is true if one of the domain's disks is a block device of the host.
+	HasBlockDevice bool
 }
 
 // RemoverOptions connect a Remover to its host. None is optional.
@@ -187,6 +189,8 @@ func (r *Remover) describe(domain Inspection, last attempt) Guest {
 	switch {
 	case isOfThisGuest && last.isUnderWay():
 		guest.Created, guest.IsBeingRemoved = last.created, true
+	case domain.HasBlockDevice: // before the other refusals, because it also concerns a removal by hand
+		guest.Refusal = BlockDevice
 	case r.options.KeepsGuests:
 		guest.Refusal = KeepsGuests
 	case isUnread:

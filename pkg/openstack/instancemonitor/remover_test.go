@@ -247,12 +247,16 @@ func TestWhichGuestsAreKept(t *testing.T) {
 		arrange func(*fakeHost, *fakeGuest)
 		want    Refusal
 	}{
-		"an old one":             {aged(MaxGuestAge), TooOld},
-		"one from the future":    {aged(-maxClockStep - time.Second), TooOld},
-		"one that is not Nova's": {func(_ *fakeHost, g *fakeGuest) { g.Created = time.Time{} }, TooOld},
-		"one that migrates":      {func(_ *fakeHost, g *fakeGuest) { g.IsBusy = true }, Busy},
-		"one that hangs":         {func(_ *fakeHost, g *fakeGuest) { g.hangs = true }, Busy},
-		"without access":         {func(h *fakeHost, _ *fakeGuest) { h.accessErr = errors.New("denied") }, NoAccess},
+		"an old one":              {aged(MaxGuestAge), TooOld},
+		"one from the future":     {aged(-maxClockStep - time.Second), TooOld},
+		"one that is not Nova's":  {func(_ *fakeHost, g *fakeGuest) { g.Created = time.Time{} }, TooOld},
+		"one that migrates":       {func(_ *fakeHost, g *fakeGuest) { g.IsBusy = true }, Busy},
+		"one that hangs":          {func(_ *fakeHost, g *fakeGuest) { g.hangs = true }, Busy},
+		"without access":          {func(h *fakeHost, _ *fakeGuest) { h.accessErr = errors.New("denied") }, NoAccess},
+		"one with a block device": {func(_ *fakeHost, g *fakeGuest) { g.HasBlockDevice = true }, BlockDevice},
+		"an old one with a block device": {func(h *fakeHost, g *fakeGuest) {
+			g.Created, g.HasBlockDevice = h.began.Add(-MaxGuestAge), true
+		}, BlockDevice},
 		"with the flag": {func(h *fakeHost, _ *fakeGuest) {
 			h.start(func(o *RemoverOptions) { o.KeepsGuests = true })
 		}, KeepsGuests},

@@ -252,3 +252,12 @@ func AnswerFindGuestAdvice(text string, answer func(host, instance string) strin
 		return strings.TrimSpace(answer(match[1], match[2]) + " " + step)
 	})
 }
+
+// CautionBeforeRemoval returns the step that precedes RemoveGuestCommand, or "" if an instance has no volume. That
+// command leaves the block devices of volumes on the host: see instancemonitor.BlockDevice.
+func CautionBeforeRemoval(s Server) string {
+	if len(s.Volumes) == 0 {
+		return ""
+	}
+	return "With volumes on iSCSI or FC, read 'Leftover guests' in the manual first."
+}

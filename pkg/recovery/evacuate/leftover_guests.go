@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -43,10 +44,15 @@ func guestRetryMessage(plan Plan, s Situation) record.Message {
 
 // removeLeftoverGuests returns the steps for an instance whose destination has found a guest of it. That one comes last:
 // until it is gone, it keeps a retry from starting a guest beside those on other hosts.
-func removeLeftoverGuests(inst history.Instance) string {
+func removeLeftoverGuests(i Verdict, inst history.Instance, s Situation) string {
+	if i.Kept == KeepForRefusal && s.Leftovers.Sightings[i.ID].Refusal == instancemonitor.BlockDevice {
+		return "Remove the guest and its block devices. " + followProcedure
+	}
 	var steps []string
+	caution := nova.CautionBeforeRemoval(inst.Server)
 	if isOlderThanRecords(inst) && len(inst.Server.Volumes) > 0 { // the retry would fail for a duplicate connector
-		steps = append(steps, "If Nova's database was restored, read 'Leftover guests' in the manual first.")
+		steps = append(steps, "With iSCSI, FC or a restored database, read 'Leftover guests' in the manual first.")
+		caution = ""
 	}
 	for _, host := range append(inst.OtherGuestHosts(inst.Last.Dest), inst.Last.Dest) {
 		on := "On"
@@ -56,7 +62,7 @@ func removeLeftoverGuests(inst history.Instance) string {
 		steps = append(steps, fmt.Sprintf("%s %s, remove the leftover guest: %s",
 			on, host, nova.RemoveGuestCommand(inst.Server.ID)))
 	}
-	return record.Steps(steps...)
+	return record.Steps(caution, record.Steps(steps...))
 }
 
 // isOlderThanRecords reports whether an instance's guest was there before its first evacuation that Nova remembers.

@@ -91,7 +91,7 @@ func collisionMessage(i Verdict, inst history.Instance, host string) record.Mess
 		Reason:  record.ReasonInstancesFailed,
 		Problem: fmt.Sprintf("Two requests to evacuate %s have collided, and its guest may run on %s.", displayName(i), hosts),
 		Next:    "nova-evac sends no third one, which could start a second guest.",
-		Action: record.Steps(
+		Action: record.Steps(nova.CautionBeforeRemoval(inst.Server),
 			"When no rebuild of it runs there, remove any guest, which is like a power cut: "+nova.RemoveGuestCommand(i.ID),
 			fmt.Sprintf("Then: nova-evac retry %s %s", host, i.ID)),
 	}

@@ -513,9 +513,9 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 	case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
 		m.Problem = mayHaveMigrated(name, inst.MigratedTo) // Nova cannot tell it from an incomplete copy
 		m.Next = "nova-evac starts no second guest, and rebuilds the instance there once that one is gone."
-		m = m.Requiring(fmt.Sprintf(
+		m = m.Requiring(record.Steps(nova.CautionBeforeRemoval(inst.Server), fmt.Sprintf(
 			"When it may be restarted, on %s: virsh shutdown %s; virsh undefine --nvram %[2]s",
-			inst.MigratedTo, i.ID))
+			inst.MigratedTo, i.ID)))
 	case i.Kept == KeepForDisk:
 		m.Problem = probablyRuns(name, inst.Last.Dest)
 		m.Next = fmt.Sprintf("The monitor of %s does not find its disk, so removing that guest may lose its data.",
@@ -524,7 +524,7 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 	default:
 		m.Problem = probablyRuns(name, inst.Last.Dest)
 		m.Next = strings.TrimSpace(removalCost + " " + whyNotRemoved(i, s))
-		m = m.Requiring(removeLeftoverGuests(inst))
+		m = m.Requiring(removeLeftoverGuests(i, inst, s))
 	}
 	return m
 }

@@ -333,6 +333,22 @@ func TestALeftoverGuestThatIsKeptAsksForAnOperator(t *testing.T) {
 	}
 }
 
+func TestAGuestWithABlockDeviceIsLeftToTheProcedure(t *testing.T) {
+	simulateLostResults(t, slices.Concat(volumes(1), disks(1)), func(h *healing) {
+		h.changeHosts(novasim.HostChange{Refusal: new(instancemonitor.BlockDevice)}, "d1", "d2", "d3")
+		h.runFor(3 * time.Minute)
+		all := h.cloud.Removals()
+		if len(all) != 1 || strings.HasPrefix(h.cloud.Instance(all[0].Instance).Name, "volume") {
+			t.Errorf("removed %+v, want only the guest without a volume", all)
+		}
+		h.expectAlert("it has a block device")
+		h.requireMessage("Remove the guest and its block devices. Follow 'Leftover guests'")
+		if status := record.Join(h.lastReport.Messages...).String(); strings.Contains(status, "virsh") {
+			t.Errorf("status offers a command that leaves the devices: %s", status)
+		}
+	})
+}
+
 // The backoff has grown to minutes by the end of the maintenance, so the last retry proves nothing any more.
 func TestARemovalNeedsARecentRetry(t *testing.T) {
 	simulateLostResults(t, volumes(1), func(h *healing) {

@@ -167,7 +167,7 @@ func mayRunOn(i nova.Server, host string, wasStopped bool) record.Message {
 }
 
 func destroyGuestStep(i nova.Server, host string) string {
-	return fmt.Sprintf("On %s: %s", host, nova.RemoveGuestCommand(i.ID))
+	return record.Steps(nova.CautionBeforeRemoval(i), fmt.Sprintf("On %s: %s", host, nova.RemoveGuestCommand(i.ID)))
 }
 
 // mayHaveMigrated reports an instance whose guest a live migration may have left on dest. Nova never learns whether a
