@@ -54,6 +54,8 @@ type instance struct {
 	// stoppedOff is the same for a stop.
 	stoppedOff     bool
 	migrationFault MigrationFault
+	// faultAt is when err last recorded a fault.
+	faultAt time.Time
 	// copyBegan is when its latest live migration began to run.
 	copyBegan time.Time
 	// moved is the cold migration, or the resize, that waits until the user confirms or reverts it.

@@ -38,6 +38,8 @@ const (
 	ArrivalFails ArrivalFault = "fail"
 	// ArrivalIsSilent: its network drops the copy, so the migration sends nothing until it is aborted.
 	ArrivalIsSilent ArrivalFault = "silent"
+	// ArrivalIsNotUndone: the rollback of a copy fails halfway, because the destination does not give up the volumes.
+	ArrivalIsNotUndone ArrivalFault = "not_undone"
 )
 
 // SetArrivalFault replaces a host's fault.
@@ -164,12 +166,36 @@ func (c *Cloud) AbortMigration(id string, number int, inQueue bool, request stri
 		h.cast(func() {
 			for _, m := range h.outgoing {
 				if m.ID == number && m.UnderWay() && h.guests[id] && i.migrationFault != MigrationHangs {
-					c.rollBack(m, nova.StatusCancelled)
+					c.endCopy(m, nova.StatusCancelled)
 				}
 			}
 		}, nil)
 		return nil
 	})
+}
+
+// reraiseTime is how long after a rollback a Nova with Config.ErrsAfterRollback raises libvirt's error again.
+const reraiseTime = 700 * time.Millisecond
+
+// endCopy rolls back a migration whose job has failed or was aborted. Any exception after that is handled by
+// _do_live_migration, which puts the record and the instance in error. Only a failure of the rollback itself records a
+// fault (nova/compute/manager.py; nova/virt/libvirt/driver.py, _live_migration).
+func (c *Cloud) endCopy(m *move, status nova.Status) {
+	i, wasCopying := m.of, m.Copying()
+	c.rollBack(m, status)
+	switch {
+	case !wasCopying:
+	case m.to.arrivalFault == ArrivalIsNotUndone:
+		c.set(m.migration, nova.StatusError)
+		i.err(c, "", "MessagingTimeout")
+	case c.cfg.ErrsAfterRollback:
+		c.next(m.from, reraiseTime, func() {
+			c.set(m.migration, nova.StatusError)
+			if !i.deleted {
+				i.vmState, i.taskState, i.updated, i.causes.Failed = "error", "", c.now, c.cause
+			}
+		})
+	}
 }
 
 // progress is the percentage of an instance's memory that a live migration has copied.

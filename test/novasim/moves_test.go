@@ -150,3 +150,23 @@ func TestAHostDiesInAColdMigration(t *testing.T) {
 			"error compute-2, completed compute-3", "compute-3")
 	})
 }
+
+func TestAnAbortEndsInErrorOnlyOnANovaWithThatFault(t *testing.T) {
+	for errs, want := range map[bool]string{
+		false: "ACTIVE active - compute-1, cancelled compute-2",
+		true:  "ERROR error - compute-1, error compute-2",
+	} {
+		s := newSim(t, func(c *Config) { c.MoveTime, c.ErrsAfterRollback = 10*time.Second, errs })
+		id := s.boot("compute-1")
+		s.is("answer", said(s.cloud.LiveMigrate(id, "compute-2", "")), "ok")
+		s.pass(5 * time.Second)
+		s.is("abort", said(s.cloud.AbortMigration(id, 1, true, "")), "ok")
+		s.pass(reraiseTime / 2)
+		s.is("after the rollback", s.server(id)+", "+s.records(id), "ACTIVE active - compute-1, cancelled compute-2")
+		s.pass(time.Minute)
+		s.is("later", s.server(id)+", "+s.records(id), want)
+		s.is("its fault", s.cloud.Servers("compute-1")[0].Fault, "")
+		s.is("its guest", s.guests(id), "compute-1")
+		s.is("room", s.consumers("compute-1")+"/"+s.consumers("compute-2"), "instance/")
+	}
+}

@@ -59,6 +59,8 @@ func app() *cli.App {
 			&cli.BoolFlag{Name: "resume-guests", Usage: "have hosts start their guests when they boot"},
 			&cli.BoolFlag{Name: "start-wrapper", Usage: "hold nova-compute back while its host is forced down, as TripleO does"},
 			&cli.BoolFlag{Name: "forces-up-unchecked", Usage: "clear forced_down before nova-compute has started, as before Xena"},
+			&cli.BoolFlag{Name: "errs-after-rollback",
+				Usage: "put an instance in error after its live migration was aborted or has failed, as Nova 32.2 to 34 do"},
 			&cli.DurationFlag{Name: "token-lifetime", Value: time.Hour, Usage: "how long a token is valid"},
 			&cli.DurationFlag{Name: "latency", Usage: "how long every request takes"},
 			&cli.StringFlag{Name: "max-microversion", Value: "2.93", Usage: "the highest that Nova speaks"},
@@ -84,6 +86,7 @@ func config(c *cli.Context) (cloud novasim.Config, surface api.Config, err error
 		ServiceDownTime: c.Duration("service-down-time"), BootTime: c.Duration("boot-time"),
 		GuestBootTime: c.Duration("guest-boot-time"), RebootTime: c.Duration("reboot-time"),
 		StartWrapper: c.Bool("start-wrapper"), ForcesUpUnchecked: c.Bool("forces-up-unchecked"),
+		ErrsAfterRollback: c.Bool("errs-after-rollback"),
 	}
 	surface = api.Config{
 		TokenLifetime: c.Duration("token-lifetime"), Latency: c.Duration("latency"), Missing: c.StringSlice("missing"),
