@@ -20,6 +20,8 @@ const forceComplete = "--force-complete"
 func TestDrainOfABusyGuest(t *testing.T) {
 	c := startLabWithGuests(t, lab.SharedDisks, false)
 	c.scenario("it gives way and its second try is forced", busyGuestGivesWay)
+	c.scenario("it is reset after an abort", busyGuestIsReset)
+	c.scenario("alone it is not aborted", busyGuestIsLeftToRun)
 	c.scenario("post-copy moves it", busyGuestMovesInPostCopy)
 	c.scenario("a silent migration is not forced", migrationFallsSilent)
 }
@@ -46,10 +48,51 @@ func busyGuestGivesWay(c *cluster) {
 	c.requireUndisturbed(guests...)
 }
 
-func busyGuestMovesInPostCopy(c *cluster) {
-	c.must(c.SetKnob(drainedHost, "post_copy", "yes"))
+// restartComputeWith restarts the drained host's nova-compute with a knob, which an empty value removes.
+func (c *cluster) restartComputeWith(knob, value string) {
+	c.Helper()
+	c.must(c.SetKnob(drainedHost, knob, value))
 	c.must(c.ComputeStop(drainedHost))
 	c.must(c.ComputeStart(drainedHost))
+}
+
+// The source's nova-compute has the fault of Nova 32.2 to 34.
+func busyGuestIsReset(c *cluster) {
+	c.restartComputeWith("errs_after_rollback", "yes")
+	guests := c.bootGuests(drainedHost, "db", "web")
+	db := guests[0]
+	calm := c.makeBusy(db)
+	c.endDrainAfterwards()
+
+	d := c.spawnDrain()
+	d.awaitLine("it does not converge; Nova was asked to abort it")
+	d.awaitLine("so its state was reset")
+	calm()
+	outcome := d.outcome()
+	c.requireDrain(outcome, true, "moved moved")
+	if !outcome.Instances[0].WasReset || outcome.HasDoneHarm || len(outcome.FailingHosts) > 0 {
+		c.Errorf("got %+v, want a reset, no harm and no failing host", outcome.Report)
+	}
+	c.requireMigrations(db, "error", "completed")
+	c.requireUndisturbed(guests...)
+	c.restartComputeWith("errs_after_rollback", "")
+}
+
+func busyGuestIsLeftToRun(c *cluster) {
+	db := c.bootGuests(drainedHost, "db")[0]
+	calm := c.makeBusy(db)
+	c.endDrainAfterwards()
+
+	d := c.spawnDrain()
+	d.awaitLine("It is not aborted, because no other guest waits for it")
+	calm()
+	c.requireDrain(d.outcome(), true, "moved")
+	c.requireMigrations(db, "completed")
+	c.requireUndisturbed(db)
+}
+
+func busyGuestMovesInPostCopy(c *cluster) {
+	c.restartComputeWith("post_copy", "yes")
 	db := c.bootGuests(drainedHost, "db")[0]
 	c.makeBusy(db)
 	c.endDrainAfterwards()
@@ -170,7 +213,7 @@ func (d spawnedDrain) read(name string) string {
 }
 
 // verdictTime is enough for the command to judge a migration, and to act on that.
-const verdictTime = 5 * time.Minute
+const verdictTime = 10 * time.Minute
 
 func (d spawnedDrain) awaitLine(text string) {
 	d.Helper()

@@ -18,6 +18,8 @@ func (v verdict) describeTask() string {
 	switch {
 	case v.isElsewhere():
 		return "it is arriving"
+	case v.needsReset():
+		return errorAfterAbort + ". Its guest runs on " + v.source + " alone, so the drain resets it"
 	case v.Busy():
 		return "it has the task " + cmp.Or(v.TaskState, v.VMState)
 	}
@@ -68,6 +70,9 @@ func (v verdict) explain() (why, choices string) {
 			"To copy the disk, back it up and add --copy-local-disks: " + copyHazard + ". If other hosts share the " +
 				"disk, check their mounts and their monitors: see 'Local disks' in the manual."
 	case Aborted:
+		if v.isInErrorByAbort() {
+			return v.explainErrorAfterAbort()
+		}
 		return v.explainAbort()
 	case StuckMigration:
 		if v.mayBeForced() {

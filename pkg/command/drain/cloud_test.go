@@ -44,13 +44,17 @@ type site struct {
 
 func simulate(t *testing.T, test func(s *site)) { simulateWith(t, novasim.Config{}, test) }
 
-// simulateWith takes the times of the migrations and PostCopy from a configuration.
+// simulateWith takes the times of the migrations, PostCopy and ErrsAfterRollback from a configuration.
 func simulateWith(t *testing.T, cfg novasim.Config, test func(s *site)) {
 	cfg.Hosts, cfg.MigrationLimit = []string{"a", "b", "c"}, 1
 	cfg.MoveTime, cfg.LandTime = cmp.Or(cfg.MoveTime, moveTime), cmp.Or(cfg.LandTime, landTime)
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{T: t, onRequest: func(*http.Request) {}, Cloud: novasim.New(cfg)}
-		s.api = api.New(s.Cloud, api.Config{})
+		var surface api.Config
+		if cfg.ErrsAfterRollback {
+			surface.MaxMicroversion = "2.100"
+		}
+		s.api = api.New(s.Cloud, surface)
 		pipe := api.NewPipe()
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			s.onRequest(r)

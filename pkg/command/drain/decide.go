@@ -1,8 +1,8 @@
 // Package drain empties compute hosts by live migration, for 'nova-evac maintenance --migrate'.
 //
-// The decision is pure: it gives each instance a State, and selects the migrations to request, to abort and to force.
-// A Drain polls Nova and the instance monitors, sends those requests, and watches the guests that have moved. It stores
-// nothing, so another run continues where one has ended.
+// The decision is pure: it gives each instance a State, and selects the migrations to request, to abort and to force,
+// and the instances to reset after an abort. A Drain polls Nova and the instance monitors, sends those requests, and
+// watches the guests that have moved. It stores nothing, so another run continues where one has ended.
 package drain
 
 import (
@@ -111,6 +111,9 @@ type instance struct {
 	activeOn []string
 	// isOnOtherSource is true if one of those is being drained too.
 	isOnOtherSource bool
+	// isWitnessed is true if the source's monitor lists its domain, and the monitor of its latest destination has
+	// listed all domains there.
+	isWitnessed bool
 
 	// changedAt is when its task or its migration was last seen to advance, and unchanged the time since then.
 	changedAt time.Time
@@ -133,6 +136,14 @@ type instance struct {
 	mayBeOff bool
 	transfer
 	firstTry firstTry
+	aftermath
+	// wasReset is true once this run has reset its state.
+	wasReset bool
+	// holdsUpOthers is true if another instance waits for the end of its migration: for its turn or, after harm, for the
+	// operator who waits for the drain's result. Only decide sets it.
+	holdsUpOthers bool
+	// novaMayErr is as in Drain.
+	novaMayErr bool
 }
 
 // row gives the instances that satisfy all its conditions a state.
@@ -160,6 +171,8 @@ var table = []row{
 	{Busy, "", when(instance.isBusy)},
 	{Moved, "", when(instance.isElsewhere)},
 	{Blocks, Failed, when(instance.isInErrorByMigration)},
+	{Busy, "", when(instance.needsReset)},
+	{Blocks, Aborted, when(instance.isInErrorByAbort)},
 	{Stays, "", when(instance.isOff)},
 	{Blocks, Paused, when(instance.isPaused)},
 	{Blocks, WrongState, when(instance.isNotActive)},
@@ -183,8 +196,17 @@ func (i instance) wasRefused() bool   { return i.requests >= maxRequests }
 // wasAborted allows for a job that has vanished before nova-compute sees how it ended, and then counts as failed
 // (nova/virt/libvirt/migration.py, find_job_type).
 func (i instance) wasAborted() bool {
-	wasAsked := i.abort.wasAccepted() || i.lastSetback().WasCancelled
-	return i.migration.Status == nova.StatusCancelled || i.migration.Status == nova.StatusFailed && wasAsked
+	wasAsked := i.isOwnAbort || i.lastSetback().WasCancelled
+	return i.migration.Status == nova.StatusCancelled || (i.isRolledBack() && wasAsked) || (i.hasMigration() && i.hasErred)
+}
+
+// isRolledBack reports whether Nova has given the instance back to its source. The status error allows that if it
+// leaves no doubt, which takes the allocation that only a rollback returns: see nova.Client.LiveMigrations.
+func (i instance) isRolledBack() bool {
+	if i.migration.Status == nova.StatusError {
+		return i.migration.Dest != "" && i.doubt.ID == 0 && !i.isElsewhere()
+	}
+	return i.migration.Status == nova.StatusCancelled || i.migration.Status == nova.StatusFailed
 }
 
 // hasGuest reports whether the source has a guest of it. Nova's power state may be ten minutes old, so a domain's state
@@ -269,13 +291,15 @@ func (i instance) with(state State, cause Cause) verdict {
 // mayBeAccepted reports whether an operator's permission to go down covers a cause. It covers no harm that the drain has
 // done. In the other exceptions it is unknown where the guest runs, so its start after the boot could be the second one.
 func (i instance) mayBeAccepted(c Cause) bool {
-	return !i.isInErrorByMigration() && !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, GuestDown}, c)
+	isInErrorByDrain := i.isInErrorByMigration() || i.isInErrorByAbort()
+	return !isInErrorByDrain && !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, GuestDown}, c)
 }
 
-// decision has the state of each instance, those to migrate now, and those whose migration to abort or to force.
+// decision has the state of each instance, those to migrate or reset now, and those whose migration to abort or to
+// force.
 type decision struct {
-	verdicts              []verdict
-	migrate, abort, force []instance
+	verdicts                     []verdict
+	migrate, reset, abort, force []instance
 	// hasDoneHarm is true if no further migration may begin.
 	hasDoneHarm bool
 }
@@ -288,8 +312,8 @@ func decide(instances []instance, parallel int) (d decision) {
 		i.limits.ForcesCompletion = i.limits.ForcesCompletion && !d.hasDoneHarm // the next guest could be lost too
 		v := i.judge()
 		d.verdicts = append(d.verdicts, v)
-		if i.needsAbort() {
-			d.abort = append(d.abort, i)
+		if i.needsReset() {
+			d.reset = append(d.reset, i)
 		}
 		if i.needsForce() {
 			d.force = append(d.force, i)
@@ -324,6 +348,16 @@ func decide(instances []instance, parallel int) (d decision) {
 			d.migrate = append(d.migrate, v.instance)
 			slots[v.source]++
 			movingGroups[v.group] = true
+		}
+	}
+	for n := range d.verdicts {
+		v := &d.verdicts[n]
+		if v.stall() != "" {
+			isHeldUp := func(other verdict) bool { return v.holdsUp(other, d.migrate) }
+			v.holdsUpOthers = d.hasDoneHarm || slices.ContainsFunc(d.verdicts, isHeldUp)
+		}
+		if v.needsAbort() {
+			d.abort = append(d.abort, v.instance)
 		}
 	}
 	return d

@@ -34,6 +34,7 @@ func TestTheTable(t *testing.T) {
 	gone := func(i *instance) { i.isGone = true }
 	inError := func(i *instance) { i.VMState = "error" }
 	putInError := func(i *instance) { i.VMState, i.wasPutInError = "error", true }
+	erredByAbort := func(i *instance) { i.VMState, i.hasErred = "error", true }
 	uploading := func(i *instance) { i.TaskState = "image_uploading" }
 	examples := []instance{
 		running(func(i *instance) { i.Server = nova.Server{Partial: true} }),
@@ -50,6 +51,10 @@ func TestTheTable(t *testing.T) {
 		running(uploading),
 		running(hasLeft, uploading, withRecord(nova.StatusCompleted)),
 		running(putInError, withRecord(nova.StatusError), func(i *instance) { i.PowerState = nova.PowerShutDown }),
+		running(erredByAbort, func(i *instance) {
+			i.isOwnAbort, i.isWitnessed, i.domain = true, true, &instancemonitor.Domain{State: instancemonitor.Running}
+		}),
+		running(erredByAbort),
 		running(inError, func(i *instance) { i.PowerState = nova.PowerShutDown }),
 		running(func(i *instance) { i.PowerState = nova.PowerPaused }),
 		running(inError),

@@ -81,6 +81,9 @@ type Drain struct {
 	disksAskedAt       time.Time
 	wereEnabled, notes []string // as in Report
 
+	// novaMayErr is the result of nova.Client.MayErrAfterRollback.
+	novaMayErr bool
+
 	forecast forecast.Drained
 	// isForecastStale is true if a migration was requested since the forecast, or the usable hosts have changed.
 	isForecastStale bool

@@ -30,6 +30,10 @@ const (
 	minGain = 0.1
 	// maxFutileRounds is how many rounds in a row lack that gain if a migration does not converge.
 	maxFutileRounds = 3
+	// throttlePasses is how many passes auto-converge may need. QEMU slows the guest down at every second one, by 20%
+	// at first and then in steps of 10 (migration/ram.c, migration_trigger_throttle). The passes stay equally large
+	// until that suffices. The API does not show whether Nova permits it.
+	throttlePasses = 20
 	// maxSilence is how long the bytes may stand still. They also do while the source cannot reach a conductor.
 	maxSilence = maxOutage
 )
@@ -44,6 +48,8 @@ type gauge struct {
 	round        round
 	lowestPeak   int64
 	futileRounds int
+	// futilePasses is how many passes all rounds without gain have sent at least.
+	futilePasses float64
 }
 
 // round is a part of a migration. peak is the size of its largest pass.
@@ -80,6 +86,7 @@ func (g gauge) with(p nova.MigrationProgress, now time.Time) gauge {
 		g.lowestPeak, g.futileRounds = g.round.peak, 0
 	} else {
 		g.futileRounds++
+		g.futilePasses += float64(bytes.Sent-g.round.sentBefore) / float64(max(g.round.peak, 1))
 	}
 	g.round = next
 	return g
@@ -92,10 +99,12 @@ func (g gauge) stall() Stall {
 		return Silent
 	case g.futileRounds < maxFutileRounds:
 		return ""
-	case g.isOfMemory:
-		return NotConverging
+	case !g.isOfMemory: // QEMU slows no guest down for its disks
+		return DisksNotConverging
+	case g.futilePasses < throttlePasses:
+		return ""
 	}
-	return DisksNotConverging
+	return NotConverging
 }
 
 // isSending reports whether the last sample had new bytes.

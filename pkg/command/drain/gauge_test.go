@@ -33,7 +33,7 @@ func firstStall(from time.Duration, at func(time.Duration) (nova.MigrationProgre
 	var g gauge
 	for elapsed := from; ; elapsed += samplePeriod {
 		p, runs := at(elapsed)
-		if !runs || elapsed > 48*time.Hour {
+		if !runs || elapsed > 72*time.Hour {
 			return "", elapsed
 		}
 		g = g.with(p, time.Unix(0, 0).Add(elapsed))
@@ -79,9 +79,54 @@ func TestTheGaugeFindsAMigrationThatDoesNotConverge(t *testing.T) {
 				continue
 			}
 			stall, after := firstStall(from, c.asMemory)
-			limit := time.Duration((c.size+5*c.hot)/c.perSecond)*time.Second + 4*time.Minute
+			limit := time.Duration((c.size+(throttlePasses+3)*c.hot)/c.perSecond)*time.Second + 8*time.Minute
 			if stall != NotConverging || after <= maxFutileRounds*minRound || after > limit {
 				t.Errorf("%+v from %v: %q after %v, want %s within %v", c, from, stall, after, NotConverging, limit)
+			}
+		}
+	})
+}
+
+// throttledPasses returns the passes of a guest that rewrites hot bytes at a rate, under QEMU's auto-converge. It is nil
+// if even the last step of the throttle does not end the migration.
+func throttledPasses(c copier, dirtyPerSecond int64) (passes []int64) {
+	var throttle, excesses int64
+	for pass := c.size; pass > c.perSecond/20; {
+		if passes = append(passes, pass); len(passes) > 100 {
+			return nil
+		}
+		dirtied := min(c.hot, pass/100*(100-throttle)*(dirtyPerSecond/mebibyte)/(c.perSecond/mebibyte))
+		if dirtied > pass/2 {
+			excesses++
+		}
+		if excesses == 2 {
+			excesses, throttle = 0, min(99, max(20, throttle+10))
+		}
+		pass = dirtied
+	}
+	return passes
+}
+
+func TestTheGaugeLetsAutoConvergeFinish(t *testing.T) {
+	eachCopier(func(c copier, from time.Duration) {
+		for _, c.hot = range []int64{c.size, c.size / 3, c.size / 20} {
+			for _, factor := range []int64{1, 2, 4, 9, 20, 50} { // the last three need the last steps
+				passes := throttledPasses(c, factor*c.perSecond)
+				if passes == nil {
+					t.Fatalf("%+v at %d times the link does not converge", c, factor)
+				}
+				stall, after := firstStall(from, func(elapsed time.Duration) (nova.MigrationProgress, bool) {
+					sent, end := c.perSecond*int64(elapsed/time.Second), int64(0)
+					for _, pass := range passes {
+						if end += pass; sent < end {
+							return nova.MigrationProgress{Memory: nova.Bytes{Total: c.size, Sent: sent, Remaining: end - sent}}, true
+						}
+					}
+					return nova.MigrationProgress{}, false
+				})
+				if stall != "" {
+					t.Errorf("%+v at %d times the link, from %v: %s after %v", c, factor, from, stall, after)
+				}
 			}
 		}
 	})

@@ -106,21 +106,31 @@ func hasDoneHarm(instances []instance) bool {
 // observeHarm notes whether an instance is worse off than before its migration. It reads the actions after the state,
 // so that they have the request which has caused the state.
 func (d *Drain) observeHarm(ctx context.Context, i *instance) error {
+	if i.hasErred && !i.isInError() && !i.Partial {
+		i.hasRecovered = true
+	}
 	if !i.isWatched() {
 		return nil
 	}
 	isStateCurrent := i.ownDomain != nil || !i.isInError() // a step that fails leaves the source's power state
 	i.ranElsewhere = i.ranElsewhere || i.isElsewhere() && i.runs() && isStateCurrent
 	isNewlyDown, isNewlyInError := i.looksDown() && !i.wentDown, i.isInError() && !i.wasPutInError
+	isNewlyInError = isNewlyInError && !i.isInErrorByAbort()
 	if !isNewlyDown && !isNewlyInError {
 		return nil
 	}
-	wasAsked, err := d.Nova.WasAskedSince(ctx, i.latest)
+	wasAsked, err := d.Nova.WasAskedSince(ctx, i.latest, !isNewlyDown)
+	isByAbort := false
+	if err == nil && !wasAsked && !isNewlyDown {
+		isByAbort, err = d.isErrorOfAbort(ctx, i)
+	}
 	switch {
 	case wasAsked, errors.Is(err, nova.ErrNotFound):
 		i.wasAsked = true
 	case err != nil:
 		return err
+	case isByAbort:
+		i.hasErred = true
 	default:
 		i.wentDown, i.wasPutInError = i.wentDown || isNewlyDown, i.wasPutInError || isNewlyInError
 	}

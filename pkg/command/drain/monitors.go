@@ -38,6 +38,7 @@ func (d *Drain) observeDomains(ctx context.Context) error {
 		i.domain, i.ownDomain = domains[i.source][id], domains[i.Host][id]
 		arriving := domains[i.migration.Dest][id]
 		i.runsOnDestination = arriving != nil && arriving.Runs()
+		i.isWitnessed = i.domain != nil && domains[i.latest.Dest] != nil
 	}
 	return nil
 }

@@ -30,6 +30,7 @@ func (d *Drain) instances() []instance {
 		i := *known
 		i.mayGoDown, i.group = d.MayGoDown.Select(i.Server, factsOf(i.source)), groups[i.ID]
 		i.unchanged, i.limits = d.Now().Sub(i.changedAt), d.Limits
+		i.novaMayErr = d.novaMayErr
 		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
 		i.hasLocalDisk = hasUnsharedDisk(i.Server, factsOf(i.source))
 		i.choice = hosts.choiceFor(i, factsOf(i.source))
@@ -68,7 +69,11 @@ func (d *Drain) observe(ctx context.Context, isThorough bool) error {
 		return err
 	}
 	for _, i := range d.known {
-		if err := cmp.Or(d.observeHarm(ctx, i), d.observeFailure(ctx, i, isThorough)); err != nil {
+		if err := d.observeHarm(ctx, i); err != nil {
+			return err
+		}
+		i.postponeIfGivenWay()
+		if err := d.observeFailure(ctx, i, isThorough); err != nil {
 			return err
 		}
 	}
@@ -268,7 +273,7 @@ func (d *Drain) updateMigrations(host string, records []nova.Migration, doubts m
 func (d *Drain) follow(i *instance, m nova.Migration) {
 	hasNewStatus := m.ID != i.migration.ID || m.Status != i.migration.Status
 	if m.ID != i.migration.ID {
-		i.transfer = transfer{}
+		i.transfer, i.aftermath = transfer{}, aftermath{}
 	}
 	hasTimeout := d.Timeout > 0 && !i.mayBeForced()
 	isAdvancing := !hasTimeout && !m.Updated.Equal(i.migration.Updated)
@@ -282,7 +287,4 @@ func (d *Drain) follow(i *instance, m nova.Migration) {
 		i.copyEndedAt = d.Now()
 	}
 	i.migration, i.latest = m, m
-	if i.hasGivenWay() && !i.Migrating() {
-		i.postpone()
-	}
 }

@@ -21,6 +21,10 @@ func Plan(ctx context.Context, o Options) (*Drain, error) {
 	if err := d.observe(ctx, true); err != nil {
 		return nil, err
 	}
+	var err error
+	if d.novaMayErr, err = d.Nova.MayErrAfterRollback(ctx); err != nil {
+		return nil, err
+	}
 	for _, i := range d.instances() {
 		if !d.before[i.source].Up && i.HasGuest() {
 			return nil, fmt.Errorf("%w: no instance can migrate without the nova-compute of %s", ErrHostDown, i.source)

@@ -74,6 +74,8 @@ type Entry struct {
 	Stall Stall `json:"stall,omitempty"`
 	// IsForced is true if Nova was asked to force the completion of its migration.
 	IsForced bool `json:"forced,omitempty"`
+	// WasReset is true if this run has reset the error in which Nova had left it after an abort.
+	WasReset bool `json:"reset,omitempty"`
 	// Why describes the state, and Choices what an operator can do about it. Their wording may change.
 	Why     string `json:"why,omitempty"`
 	Choices string `json:"choices,omitempty"`
@@ -132,7 +134,8 @@ func (d *Drain) Report() Report {
 
 func (v verdict) entry(now time.Time) Entry {
 	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause,
-		HasLocalDisk: v.hasLocalDisk, Stall: v.shownStall(), IsForced: v.force.wasAccepted() || v.hasForceAction}
+		HasLocalDisk: v.hasLocalDisk, Stall: v.shownStall(), IsForced: v.force.wasAccepted() || v.hasForceAction,
+		WasReset: v.wasReset}
 	switch v.state {
 	case Waiting:
 		if v.isPostponed() {

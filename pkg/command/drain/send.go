@@ -18,6 +18,9 @@ func (d *Drain) send(ctx context.Context, next decision) {
 		i := d.known[decided.ID]
 		requests.Go(func() { i.force = i.force.after(d.Nova.ForceMigration(ctx, i.migration)) })
 	}
+	for _, decided := range next.reset {
+		requests.Go(func() { d.reset(ctx, d.known[decided.ID]) })
+	}
 	for id, route := range routes {
 		requests.Go(func() { d.migrate(ctx, d.known[id], route) })
 	}
@@ -43,6 +46,7 @@ func (d *Drain) abort(ctx context.Context, i *instance, isOverdue bool) {
 	}
 	if err == nil {
 		err = d.Nova.AbortMigration(ctx, i.migration)
+		i.isOwnAbort = i.isOwnAbort || !nova.IsRefusal(err)
 	}
 	i.abort = i.abort.after(err)
 }

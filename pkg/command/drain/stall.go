@@ -2,6 +2,7 @@ package drain
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -9,8 +10,10 @@ import (
 
 // This file decides what becomes of a migration that would not end:
 //
-//	first try -> stalls -> aborted -> waits for the other guests -> second try, under Nova's own limits
-//	          -> does not converge, and the operator allows it -> Nova forces its completion
+//	first try -> does not converge, and the operator allows it -> Nova forces its completion
+//	          -> is silent, or does not converge while other guests wait -> aborted
+//	             -> waits for the other guests -> second try, under Nova's own limits
+//	          -> does not converge otherwise -> runs on, under Nova's own limits
 
 // transfer is what a drain has seen of one migration, and has asked of it.
 type transfer struct {
@@ -85,21 +88,45 @@ func (i instance) isOverdue() bool { return i.limits.Timeout > 0 && i.unchanged 
 
 // needsAbort is false if the migration may be in post-copy, where each host has only a part of the guest's memory.
 func (i instance) needsAbort() bool {
-	holdsUpOthers := i.stall() != "" && !i.isPostponed()
 	isAbortable := i.isInPreCopy() && !i.mayBeForced() && !i.needsForce() && !i.abort.hasAnswer()
-	return isAbortable && (i.isOverdue() || holdsUpOthers)
+	return isAbortable && (i.isOverdue() || i.mustGiveWay())
 }
 
-// hasGivenWay reports whether Nova has rolled the migration back after an abort for its stall. Either status can follow
-// an abort: see wasAborted.
+// mustGiveWay reports whether a stall ends the first try. An abort throws away what was copied, and how far
+// auto-converge has slowed the guest down, so a migration that still sends gives way only for a gain.
+func (i instance) mustGiveWay() bool {
+	switch {
+	case i.stall() == "", i.isPostponed():
+		return false
+	case i.stall() == Silent:
+		return true
+	}
+	return i.holdsUpOthers && !i.mayStayInError()
+}
+
+// holdsUp reports whether another instance would begin to migrate if this one gave way. starting are those that begin
+// anyway.
+func (v verdict) holdsUp(other verdict, starting []instance) bool {
+	hasSameSource, hasSameGroup := other.source == v.source, v.group != "" && other.group == v.group
+	isStarting := slices.ContainsFunc(starting, func(i instance) bool { return i.ID == other.ID })
+	waitsHere := other.state == Waiting && !isStarting && (hasSameSource || hasSameGroup)
+	waitsInNova := other.migration.Status == nova.StatusQueued && hasSameSource
+	return (waitsHere || waitsInNova) && v.comesAfter(other)
+}
+
+// hasGivenWay reports whether Nova has rolled the migration back after an abort for its stall.
 func (i instance) hasGivenWay() bool {
-	isRolledBack := i.migration.Status == nova.StatusCancelled || i.migration.Status == nova.StatusFailed
-	return isRolledBack && i.abortedFor != "" && i.abort.mayHaveEffect() && !i.isInError()
+	isUnharmed := !i.isInError() || i.isInErrorByAbort()
+	return i.isRolledBack() && i.abortedFor != "" && i.abort.mayHaveEffect() && isUnharmed
 }
 
-// postpone makes an instance whose migration has given way wait for its second try. That was no failure, so it leaves
-// no setback.
-func (i *instance) postpone() {
+// postponeIfGivenWay makes an instance whose migration has given way wait for its second try. That was no failure, so
+// it leaves no setback, even if a poll during the rollback has taken it for one.
+func (i *instance) postponeIfGivenWay() {
+	if !i.hasGivenWay() || i.Migrating() {
+		return
+	}
+	i.setbacks = slices.DeleteFunc(slices.Clone(i.setbacks), func(s setback) bool { return s.record.ID == i.migration.ID })
 	i.firstTry = firstTry{i.abortedFor, i.migration.Dest}
 	i.migration, i.requests, i.transfer = nova.Migration{}, 0, transfer{}
 }

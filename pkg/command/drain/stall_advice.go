@@ -3,6 +3,7 @@ package drain
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -28,7 +29,15 @@ func (v verdict) shownStall() Stall {
 	if v.force.wasSent() {
 		return NotConverging
 	}
-	return cmp.Or(v.abortedFor, v.stall(), v.firstTry.stall)
+	return cmp.Or(v.abortedFor, v.stall(), v.stallAtAbort(), v.firstTry.stall)
+}
+
+// stallAtAbort is the stall with which a migration was last seen before it was aborted.
+func (v verdict) stallAtAbort() Stall {
+	if v.cause != Aborted {
+		return ""
+	}
+	return v.gauge.stall()
 }
 
 func (v verdict) describeMigration() string {
@@ -64,8 +73,16 @@ func (v verdict) describeMigration() string {
 }
 
 func (v verdict) describePostponement() string {
-	return fmt.Sprintf("its migration to %s was aborted, because it %s. It gets a second try after the other guests",
-		v.firstTry.dest, v.firstTry.stall.describe())
+	return fmt.Sprintf("its migration to %s was aborted, because it %s. %sIt gets a second try after the other guests",
+		v.firstTry.dest, v.firstTry.stall.describe(), v.describeReset())
+}
+
+// describeReset returns a sentence and a space if the drain has reset the instance since its latest migration.
+func (v verdict) describeReset() string {
+	if !v.reset.wasAccepted() {
+		return ""
+	}
+	return "Nova then put it in error while its guest ran on, so its state was reset. "
 }
 
 // describeProgress returns the figures of a migration that copies.
@@ -92,11 +109,10 @@ func size(bytes int64) string {
 // choicesWhileWaiting returns what ends a migration that has stalled and that the drain leaves to run, and the choices.
 // It returns "" for any other migration.
 func (v verdict) choicesWhileWaiting() string {
-	isLeftToRun := v.isPostponed() || v.abort.wasRefused()
 	isEnding := v.mayBeForced() || v.abort.mayHaveEffect()
 	// Until the bytes have a total, the limit is unknown.
 	isSettingUp := v.gauge.bytes.Total == 0 && v.stall() == ""
-	if !isLeftToRun || isEnding || isSettingUp || !v.isInPreCopy() || v.shownStall() == "" {
+	if isEnding || isSettingUp || !v.isInPreCopy() || v.shownStall() == "" {
 		return ""
 	}
 	// Nova counts at least 2 GiB (nova/virt/libvirt/driver.py, _live_migration_data_gb).
@@ -109,8 +125,20 @@ func (v verdict) choicesWhileWaiting() string {
 	if v.limits.Timeout > 0 && !v.abort.wasRefused() {
 		limit = fmt.Sprintf("--migration-timeout after %v, or by %s", v.limits.Timeout, limit)
 	}
-	return fmt.Sprintf("Unless it completes, it is ended by %s. %s To give it up: "+
-		"openstack server migration abort %s %d", limit, v.stallChoices(), v.ID, v.migration.ID)
+	return fmt.Sprintf("%sUnless it completes, it is ended by %s. %s To give it up: "+
+		"openstack server migration abort %s %d", v.whyLeftToRun(), limit, v.stallChoices(), v.ID, v.migration.ID)
+}
+
+// whyLeftToRun says why the drain does not abort a first try that has stalled. It is empty for any other migration.
+func (v verdict) whyLeftToRun() string {
+	switch {
+	case v.isPostponed(), v.abort.wasSent():
+		return ""
+	case v.holdsUpOthers && v.mayStayInError():
+		return fmt.Sprintf("It is not aborted: this Nova may then put it in error, and its reset needs the instance "+
+			"monitors of %s and %s. ", v.source, v.migration.Dest)
+	}
+	return "It is not aborted, because no other guest waits for it. "
 }
 
 // stallChoices returns the remedies for shownStall, the harmless ones first.
@@ -126,7 +154,7 @@ func (v verdict) stallChoices() string {
 	case DisksNotConverging:
 		return calm + ": it writes to its disks as fast as they are copied."
 	}
-	choices := calm + ", or set Nova's live_migration_permit_auto_converge for later migrations."
+	choices := calm + ", or turn Nova's live_migration_permit_auto_converge on, if it is off."
 	if !v.limits.ForcesCompletion {
 		choices += " Or repeat the command with --force-complete, which " + ForceHazard + "."
 	}
@@ -139,10 +167,29 @@ func (v verdict) explainAbort() (why, choices string) {
 	if v.abort.wasSent() && v.abortedFor == "" {
 		why = fmt.Sprintf("its migration took longer than %v, and Nova has aborted it", v.limits.Timeout)
 		choices = "Raise --migration-timeout, or wait until its guest is less busy."
+	} else if v.stallAtAbort() != "" {
+		choices = v.stallChoices()
 	}
 	if v.isPostponed() {
 		why += ". That was its second try: the first was aborted because it " + v.firstTry.stall.describe()
 		choices = v.stallChoices()
 	}
-	return why, choices
+	return strings.TrimSuffix(why+". "+v.describeReset(), ". "), choices
+}
+
+const errorAfterAbort = "Nova has put it in error after the abort of its migration"
+
+// explainErrorAfterAbort explains Aborted for an instance that the drain does not reset.
+func (v verdict) explainErrorAfterAbort() (why, choices string) {
+	why, reset := errorAfterAbort+", as Nova 32.2 to 34 do. ", "openstack server set --state active "+v.ID
+	switch {
+	case !v.isOwnAbort:
+		why += "Nova or an operator has aborted it, so the drain does not reset it"
+	case v.reset.err != nil:
+		why += "The request to reset it has failed (" + nova.MessageOf(v.reset.err) + ")"
+	default:
+		why += "It is not reset, because the instance monitors do not show that its guest runs on " + v.source + " alone"
+	}
+	return why, fmt.Sprintf("If 'virsh domstate %s' finds its guest running on %s, and none on %s, run: %s",
+		v.ID, v.source, v.latest.Dest, reset)
 }

@@ -55,6 +55,42 @@ func TestABusyGuestGivesWayAndGetsOneMoreTry(t *testing.T) {
 	})
 }
 
+func TestABusyGuestIsAbortedOnlyForAGuestThatWouldGoFirst(t *testing.T) {
+	onOtherSource := func(i *instance) { i.Host, i.source = "b", "b" }
+	queued := func(i *instance) { migrating(i); withRecord(nova.StatusQueued)(i) }
+	for name, c := range map[string]struct {
+		other    instance
+		parallel int
+		aborts   bool
+	}{
+		"it waits":                      {running(), 1, true},
+		"it is in Nova's queue":         {running(queued), 2, true},
+		"it waits for the server group": {running(onOtherSource, func(i *instance) { i.group = "g" }), 1, true},
+		"it has gone down":              {running(hasLeft, func(i *instance) { i.wentDown = true }), 1, true},
+		"it begins anyway":              {running(), 2, false},
+		"it is in another host's queue": {running(onOtherSource, queued), 1, false},
+		"it has moved":                  {running(hasLeft), 1, false},
+		"it cannot move":                {running(func(i *instance) { i.PowerState = nova.PowerPaused }), 1, false},
+		"it would move last":            {running(func(i *instance) { i.mayGoDown = true }), 1, false},
+		"it has given way itself":       {running(func(i *instance) { i.firstTry.stall = NotConverging }), 1, false},
+	} {
+		busy := running(stalled, func(i *instance) { i.ID, i.group, i.limits = "db", "g", Limits{} })
+		if got := len(decide([]instance{busy, c.other}, c.parallel).abort) > 0; got != c.aborts {
+			t.Errorf("%s: aborted: %v, want %v", name, got, c.aborts)
+		}
+	}
+}
+
+func TestALoneBusyGuestRunsUntilNovasLimit(t *testing.T) {
+	simulate(t, func(s *site) {
+		id := s.addBusy()
+		s.after(5*time.Minute, func() error { return s.AbortMigration(id, 1, false, "") })
+		s.drain(ErrNotEmpty, "blocks:aborted")
+		s.is("actions", s.actions(id), "[live-migration]")
+		golden.Compare(s.T, "testdata/alone.golden", s.transcript())
+	})
+}
+
 func TestASecondTryWaitsForAllOthersAndMayComplete(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.options.Parallel = 2
@@ -73,10 +109,11 @@ func TestASecondTryWaitsForAllOthersAndMayComplete(t *testing.T) {
 
 func TestASecondTryGetsItsRoomBeforeAnInstanceThatMayGoDown(t *testing.T) {
 	simulate(t, func(s *site) {
-		id := s.addBusy()
+		s.options.Timeout = 0
+		id := s.add(batch{Name: "db"})
 		s.add(batch{})
 		s.allowDown("name:vm-*")
-		s.onMigration(2, func() { s.must(s.SetMigrationFault(id, "")) })
+		s.SetArrivalFault("b", novasim.ArrivalIsSilent)
 		s.drainFor(10*time.Minute, nil, "moved moved")
 		s.is("the second migration", s.Migrations("")[1].Instance, id)
 	})
@@ -85,18 +122,20 @@ func TestASecondTryGetsItsRoomBeforeAnInstanceThatMayGoDown(t *testing.T) {
 func TestAnOperatorsTimeoutEndsTheSecondTry(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.addBusy()
-		s.options.Timeout = 4 * time.Minute
-		s.drain(ErrNotEmpty, "blocks:aborted")
-		s.is("migrations", s.records(), "[cancelled cancelled]")
+		s.add(batch{})
+		s.options.Timeout = 6 * time.Minute
+		s.drain(ErrNotEmpty, "blocks:aborted moved")
+		s.is("migrations", s.records(), "[cancelled completed cancelled]")
 	})
 }
 
 func TestASecondTryNeedsAGuestThatIsConfirmedToRun(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.addBusy()
+		s.add(batch{})
 		s.must(s.addFault(api.Fault{Match: api.Match{Kind: "diagnostics"}, Status: http.StatusConflict}))
-		s.drainFor(10*time.Minute, ErrNotEmpty, "blocks:failed")
-		s.is("migrations", s.records(), "[cancelled]")
+		s.drainFor(10*time.Minute, ErrNotEmpty, "blocks:failed moved")
+		s.is("migrations", s.records(), "[cancelled completed]")
 	})
 }
 
@@ -152,11 +191,12 @@ func TestAGuestThatIsLostAfterItsForcedMigrationEndsTheDrain(t *testing.T) {
 func TestARefusedForceIsFollowedByAnAbort(t *testing.T) {
 	simulate(t, func(s *site) {
 		id := s.addBusy()
+		s.add(batch{})
 		s.options.ForcesCompletion = true
 		s.must(s.addFault(api.Fault{Match: api.Match{Path: "/migrations/.*/action"}, Status: http.StatusForbidden}))
 		s.onMigration(2, func() { s.must(s.SetMigrationFault(id, "")) })
-		s.drainFor(10*time.Minute, nil, "moved")
-		s.is("migrations", s.records(), "[cancelled completed]")
+		s.drainFor(10*time.Minute, nil, "moved moved")
+		s.is("migrations", s.records(), "[cancelled completed completed]")
 	})
 }
 
@@ -190,7 +230,7 @@ func TestARepeatedCommandForcesTheMigrationThatItFinds(t *testing.T) {
 		s.drainFor(5*time.Minute, context.DeadlineExceeded, "migrating")
 		s.options.ForcesCompletion = true
 		s.drainFor(10*time.Minute, nil, "moved")
-		s.is("migrations", s.records(), "[cancelled completed]")
+		s.is("migrations", s.records(), "[completed]")
 		s.is("it counts as forced", s.last.Report().Instances[0].IsForced, true)
 	})
 }
@@ -198,7 +238,8 @@ func TestARepeatedCommandForcesTheMigrationThatItFinds(t *testing.T) {
 func stalled(i *instance) {
 	migrating(i)
 	withRecord(nova.StatusRunning)(i)
-	i.progress.HasBytes, i.gauge = true, gauge{isOfMemory: true, futileRounds: maxFutileRounds}
+	i.progress.HasBytes, i.gauge = true, gauge{isOfMemory: true, futileRounds: maxFutileRounds, futilePasses: throttlePasses}
+	i.holdsUpOthers = true
 	i.limits = Limits{ForcesCompletion: true}
 }
 
@@ -207,9 +248,14 @@ func TestWhatBecomesOfAStalledMigration(t *testing.T) {
 		change           func(*instance)
 		aborts, isForced bool
 	}{
-		"with the flag":    {func(*instance) {}, false, true},
-		"without the flag": {func(i *instance) { i.limits = Limits{} }, true, false},
-		"its disks stall":  {func(i *instance) { i.gauge.isOfMemory = false }, true, false},
+		"with the flag":               {func(*instance) {}, false, true},
+		"without the flag":            {func(i *instance) { i.limits = Limits{} }, true, false},
+		"nobody waits":                {func(i *instance) { i.limits, i.holdsUpOthers = Limits{}, false }, false, false},
+		"nobody waits, with the flag": {func(i *instance) { i.holdsUpOthers = false }, false, true},
+		"nobody waits, and it is silent": {func(i *instance) {
+			i.holdsUpOthers, i.gauge.readAt = false, i.gauge.changedAt.Add(maxSilence)
+		}, true, false},
+		"its disks stall": {func(i *instance) { i.gauge.isOfMemory = false }, true, false},
 		"its bytes stand still": {func(i *instance) {
 			i.gauge.readAt = i.gauge.changedAt.Add(time.Minute)
 		}, true, false},
@@ -239,6 +285,7 @@ func TestAnAbortThatEndsAsFailedAlsoGivesWay(t *testing.T) {
 	d, i := Drain{Now: time.Now}, running(withRecord(nova.StatusRunning))
 	i.abort, i.abortedFor = intervention{count: 1}, NotConverging
 	d.follow(&i, nova.Migration{ID: 1, Live: true, Dest: "b", Status: nova.StatusFailed})
+	i.postponeIfGivenWay()
 	if v := i.judge(); v.state != Waiting || !v.isPostponed() {
 		t.Errorf("got %s:%s, want a second try", v.state, v.cause)
 	}

@@ -66,3 +66,11 @@ func (s Server) Busy() bool { return s.TaskState != "" || s.VMState == "building
 func (m Migration) UnderWay() bool {
 	return m.Live && (m.Copying() || slices.Contains([]Status{StatusAccepted, StatusQueued, StatusPreparing}, m.Status))
 }
+
+// MayErrAfterRollback reports whether Nova may put an instance in error after it has rolled a live migration back,
+// although the guest runs on. Nova 32.2 to 34 raise libvirt's error again then (bug 2174972; nova/virt/libvirt/driver.py,
+// _live_migration). The API tells those from neither Nova 31 nor a release with the fix.
+func (c *Client) MayErrAfterRollback(ctx context.Context) (bool, error) {
+	_, a, err := c.ready(ctx, "ask for Nova's version")
+	return err == nil && a.highest >= flamingoVersion, err
+}

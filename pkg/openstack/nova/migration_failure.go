@@ -80,11 +80,13 @@ func (e ActionEvent) findsDiskUnshared() bool {
 }
 
 // WasAskedSince reports whether a user has asked anything of an instance since a live migration, before Nova itself has
-// stopped the instance.
-func (c *Client) WasAskedSince(ctx context.Context, m Migration) (bool, error) {
+// stopped the instance. A reset of the state touches no guest, so it counts only if countsResets.
+func (c *Client) WasAskedSince(ctx context.Context, m Migration, countsResets bool) (bool, error) {
 	log, err := c.actionLog(ctx, m.Instance)
 	for _, one := range slices.Backward(log.Actions[:max(log.indexOf(m), 0)]) {
-		if !one.IsLock() && !one.isCancellation() && !one.forcesMigration() {
+		isAboutMigration := one.isCancellation() || one.forcesMigration()
+		isIgnoredReset := one.Name == "resetState" && !countsResets
+		if !one.IsLock() && !isAboutMigration && !isIgnoredReset {
 			return !one.ByNova, nil
 		}
 	}

@@ -6,6 +6,7 @@
 #   resume_guests  resume_guests_state_on_host_boot: the guests that a power cut has ended run again
 #   post_copy      live_migration_permit_post_copy, for real guests
 #   power_sync     Nova's first sync of power states comes "now", or "never"; otherwise within 60 s
+#   errs_after_rollback  with real guests, Nova 32.2's error after a live migration's rollback
 # With the knob silent_death, kill leaves the connections open, as a power cut does, until the next start.
 . "${0%/*}/env.sh"
 inside "$0" "$@"
@@ -13,7 +14,7 @@ cmd=${1:-status} name=${2:-}
 [ -d "$RUN" ] || die "the lab $LAB has no real Nova"
 [ ! -e "$RUN/more-computes" ] || COMPUTES+=" $(<"$RUN/more-computes")"     # from grow.sh
 if [ "$cmd" != status ]; then
-    [ -n "$name" ] || { sed -n '2,9s/^# //p' "$0"; exit 2; }
+    [ -n "$name" ] || { sed -n '2,10s/^# //p' "$0"; exit 2; }
     case " $COMPUTES " in *" $name "*) ;; *) die "no such compute host: $name";; esac
 fi
 S=$RUN/state/$name
@@ -39,7 +40,7 @@ start_libvirt() {
     { configuration /var/lib/nova; echo "my_ip = $(node_ip "$name")"; } >"$RUN/etc/$name.conf"
     [ ! -e "$S/ctl/own_disks" ] || printf '[libvirt]\nimages_rbd_pool = own\n' >>"$RUN/etc/$name.conf"
     [ ! -e "$S/ctl/post_copy" ] || printf '[libvirt]\nlive_migration_permit_post_copy = true\n' >>"$RUN/etc/$name.conf"
-    start "$name" XDG_CACHE_HOME="$RUN/cache" "$hypervisor" exec "$name" $PY "$REAL/nova-compute" \
+    start "$name" XDG_CACHE_HOME="$RUN/cache" LAB_KNOBS="$S/ctl" "$hypervisor" exec "$name" $PY "$REAL/nova-compute" \
         $(printf -- '--config-file %s ' "$REAL/nova.conf" "$REAL"/nova.d/*.conf "$RUN/etc/$name.conf")
 }
 
@@ -77,5 +78,5 @@ ctl)    mkdir -p "$S/ctl"
         if [ "${4:-}" = - ]; then rm -f "$S/ctl/${3:?knob}"
         else printf '%s\n' "${4:-}" >"$S/${3:?knob}.new" && mv "$S/$3.new" "$S/ctl/$3"; fi ;;
 status) for c in $COMPUTES; do if alive "$c"; then echo "$c up $(cat "$RUN/pid/$c")"; else echo "$c down"; fi; done ;;
-*)      sed -n '2,9s/^# //p' "$0"; exit 2 ;;
+*)      sed -n '2,10s/^# //p' "$0"; exit 2 ;;
 esac
