@@ -83,8 +83,7 @@ func (s *clusterSetup) oldHost(conn connections, state setup.State, node string)
 		return h, nil
 	}
 	h.DeletesService = s.Bool(deleteServiceFlag)
-	servers, err := conn.nova.Servers(s.ctx, h.Nova.Service.Host)
-	h.Instances = len(servers)
+	h.Load, err = setup.ReadLoad(s.ctx, conn.nova, h.Nova.Service.Host)
 	return h, err
 }
 
@@ -122,7 +121,7 @@ func (s *clusterSetup) removeHost(node string) error {
 		return err
 	}
 	deletes := h.DeletesService
-	h.DeletesService = false // every other refusal comes before the wait, and a dry run expects nova-compute to stop
+	h.IsStopping = true // every other refusal comes before the wait, and a dry run expects nova-compute to stop
 	if deletes && h.Nova.Service.Up && !s.result.DryRun && !setup.PlanHostRemoval(state, h).Blocked() {
 		if h, err = s.awaitComputeDown(conn, state, h); err != nil {
 			return err

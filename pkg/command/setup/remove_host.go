@@ -19,11 +19,12 @@ const RemovedReason = "removed from the cluster by nova-evac setup"
 type OldHost struct {
 	// Node is its name in the cluster.
 	Node string
-	// Nova is its service, and Instances counts those that Nova lists on it.
-	Nova      hostname.Match
-	Instances int
-	// DeletesService is true if that service is about to be deleted.
-	DeletesService bool
+	// Nova is its service.
+	Nova hostname.Match
+	Load
+	// DeletesService is true if that service is about to be deleted. IsStopping is true if its nova-compute is expected
+	// to stop before that.
+	DeletesService, IsStopping bool
 }
 
 // FindService returns the match for a node among Nova's services. It goes by the hook's host map.
@@ -164,12 +165,10 @@ func (r *HostRemoval) checkNova(h OldHost) {
 		r.refuse(HasRecord, "Nova has %s as fenced. If it will never boot again, wait until it is evacuated, and "+
 			"run: nova-evac forget %[1]s", service.Host)
 	}
-	if h.DeletesService && h.Nova.Service.Up {
+	if h.DeletesService && h.Nova.Service.Up && !h.IsStopping {
 		r.refuse(ComputeIsUp, "nova-compute runs on %s, and would register again. Remove the host without "+
 			"--delete-service, and stop nova-compute then", h.Node)
 	}
-	if h.Instances > 0 {
-		r.refuse(HasInstances, "%s still has instances: %d. Move or delete them first, the stopped ones too",
-			h.Nova.Service.Host, h.Instances)
-	}
+	r.checkInstances(h)
+	r.checkMoves(h)
 }

@@ -105,7 +105,7 @@ func TestAHostsRemovalIsRefused(t *testing.T) {
 		"a record":       {recorded(record.Record{Host: "n1"}), HasRecord},
 		"by Nova's name": {recorded(record.Record{Host: "hv7", Node: "n1"}), HasRecord},
 		"Nova's marker":  {func(_ *State, h *OldHost) { disabled(h, nova.ReturnedReason) }, HasRecord},
-		"instances":      {func(_ *State, h *OldHost) { h.Instances = 1 }, HasInstances},
+		"instances":      {func(_ *State, h *OldHost) { h.Instances = []nova.Server{{ID: "vm"}} }, HasInstances},
 		"a cell is down": {func(_ *State, h *OldHost) { h.Nova.Service.Partial = true }, HasInstances},
 		"ambiguous":      {func(_ *State, h *OldHost) { h.Nova.State = hostname.Ambiguous }, AmbiguousHost},
 		"compute is up":  {func(_ *State, h *OldHost) { h.DeletesService = true }, ComputeIsUp},
@@ -117,7 +117,7 @@ func TestAHostsRemovalIsRefused(t *testing.T) {
 		s := installed(t)
 		h := oldHost(s, "n1")
 		c.change(&s, &h)
-		if got := kinds(PlanHostRemoval(s, h).Proposal); !slices.Equal(got, []Kind{c.want}) {
+		if got := slices.Compact(kinds(PlanHostRemoval(s, h).Proposal)); !slices.Equal(got, []Kind{c.want}) {
 			t.Errorf("%s: got %v, want %s", name, got, c.want)
 		}
 	}

@@ -82,6 +82,7 @@ const (
 	UnknownNode   Kind = "unknown_node"
 	IsUnclean     Kind = "unclean"
 	HasInstances  Kind = "instances"
+	HasMigrations Kind = "migrations"
 	AmbiguousHost Kind = "ambiguous_host"
 	LastHost      Kind = "last_host"
 	ComputeIsUp   Kind = "compute_is_up"

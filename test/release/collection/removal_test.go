@@ -240,6 +240,13 @@ func uninstallUnderKolla(s removalSite) {
 	}
 }
 
+// resizeFromCompute2 leaves that host without an instance, as the source of a resize that waits for its user.
+func resizeFromCompute2(s removalSite) {
+	ids, err := s.cloud.AddInstances(novasim.Batch{Host: "compute-2"})
+	s.must(err)
+	s.must(s.cloud.Resize(ids[0], "compute-3", "req-user"))
+}
+
 func TestARefusedRemovalChangesNothing(t *testing.T) {
 	refused := func(playbook, why string, arrange ...func(removalSite)) func(removalSite) {
 		return func(s removalSite) {
@@ -259,7 +266,12 @@ func TestARefusedRemovalChangesNothing(t *testing.T) {
 		}
 	}
 	forEachRemoval(t, map[string]func(removalSite){
-		"instances":              refused(removeNode+"compute-1", "compute-1 still has instances"),
+		"instances":             refused(removeNode+"compute-1", "compute-1 still has instances"),
+		"an unconfirmed resize": refused(removeNode+"compute-2", "openstack server resize confirm", resizeFromCompute2),
+		"a record that a failure has left": refused(removeNode+"compute-2", "would not delete the service",
+			resizeFromCompute2, func(s removalSite) {
+				s.must(s.cloud.ResetState(s.cloud.Servers("compute-3")[0].ID, "active", ""))
+			}),
 		"a host outside the run": refused(removeNode+"compute-3", "nova-compute runs on compute-3"),
 		"another cluster's host": refused(removeNode+"stranger", "has no node stranger", func(s removalSite) {
 			s.must(s.cloud.SetService("stranger", nova.Disabled("in repair")))

@@ -15,9 +15,10 @@
   register: nova_evac_scripts
   when: nova_evac_is_controller
 
+# With --delete-service, so that nothing stops for good if Nova would refuse the last step.
 - name: Ask nova-evac whether the node may go
   nova_evac.ha.removal:
-    flags: ["--remove-host={{ nova_evac_remove }}"]
+    flags: ["--remove-host={{ nova_evac_remove }}", --delete-service]
     expected: "{{ ['controller'] if nova_evac_removes_member else [] }}"
   register: nova_evac_plan
   check_mode: true
