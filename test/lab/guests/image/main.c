@@ -17,10 +17,14 @@ static struct {
  * whenever it wakes up. */
 static void dirty_memory(void) {
     enum { SWITCH = 0x200000, BUSY = 0x79737562, FIRST = 0x400000, END = 0x1400000, PAGE = 4096 };
-    if (*(volatile u32 *)SWITCH != BUSY)
+    u32 word = *(volatile u32 *)SWITCH;
+    if (word == 0)
         return;
-    /* Toggling CR0.WP empties the TLB. An emulating QEMU may not track writes through old entries. */
+    /* Toggling CR0.WP empties the TLB. An emulating QEMU may not track writes through old entries.
+     * A guest that was calmed during its migration would then arrive with stale virtio rings. */
     asm volatile("mov %%cr0, %%eax; xor $0x10000, %%eax; mov %%eax, %%cr0" : : : "eax", "cc", "memory");
+    if (word != BUSY)
+        return;
     for (u32 address = FIRST; address < END; address += PAGE)
         ++*(volatile u32 *)address;
 }
