@@ -120,6 +120,6 @@ func (d Disarmed) Message() Message {
 		until = FormatTime(d.Until)
 	}
 	return AsConfigured(ReasonMaintenance, fmt.Sprintf("Disarmed (%s).", Foreign(d.Reason)),
-		fmt.Sprintf("If %s fails, it is still fenced, and its instances stay down until %s.", host, until)).
+		fmt.Sprintf("If %s fails, its instances stay down until %s.", host, until)).
 		WithCommand("end it early", command)
 }

@@ -36,6 +36,7 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.asked,          // likewise, and replaces the entry of a lost host
 	Sources.windows,        // marks a listed host as in maintenance
 	Sources.waiting,        // adds to a window's entry
+	Sources.trial,          // raises the urgency of a record whose instances wait for the trial's end
 	Sources.guests,         // puts its text and urgency before those of a listed host
 	Sources.unprotected,    // replaces a cause in the setting of disks
 	Sources.drains,         // replaces nothing

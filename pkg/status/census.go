@@ -43,7 +43,7 @@ type Census struct {
 	Starting bool `json:"starting,omitempty"`
 }
 
-// Waiting is a host that has gone off during a maintenance window, with running instances.
+// Waiting is a host that has gone off during a maintenance window, with running instances, or that would have been fenced.
 type Waiting struct {
 	// Host is its name in Nova, and Node that in the cluster.
 	Host string `json:"host"`
@@ -52,6 +52,8 @@ type Waiting struct {
 	Down int `json:"down"`
 	// Spared is true if the host is only silent, so that they may be running.
 	Spared bool `json:"spared,omitempty"`
+	// WouldBeFenced is true if only the window has kept its power on.
+	WouldBeFenced bool `json:"would_be_fenced,omitempty"`
 }
 
 // isComplete reports whether the census proves that no host without an entry has instances that are down. A nil census

@@ -66,7 +66,7 @@ func (m *stoppedMembers) poll(ctx context.Context, mayHaveChanged bool) status.C
 
 // unexpectedlyStopped returns the members without Pacemaker, except those that an operator is known to work on.
 func unexpectedlyStopped(s status.Sources) []string {
-	if slices.ContainsFunc(s.Disarmed, func(d record.Disarmed) bool { return d.Host == record.AllHosts }) {
+	if slices.ContainsFunc(s.Disarmed, func(d record.Disarmed) bool { return d.Host == record.AllHosts && !d.IsTrial() }) {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Clone(s.Controllers.WithoutPacemaker), func(node string) bool {

@@ -96,7 +96,7 @@ func (p *Pacemaker) Facts(ctx context.Context, node string) (Facts, error) {
 	if config.IsMember(node) {
 		group.Go(func() (err error) { s.view, err = tools.View(ctx); return err })
 	} else {
-		group.Go(func() (err error) { s.records, err = store.Pacemaker{}.Query(ctx); return err })
+		group.Go(func() (err error) { s.records, s.windows, err = store.Pacemaker{}.All(ctx); return err })
 		group.Go(func() (err error) {
 			s.reached, err = cluster.Recovery{}.Published(ctx, cluster.ReachedNodes)
 			return err
@@ -118,6 +118,7 @@ type state struct {
 	// view is read only for a full member, and the rest only for a remote node.
 	view    cluster.View
 	records []record.Stored
+	windows []record.Disarmed
 	reached map[string][]string
 	// fencings are read only for a host that was spared for its heartbeats.
 	fencings []cluster.Fencing
@@ -142,7 +143,8 @@ func (s state) factsOf(node string) Facts {
 	}
 	covers := cluster.CoverageOf(s.config).Nodes
 	connection := covers[node].Connection
-	f.MustStayOff = connection.Banned || s.hasOpenRecord(node)
+	f.MustStayOff = s.mustStayOff(node, covers[node])
+	_, f.Disarmed = hostname.Disarmed(s.windows, record.Record{Host: covers[node].Plug, Node: node}, "")
 	f.NeverReached = !connection.WasEstablished() && !cluster.IsListed(s.reached, node)
 	f.RunsSingleton = len(own.Singletons) > 0 || f.NeverReached && !connection.Fenced && s.config.AllowsSingleton(node)
 	f.Connected = connection.State == cluster.Connected
@@ -174,6 +176,10 @@ func (s state) isInGap() bool {
 	return slices.ContainsFunc(s.config.Members(), isLost) || slices.ContainsFunc(s.fencings, wasLost)
 }
 
+func (s state) mustStayOff(node string, cover cluster.Cover) bool {
+	return cover.Connection.Banned || s.hasOpenRecord(node)
+}
+
 // hasOpenRecord reports whether a node has a record and is not returning. A returning host may keep its record for months
 // of service, for the sake of an instance that is in error.
 func (s state) hasOpenRecord(node string) bool {
@@ -188,6 +194,6 @@ func (s state) isExpectedToAnswer(node string, cover cluster.Cover) bool {
 	inMaintenance := slices.ContainsFunc(s.config.Nodes, func(n cib.Node) bool {
 		return n.Name == node && cib.IsTrue(n.Attributes["maintenance"])
 	})
-	isOut := c.IsParked() || c.Stopped || c.Unmanaged || c.Banned || inMaintenance || s.hasOpenRecord(node)
+	isOut := c.IsParked() || c.Stopped || c.Unmanaged || inMaintenance || s.mustStayOff(node, cover)
 	return cover.Hooked && cover.Address != "" && !isOut
 }

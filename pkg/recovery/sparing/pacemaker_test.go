@@ -59,6 +59,9 @@ func TestFactsOfARemoteNode(t *testing.T) {
 	recorded := func(host string, phase record.Phase) func(*state) {
 		return func(s *state) { s.records = []record.Stored{{Host: host, Phase: phase}} }
 	}
+	disarmed := func(host string) func(*state) {
+		return func(s *state) { s.windows = []record.Disarmed{{Host: host}} }
+	}
 	for name, c := range map[string]struct {
 		site   site
 		change func(*state)
@@ -77,6 +80,11 @@ func TestFactsOfARemoteNode(t *testing.T) {
 		"a failed stop":    {site{status: result("n1", "probe", "stop", 1)}, nil, Facts{StopFailed: true, Others: n2}},
 		"on-fail=fence":    {site{status: result("n1", "probe", "start", 1)}, nil, Facts{StopFailed: true, Others: n2}},
 		"a failed monitor": {site{status: result("n1", "probe", "monitor", 1)}, nil, Facts{Others: n2}},
+
+		"disarmed":                    {site{}, disarmed("n1"), Facts{Disarmed: true, Others: n2}},
+		"disarmed by its full name":   {site{}, disarmed("N1.example.org"), Facts{Disarmed: true, Others: n2}},
+		"the whole cloud is disarmed": {site{}, disarmed(record.AllHosts), Facts{Disarmed: true, Others: n2}},
+		"the other is disarmed":       {site{}, disarmed("n2"), Facts{Others: n2}},
 
 		"spared as silent":        {fenced, verdict(SparedSilent), Facts{Earlier: Verdict{Outcome: SparedSilent}, Others: n2}},
 		"and connected since":     {site{}, verdict(SparedSilent), Facts{Others: n2}},

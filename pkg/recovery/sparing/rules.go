@@ -28,11 +28,14 @@ const (
 	SparedAlive Outcome = "alive"
 	// SparedNoDevice: the host keeps its power, because its power devices are silent, or have only just returned.
 	SparedNoDevice Outcome = "no-device"
+	// SparedDisarmed: the host would have been cut, and keeps its power because it is disarmed. Unlike after SparedSilent,
+	// its first fencing after the window has the usual wait, and not the long one.
+	SparedDisarmed Outcome = "disarmed"
 )
 
 // LeavesUnreached reports whether the host keeps its power although the cluster does not reach it.
 func (o Outcome) LeavesUnreached() bool {
-	return o == SparedSilent || o == SparedAlive || o == SparedNoDevice
+	return o == SparedSilent || o == SparedAlive || o == SparedNoDevice || o == SparedDisarmed
 }
 
 // Facts are what the cluster knows about the host.
@@ -54,6 +57,8 @@ type Facts struct {
 
 	// MustStayOff is true if the host has a ban, or a record and is not returning.
 	MustStayOff bool
+	// Disarmed is true while a window of disarm or maintenance keeps the host's evacuation from starting.
+	Disarmed bool
 	// RunsSingleton is true if Pacemaker would start one of the host's resources elsewhere. On a host that it has
 	// never reached, any resource that is allowed there may run.
 	RunsSingleton bool
@@ -136,11 +141,13 @@ var remoteRules = []Rule{
 		"it was spared for its heartbeats, and nothing shows that they have ended"},
 	{Evidence.isLate, SparedSilent, "the cluster has not reached it since its own start"},
 	{Evidence.isStillSilent, SparedSilent, "it is silent, and was last spared as silent"},
+	{Evidence.isStillDisarmed, SparedDisarmed, "it was spared as disarmed, and is still silent and disarmed"},
 	{Evidence.isOneOfMany, SparedSilent,
 		"it is one of three or more silent hosts, or of two that are more than half of all"},
 	{Evidence.stillLacksDevices, SparedNoDevice, "it was spared for its silent power devices, and they are still silent"},
 	{Evidence.lacksDevices, SparedNoDevice, reasonNoDevice},
 	{Evidence.awaitsNextAnswer, Undecided, reasonOldAnswer},
+	{Evidence.hasTimedOutDisarmed, SparedDisarmed, "it has been silent for silence_timeout, but is disarmed"},
 	{Evidence.hasTimedOut, Cut, "it has been silent for silence_timeout"},
 }
 
@@ -212,6 +219,14 @@ func (e Evidence) hasRejoined() bool  { return e.InCorosync && !e.UncleanOnline 
 
 // hasTimedOut awaits the power devices and the count of the silent hosts, however short the timeout is.
 func (e Evidence) hasTimedOut() bool { return e.TimedOut && e.PowerAsked && (e.Member || e.Silent > 0) }
+
+// hasTimedOutDisarmed lets a disarmed host have its wait too, so that the verdict shows what would have happened to it.
+func (e Evidence) hasTimedOutDisarmed() bool { return e.Disarmed && e.hasTimedOut() }
+
+// isStillDisarmed saves that wait in the repetitions of the fencing, during which Pacemaker recovers nothing else.
+func (e Evidence) isStillDisarmed() bool {
+	return e.Disarmed && e.Earlier.Outcome == SparedDisarmed && e.Silent > 0 && !e.PowerWasSilent
+}
 
 // lacksDevices also holds if the devices have returned. Their host gets a whole wait in Pacemaker's next attempt.
 func (e Evidence) lacksDevices() bool { return e.hasTimedOut() && e.PowerWasSilent }

@@ -43,10 +43,12 @@ func TestTheRulesForARemoteNode(t *testing.T) {
 		{func(e *Evidence) { e.Earlier.Outcome = SparedAlive }, SparedAlive},
 		{func(e *Evidence) { e.NeverReached = true }, SparedSilent},
 		{func(e *Evidence) { e.Earlier.Outcome = SparedSilent }, SparedSilent},
+		{func(e *Evidence) { e.Earlier.Outcome, e.PowerWasSilent = SparedDisarmed, false }, SparedDisarmed},
 		{func(e *Evidence) { e.Silent = 3 }, SparedSilent},
 		{func(e *Evidence) { e.Earlier.Outcome = SparedNoDevice }, SparedNoDevice},
 		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
 		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
+		{func(e *Evidence) { e.Disarmed = true }, SparedDisarmed},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
@@ -64,6 +66,15 @@ func TestTheRulesForAFullMember(t *testing.T) {
 		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
+}
+
+func TestAHostThatWasSparedAsDisarmedGetsTheUsualWaitOnceArmed(t *testing.T) {
+	e := Evidence{Earlier: Verdict{Outcome: SparedDisarmed}, Silent: 1, PowerAsked: true, Heartbeat: Ended}
+	during := Decide(e).Outcome
+	e.TimedOut = true
+	if after := Decide(e).Outcome; during != Undecided || after != Cut {
+		t.Errorf("got %q during the wait, and %q after it", during, after)
+	}
 }
 
 func TestNoCutRestsOnAnOldAnswer(t *testing.T) {

@@ -60,6 +60,11 @@ const verdictFormat = "%s %d %t %d %d"
 
 // String encodes v as a value of VerdictAttribute.
 func (v Verdict) String() string {
+	// A supervisor of 0.9.0 reads one word after the times, and takes an outcome that it does not know for a power cut.
+	if v.Outcome == SparedDisarmed {
+		v.Outcome = SparedSilent
+		return fmt.Sprint(v, " ", SparedSilent, " ", SparedDisarmed)
+	}
 	return fmt.Sprintf(verdictFormat, v.Outcome, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix())
 }
 
@@ -71,7 +76,7 @@ func ParseVerdicts(values map[string]string) map[string]Verdict {
 		var since, at int64
 		fields := strings.NewReader(value)
 		if _, err := fmt.Fscanf(fields, verdictFormat, &v.Outcome, &v.Power, &v.Repeated, &since, &at); err == nil {
-			_, _ = fmt.Fscan(fields, &v.Outcome) // 0.8.0 writes the exact outcome last
+			_, _ = fmt.Fscan(fields, &v.Outcome, &v.Outcome) // up to two words follow, and the last is the exact outcome
 			v.Since, v.At = time.Unix(since, 0).UTC(), time.Unix(at, 0).UTC()
 			verdicts[cluster.NodeOfKey(key)] = v
 		}

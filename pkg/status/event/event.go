@@ -48,7 +48,8 @@ const (
 	Resolved Name = "resolved"
 	// Unfenced: the host's instances may be down, and it has no record; the reason gives the cause and what to do.
 	Unfenced Name = "unfenced"
-	// Unprotected: the host is not proven to be protected; the reason gives the cause and what to do.
+	// Unprotected: the host is not proven to be protected, or would have been fenced if it were armed; the reason gives
+	// the cause and what to do.
 	Unprotected Name = "unprotected"
 	// Asked: the host is unreachable, and a fence agent waits for it before its power is cut.
 	Asked Name = "asked"

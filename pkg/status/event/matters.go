@@ -120,6 +120,9 @@ func mattersOfHost(h status.Host, now time.Time) []matter {
 		})
 	}
 	name, unrecorded := eventOfPhase[h.Phase]
+	if h.Condition == status.WouldBeFenced { // that is a warning, where a window alone is not
+		name = Unprotected
+	}
 	if unrecorded && !h.IsOnlyUnstable() {
 		own := h
 		own.Arrivals = status.Arrivals{}

@@ -147,7 +147,8 @@ func (m *memory) observe(h *host, a answer) {
 		m.replaceDomains(h, nil)
 	}
 	h.answers = trouble.text == ""
-	if !h.Connected || h.Vetoes.Has(permit.Disarmed) {
+	isWorkedOn := h.Vetoes.Has(permit.Disarmed) && !h.InTrial
+	if !h.Connected || isWorkedOn {
 		trouble.text = "" // the host is named for that, or in maintenance
 	}
 	if trouble.ofLibvirt != h.trouble.ofLibvirt || h.trouble.text == "" {

@@ -68,6 +68,7 @@ const (
 	vetoPowerUnknown veto = "its fence devices do not report its power as off"
 	vetoNoDevice     veto = "its power devices are silent"
 	vetoNewDevice    veto = "its power devices may only just have returned"
+	vetoJustArmed    veto = "it has only just been armed"
 	vetoGuard        veto = "its evacuation would be held, for example because too many hosts are down"
 )
 

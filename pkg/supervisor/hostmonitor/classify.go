@@ -135,7 +135,7 @@ func Classify(f Facts) Account {
 	case len(hosts) == 0:
 	case len(noneFenceable) > 0:
 		a.Named = append(a.Named, noHostCanBeFenced(noneFenceable))
-	case f.Coverage.FencingOff && !isDisarmed(f.Disarmed, record.AllHosts, record.AllHosts, ""):
+	case f.Coverage.FencingOff && !isDisarmed(record.WithoutTrial(f.Disarmed), record.AllHosts, record.AllHosts, ""):
 		a.Named = append(a.Named, entryForAll(status.FencingOff, f.Now, fencingIsOff(f.Coverage.Option)))
 	case f.NovaErr != nil && (f.Final || f.Now.Sub(f.NovaFailedAt) >= gracePeriod/2):
 		a.Named = append(a.Named, entryForAll(status.NovaUnavailable, f.NovaFailedAt, novaIsUnavailable(f.NovaErr)))
@@ -149,7 +149,7 @@ func (a *Account) count(h host, c condition) bool {
 	a.Census.Names = append(a.Census.Names, h.novaName())
 	switch c {
 	case protected:
-		if !h.disarmed { // it would not be evacuated, and status has an entry that says so
+		if !h.vetoes.Has(permit.Disarmed) { // it would not be evacuated, and status has an entry that says so
 			a.Census.Protected++
 			a.Census.ProtectedNames = append(a.Census.ProtectedNames, h.novaName())
 			if h.nova.Service.WhyDisabled() == nova.ForDrain {
@@ -160,9 +160,11 @@ func (a *Account) count(h host, c condition) bool {
 		a.Census.Pending = append(a.Census.Pending, h.novaName())
 	case leftToOperator:
 		a.Census.Maintenance = append(a.Census.Maintenance, h.novaName())
-		if down := h.count.running + h.count.stoppedByNova; h.isDownWhileDisarmed() && down > 0 {
-			a.Census.Waiting = append(a.Census.Waiting,
-				status.Waiting{Host: h.novaName(), Node: h.name, Down: down, Spared: h.isSpared()})
+		down := h.count.running + h.count.stoppedByNova
+		if h.wouldBeFenced() || h.isDownWhileDisarmed() && down > 0 {
+			a.Census.Waiting = append(a.Census.Waiting, status.Waiting{
+				Host: h.novaName(), Node: h.name, Down: down, Spared: h.isSpared(), WouldBeFenced: h.wouldBeFenced(),
+			})
 		}
 	case unused:
 		a.Census.Unused = append(a.Census.Unused, h.novaName())
@@ -223,5 +225,5 @@ func (h host) classify() decision {
 // deliberately. Without fencing, Pacemaker soon shows a remote node that was shut down just like one that died: its
 // connection fails to start (seen on 2.1.5). So a host counts as shut down if Nova has no running instance on it.
 func (h host) isExcused(c condition) bool {
-	return h.vetoes.Has(permit.Maintenance) || c == lostWithoutFencing && h.count.provesNoneDown()
+	return h.isWorkedOn() || c == lostWithoutFencing && h.count.provesNoneDown()
 }

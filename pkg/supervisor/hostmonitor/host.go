@@ -32,7 +32,8 @@ type host struct {
 	now          time.Time
 	// vetoes are the operators' objections that the cluster and Nova show.
 	vetoes permit.Vetoes
-	// disarmed is true during a window of disarm, in which an operator lets the host's instances wait.
+	// disarmed is true during a window of disarm, in which an operator lets the host's instances wait. A trial is
+	// only a veto: its hosts are judged, and raise alerts, as if they were armed.
 	disarmed           bool
 	quorum, fencingOff bool
 	// clusterStarts is the result of cluster.View.IsStarting.
@@ -88,6 +89,7 @@ func (f Facts) nodes() []host {
 	byHost := f.Directory.ByHost(f.Records)
 	controllerLost := !f.View.Quorum || f.View.HasLostMember()
 	clusterStarts := f.View.IsStarting()
+	chosen := record.WithoutTrial(f.Disarmed)
 	all := make([]host, 0, len(names))
 	for _, node := range names {
 		cover, found := f.Coverage.Nodes[node]
@@ -109,7 +111,7 @@ func (f Facts) nodes() []host {
 		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |
 			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
 			permit.Disabled.If(h.disabledByOperator())
-		h.disarmed = h.vetoes.Has(permit.Disarmed)
+		h.disarmed = isDisarmed(chosen, h.cover.Plug, node, h.nova.Service.Host)
 		h.disks = f.Disks.Troubles[h.nova.Service.Host]
 		all = append(all, h)
 	}
@@ -133,6 +135,12 @@ func isDisarmed(windows []record.Disarmed, plug, node, novaName string) bool {
 func (h host) isInMaintenanceMode() bool {
 	return h.vetoes.Has(permit.ClusterMaintenance | permit.NodeMaintenance)
 }
+
+// isWorkedOn reports whether an operator has declared a period of maintenance for the host.
+func (h host) isWorkedOn() bool { return h.disarmed || h.isInMaintenanceMode() }
+
+// isInTrial reports whether only the trial disarms the host.
+func (h host) isInTrial() bool { return h.vetoes.Has(permit.Disarmed) && !h.disarmed }
 
 // isComputeHost reports whether the node is a compute host. While Nova is unavailable, its last answer counts.
 func (h host) isComputeHost() bool {

@@ -28,6 +28,8 @@ type HostState struct {
 	// Healthy is true if the host has no record and no fault, and both Nova and the cluster hear from it.
 	Healthy bool
 	Vetoes  permit.Vetoes
+	// InTrial is true if Vetoes has permit.Disarmed only because of a trial, which silences no warning.
+	InTrial bool
 }
 
 func (h host) state() HostState {
@@ -36,6 +38,7 @@ func (h host) state() HostState {
 		Node: h.name, Address: h.cover.Address, Connected: h.isConnected() && !isFenced, Vetoes: h.vetoes,
 		Off:     isFenced || h.isShutDown() || h.isOff() && h.wasForgotten(),
 		Healthy: h.record == nil && h.isHealthy() && h.fault() == nil && h.noLibvirtSince.IsZero(),
+		InTrial: h.isInTrial(),
 	}
 	s.IsBeingEvacuated = h.record != nil && h.record.Err == nil && h.record.Unfinished() && !h.record.OnHold()
 	if h.novaKnows() {

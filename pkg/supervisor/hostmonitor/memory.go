@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -256,7 +255,7 @@ func (h host) hasLeftDespiteRecord() bool {
 // heartbeats of a host that reboots, or those of one that is cut off: no maintenance explains their absence.
 func (h host) isExcusedFromEvidence() bool {
 	isKnownAway := h.isAwayRebooting() || h.isSpared() && !h.machineIsOn()
-	return h.vetoes.Has(permit.Maintenance) && h.isUp() && !isKnownAway || !h.novaAnswered && h.isMonitored() && !h.left
+	return h.isWorkedOn() && h.isUp() && !isKnownAway || !h.novaAnswered && h.isMonitored() && !h.left
 }
 
 func (h host) seemsAway() bool {

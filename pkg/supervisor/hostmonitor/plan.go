@@ -100,6 +100,8 @@ func (h host) powerVeto(power cluster.PowerStatus) (v veto, retry time.Duration)
 		return vetoPowerUnknown, fenceRetryInterval
 	case power == cluster.PowerSilent:
 		return vetoNoDevice, fenceRetryInterval
+	case h.wasSparedAsDisarmed() && !h.attempt.devicesAnswered: // its long wait may have passed during the window
+		return vetoJustArmed, sparing.DefaultTimeout
 	case power == cluster.ReportedOn && !h.attempt.devicesAnswered:
 		return vetoNewDevice, sparing.DefaultTimeout
 	}

@@ -96,7 +96,7 @@ func (h host) noteAnswer(q *powerQuery, now time.Time) (allows bool) {
 	}
 	v, retry := h.powerVeto(q.status)
 	h.attempt.answerTook = q.took()
-	h.attempt.devicesAnswered = v == vetoNewDevice || v == vetoPowerOn
+	h.attempt.devicesAnswered = v == vetoNewDevice || v == vetoPowerOn || v == vetoJustArmed
 	if v == noVeto {
 		return true
 	}

@@ -106,6 +106,14 @@ func (h host) isSilentAndSpared() bool {
 	return h.isSpared() && !h.machineIsOn() && !h.heard && !h.isLate() && !h.disarmed && !h.isUnused()
 }
 
+// wasSparedAsDisarmed reports whether the agent would have cut the host's power, and nothing is heard of it since.
+func (h host) wasSparedAsDisarmed() bool {
+	return h.isSpared() && h.verdict.Outcome == sparing.SparedDisarmed && !h.machineIsOn() && !h.heard
+}
+
+// wouldBeFenced reports whether the host keeps its power only because it is disarmed.
+func (h host) wouldBeFenced() bool { return h.wasSparedAsDisarmed() && h.vetoes.Has(permit.Disarmed) }
+
 func (h host) judgeSpared() condition {
 	switch {
 	case !h.final && !h.wasOverdue && h.now.Sub(h.sparedAt) < gatherTime:
@@ -220,6 +228,9 @@ func (s subject) areSilent() record.Message {
 			s.silentSince().UTC().Format(time.TimeOnly), s),
 	}
 	m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
+	if s[0].isInTrial() { // the evacuation is then held, and status names the command that resumes it
+		m.Action = "Check the network. To cut the power now: nova-evac host --fence " + s.arguments()
+	}
 	withoutBMC := s.withPower(cluster.PowerSilent)
 	switch {
 	case len(withoutBMC) > 0:
@@ -261,12 +272,18 @@ func (s subject) withPower(power cluster.PowerStatus) subject {
 // sparedOutlook is like outlook. It names a veto only once that matters, since a rack often has an empty or disabled
 // host.
 func (s subject) sparedOutlook() string {
+	switch {
+	case slices.ContainsFunc(s, host.wouldBeFenced):
+		return "nova-evac would have cut the power and evacuated, but is disarmed for its trial."
+	case s[0].isInTrial():
+		return "nova-evac would wait as for a network failure. During its trial, it fences no silent host."
+	}
 	overdue := slices.DeleteFunc(slices.Clone(s), func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
 	if len(overdue) > 0 {
 		return overdue.outlook()
 	}
 	getsLongWait := func(h host) bool {
-		return h.verdict.Outcome != sparing.SparedAlive && h.verdict.Outcome != sparing.SparedNoDevice
+		return h.verdict.Outcome == sparing.SparedSilent || !h.verdict.Outcome.LeavesUnreached()
 	}
 	switch {
 	case len(s.withPower(cluster.PowerSilent)) == len(s):

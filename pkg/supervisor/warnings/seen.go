@@ -120,7 +120,7 @@ func (s *seen) add(ctx context.Context, r record.Record, host string, f failure)
 	if err != nil {
 		return err
 	}
-	_, f.IsExcused = hostname.Disarmed(windows, r, host)
+	_, f.IsExcused = hostname.Disarmed(record.WithoutTrial(windows), r, host)
 	s.failures[host] = f
 	return nil
 }
