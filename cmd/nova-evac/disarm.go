@@ -1,30 +1,38 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 func disarmCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "disarm",
-		Usage:     "suspend evacuations until a given time; hosts are still fenced",
+		Usage:     "suspend evacuations until a given time; a silent host keeps its power",
 		ArgsUsage: "[NAME…]",
 		Description: "Without NAME, this applies to the whole cloud. " +
-			"A host that fails during the window is still fenced. It is\n" +
-			"evacuated when the window ends, or after 'nova-evac arm'; " +
-			"'nova-evac resume NAME' starts its evacuation\n" +
-			"immediately. Evacuations in progress continue.\n\n" +
+			"A host that fails during the window is evacuated when\n" +
+			"that ends, or after 'nova-evac arm'. Evacuations in progress continue.\n\n" +
+			"A remote node that falls silent keeps its power; 'nova-evac host --fence NAME' cuts it. The command lists\n" +
+			"the machines that can still lose their power, such as full members.\n\n" +
 			"Pacemaker still fences a host that loses its power. Before you work on a machine, use 'nova-evac maintenance'.",
 		Flags: append(parameterFlags(config.Login, "domain", "records"),
 			&cli.StringFlag{Name: "until",
@@ -52,7 +60,7 @@ func disarmCommand() *cli.Command {
 					}
 				}
 			}
-			return operator.Disarm(c.Context, b.records, d, names, func(name string, continuing []string) {
+			err = operator.Disarm(c.Context, b.records, d, names, func(name string, continuing []string) {
 				fmt.Fprintf(c.App.Writer, "%s: disarmed until %s\n", operator.DisplayName(name),
 					d.Until.Local().Format("2006-01-02 15:04:05 MST"))
 				for _, host := range continuing {
@@ -60,17 +68,46 @@ func disarmCommand() *cli.Command {
 						"'nova-evac hold %[1]s' pauses it\n", host)
 				}
 			})
+			if err == nil && b.power != nil {
+				printExposed(c.Context, c.App.Writer, names)
+			}
+			return err
 		},
+	}
+}
+
+// printExposed lists the machines that can lose their power although these names are disarmed.
+func printExposed(ctx context.Context, w io.Writer, names []string) {
+	cibConfig, configErr := cluster.ReadConfig(ctx)
+	records, recordsErr := store.Pacemaker{}.Query(ctx)
+	if err := cmp.Or(configErr, recordsErr); err != nil { // the windows are stored, so the command has not failed
+		fmt.Fprintf(w, "It is unknown which machines can still lose their power: %v\n", err)
+		return
+	}
+	var windows []record.Disarmed
+	for _, name := range names {
+		windows = append(windows, record.Disarmed{Host: name})
+	}
+	exposed := sparing.Exposed(cibConfig, records, func(node, plug string) bool {
+		_, isCovered := hostname.Disarmed(windows, record.Record{Host: plug, Node: node}, "")
+		return isCovered
+	})
+	if len(exposed) > 0 {
+		fmt.Fprintln(w, "Pacemaker still cuts the power of these machines if they fall silent:")
+	}
+	for _, why := range slices.Sorted(maps.Keys(exposed)) {
+		fmt.Fprintf(w, "    %s: %s\n", why, strings.Join(exposed[why], ", "))
 	}
 }
 
 func armCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "arm",
-		Usage:     "allow evacuations again before the time that disarm has set",
+		Usage:     "allow evacuations again: end a trial, or a window of disarm before its time",
 		ArgsUsage: "[NAME…]",
 		Description: "Without NAME, this ends the window of the whole cloud. " +
-			"Hosts that were disarmed by name stay disarmed.",
+			"Hosts that were disarmed by name stay disarmed.\n" +
+			"A host that is still silent gets the usual wait, and is then powered off and evacuated.",
 		Flags: parameterFlags("records"),
 		Action: func(c *cli.Context) error {
 			b, err := openBackend(c.String("records"))

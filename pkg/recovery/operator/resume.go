@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Resumption is what `resume` would do to one host. An operator sees it before anything is written.
@@ -56,6 +57,9 @@ func (o Commands) Resume(ctx context.Context, host string) error {
 	return err
 }
 
+// errNotHeld means that a record has nothing to resume.
+var errNotHeld = errors.New("it is not held")
+
 // errPreview keeps a resumption from being written.
 var errPreview = errors.New("only a preview")
 
@@ -90,7 +94,9 @@ func (o Commands) resume(ctx context.Context, r Resumption, allow func(Resumptio
 			return r, err
 		}
 	}
+	isReturning := false // such a record may be kept for months, and says nothing of a later silence
 	err := o.change(ctx, r.Name, func(before record.Record) (after record.Record, err error) {
+		isReturning = before.Phase == record.Returning
 		isOwnerLost := before.Owner != "" && o.Members != nil && view.Owner(before.Owner) == cluster.OwnerNodeUnknown
 		disowns := isOwnerLost && !before.OnHold() && !r.GiveUpDisks
 		after = before
@@ -111,7 +117,7 @@ func (o Commands) resume(ctx context.Context, r Resumption, allow func(Resumptio
 		case before.KeepsLocalDisks() && before.Phase == record.Evacuated && before.Owner == "":
 			after = withoutHold(after.AsFailed().Reopened(o.Now()), o.Now())
 		case !disowns:
-			err = errors.New("it is not held")
+			err = errNotHeld
 		}
 		if err != nil {
 			return before, err
@@ -119,7 +125,23 @@ func (o Commands) resume(ctx context.Context, r Resumption, allow func(Resumptio
 		r.Before, r.After = before, after
 		return after, allow(r)
 	})
+	isUnfenced := errors.Is(err, ErrNoRecord) || errors.Is(err, errNotHeld) && isReturning
+	if isUnfenced && o.isDisarmed(ctx, r.Name) {
+		err = fmt.Errorf("%w. It is disarmed, and so keeps its power if it is silent. "+
+			"Before you resume it, cut its power: nova-evac host --fence %s", err, r.Name)
+	}
 	return r, err
+}
+
+// isDisarmed reports whether a window of disarm covers a node of the cluster. It is only for advice, so an error is a no.
+func (o Commands) isDisarmed(ctx context.Context, name string) bool {
+	if o.Node == nil {
+		return false
+	}
+	node, _ := o.Node(ctx, name)
+	windows, _ := o.Records.Disarmed(ctx)
+	window, isCovered := hostname.Disarmed(windows, record.Record{Host: name, Node: node}, "")
+	return node != "" && isCovered && !window.Parks
 }
 
 // isHeld reports whether `resume` has a hold to end, or a request to withdraw.

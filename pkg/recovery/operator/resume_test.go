@@ -1,6 +1,39 @@
 package operator
 
-import "testing"
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+func TestResumeNamesTheCommandThatFencesADisarmedHost(t *testing.T) {
+	for _, tt := range []struct {
+		name, record string
+		window       record.Disarmed
+		want         bool
+	}{
+		{"disarmed", "", record.Disarmed{Host: host}, true},
+		{"the whole cloud is", "", record.Disarmed{Host: record.AllHosts}, true},
+		{"an old record remains", "phase=returning failed=1 back=running", record.Disarmed{Host: host}, true},
+		{"it is being evacuated", "phase=evacuating", record.Disarmed{Host: host}, false},
+		{"in maintenance", "", record.Disarmed{Host: host, Parks: true}, false},
+		{"another host is disarmed", "", record.Disarmed{Host: other}, false},
+	} {
+		run(t, tt.name, func(f *fixture) {
+			f.commands.Node = func(context.Context, ...string) (string, error) { return host, nil }
+			f.must(f.records.Disarm(f.Context(), tt.window))
+			if tt.record != "" {
+				f.put(host, tt.record)
+			}
+			err := f.commands.Resume(f.Context(), host)
+			if err == nil || strings.HasSuffix(err.Error(), "nova-evac host --fence "+host) != tt.want {
+				f.Errorf("got %v, want a refusal; with the command: %t", err, tt.want)
+			}
+		})
+	}
+}
 
 func TestResumeGivesUpDisks(t *testing.T) {
 	for _, tt := range []struct{ name, record, want string }{
