@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/support/suite"
 )
 
-// Previous is the last release, 0.8.0. Its programs may run beside today's.
-const Previous = "efd57ca0"
+// Previous is the last release, 0.9.0. Its programs may run beside today's.
+const Previous = "26a62409"
 
 // Source returns a directory with the files of a commit. If the repository lacks the commit, as a shallow
 // clone does, Source ends the test with suite.Lacks.

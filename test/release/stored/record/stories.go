@@ -128,7 +128,11 @@ func refusals(s *site) {
 	s.supervise("ctl1")
 	if s.offers("admit", "--all") { // earlier releases ask for the purge only in a cluster
 		s.await(records, "compute-2 .*purge_queue")
-		s.start("admit", "--yes", "compute-2")
+		args := []string{"--yes", "compute-2"}
+		if statement := "--i-have-purged-its-queues"; s.offers("admit", statement) {
+			args = append(args, statement)
+		}
+		s.start("admit", args...)
 		s.await(records, "compute-2 .*purged=")
 	}
 }
