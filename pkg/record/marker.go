@@ -33,13 +33,19 @@ type NovaMarker struct {
 	// Unproven is true if the host waits for the proof of an evacuated instance's disk. It is for such a gate too, and
 	// Released ends it.
 	Unproven bool
+	// Power is the record's Found if that keeps the host off, and otherwise FoundUnknown.
+	Power PowerFound
 	// Maintenance is that of the record. It gets the room that the other fields leave.
 	Maintenance MaintenanceNote
 }
 
 // NovaMarker returns the marker that Nova should hold for this record.
 func (r Record) NovaMarker() NovaMarker {
-	return NovaMarker{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node, Maintenance: r.Maintenance}
+	m := NovaMarker{Gen: r.Gen, ID: r.ID, Since: r.Since, Claim: r.Claim, Node: r.Node, Maintenance: r.Maintenance}
+	if r.Found >= FoundOff {
+		m.Power = r.Found
+	}
+	return m
 }
 
 // OtherRecord reports whether two markers belong to different records of the host. The host then returned to service
@@ -93,6 +99,9 @@ func (m NovaMarker) encode() (fields, end string) {
 	if node := " node=" + m.Node; m.Node != "" && len(text+node+explanation) <= maxReason {
 		text += node
 	}
+	if len(text+m.Power.field()+explanation) <= maxReason {
+		text += m.Power.field()
+	}
 	if m.Released { // in place of the explanation, which is longer
 		return text, " released=yes"
 	}
@@ -119,6 +128,9 @@ func AppendMarker(operators, marker string) (reason string, fits bool) {
 		fields, end := m.encode()
 		end = strings.TrimSuffix(end, explanation)
 		marker = fields + m.Maintenance.fieldWithin(room-len(fields+end)) + end
+	}
+	if m, _ := ParseMarker(marker); utf8.RuneCountInString(marker) > room { // a disabled host stays off without it
+		marker = strings.Replace(marker, m.Power.field(), "", 1)
 	}
 	if utf8.RuneCountInString(marker) > room {
 		return operators, false
@@ -166,6 +178,8 @@ func ParseMarker(reason string) (m NovaMarker, ours bool) {
 			m.Claim = value
 		case "node":
 			m.Node = value
+		case foundKey:
+			m.Power = parseFound(value)
 		case maintenanceKey:
 			m.Maintenance = parseMaintenanceNote(value)
 		case "released":

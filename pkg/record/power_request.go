@@ -1,7 +1,9 @@
 package record
 
-// This file has the request with which 'nova-evac maintenance --end' asks for a host's power-on. Unlike RequestAdmit, it
-// overrules no hold, no evacuation and no condition of a start or of the return to service.
+import "time"
+
+// This file counts a host's power-ons, and has the request with which 'nova-evac maintenance --end' asks for one. Unlike
+// RequestAdmit, that overrules no hold, no evacuation and no condition of a start or of the return to service.
 
 // powerOnAskedKey stores Record.PowerOnAskedIn. Release 0.9.0 keeps it, and ignores it.
 const powerOnAskedKey = "asked_on"
@@ -19,5 +21,18 @@ func (r Record) AskingForPowerOn() Record {
 // WithoutPowerOnRequest returns the record after that request was carried out or withdrawn.
 func (r Record) WithoutPowerOnRequest() Record {
 	r.PowerOnAskedIn = 0
+	return r
+}
+
+// PoweringOn returns the record while owner powers the host on. It counts the power-on beforehand, so that the owner's
+// death cannot cause a second one.
+func (r Record) PoweringOn(owner string, now time.Time) Record {
+	r.PoweredOnIn, r.RequestHadPowerOn = r.Gen, r.Request != ""
+	return r.WithOwner(owner, now)
+}
+
+// AfterFailedPowerOn takes that count back. before is the record from before PoweringOn.
+func (r Record) AfterFailedPowerOn(before Record) Record {
+	r.PoweredOnIn, r.RequestHadPowerOn = before.PoweredOnIn, false
 	return r
 }

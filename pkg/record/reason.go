@@ -103,8 +103,8 @@ const (
 	ReasonQueuedRPC Reason = "queued_rpc"
 	// ReasonInboundInstance: an evacuation or a migration to the host has to end first.
 	ReasonInboundInstance Reason = "inbound_instance"
-	// ReasonPowerOn: an operator has to power the host on, because of `power_on=never`, a clean shutdown, standby, a
-	// stopped connection or a failing fence device.
+	// ReasonPowerOn: an operator has to power the host on, because the cluster has not switched it off, or because of
+	// `power_on=never`, standby, a stopped connection or a failing fence device.
 	ReasonPowerOn Reason = "power_on"
 	// ReasonBooting: the host has not joined the cluster yet, or its nova-compute does not run.
 	ReasonBooting Reason = "booting"

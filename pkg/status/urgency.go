@@ -60,6 +60,12 @@ func (h Host) UrgencyAt(now time.Time) record.Urgency {
 // NeedsOperator reports whether an operator has to act for the host.
 func (h Host) NeedsOperator(now time.Time) bool { return h.UrgencyAt(now) == record.ActionRequired }
 
+// isKeptOff reports whether the host stays off until an operator powers it on, and no instance needs that.
+func (h Host) isKeptOff(now time.Time) bool {
+	down, _ := h.down()
+	return h.Reason == record.ReasonPowerOn && h.UrgencyAt(now) == record.Deferred && down == 0
+}
+
 // pagesOnlyForArrivals reports whether evacuated instances need an operator, and the host itself does not.
 func (h Host) pagesOnlyForArrivals(now time.Time) bool {
 	own := h

@@ -12,8 +12,6 @@ import (
 // hostMemory is the per-host state that the watch keeps between polls. It is local to this process and lost on restart.
 type hostMemory struct {
 	tried lifecycle.Attempts
-	// secondPowerOnFor is the fencing for which this supervisor has used its one extra power-on.
-	secondPowerOnFor facts.Fencing
 	// recordedOnAt is lifecycle.State.RecordedOnAt for the fencing recordedOnAfter.
 	recordedOnAt    time.Time
 	recordedOnAfter facts.Fencing

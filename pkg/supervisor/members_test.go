@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -23,19 +24,23 @@ func (w *world) joinAsMember() {
 	w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Online: true} })
 }
 
-func TestMemberIsPoweredOnAgainOnlyIfItStaysOffline(t *testing.T) {
-	for joins, want := range map[bool]int{true: 1, false: 2} {
-		simulateMember(t, func(w *world, h *fakePower) {
-			w.start("ctl1")
-			w.must(h.fenceHost("compute-1"))
-			w.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn })
-			if joins {
-				w.joinAsMember()
-			}
-			time.Sleep(10 * time.Minute)
+func TestMemberThatStaysOfflineIsPoweredOnOnlyOnceUnasked(t *testing.T) {
+	simulateMember(t, func(w *world, h *fakePower) {
+		w.start("ctl1")
+		w.start("ctl2")
+		w.must(h.fenceHost("compute-1"))
+		w.awaitRecord("powered on", func(r record.Record) bool { return r.Power == record.PowerOn })
+		time.Sleep(10 * time.Minute)
+		w.requirePoweredOn(1)
+		for want := 2; want <= 3; want++ {
+			_, _, err := store.Modify(w.Context(), w.records, "compute-1", func(r record.Stored, _ bool) (record.Record, bool) {
+				return r.WithRequest(record.RequestAdmit, time.Now()), true
+			})
+			w.must(err)
+			time.Sleep(2 * time.Minute)
 			w.requirePoweredOn(want)
-		})
-	}
+		}
+	})
 }
 
 func TestMemberIsReleasedAlthoughItsGateDoesNotReport(t *testing.T) {

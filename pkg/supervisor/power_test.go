@@ -122,7 +122,7 @@ func (h *fakePower) fenceFor(node string, requested bool) error {
 		cause = h.whyFenced(node, requested)
 	}
 	h.w.must(h.w.cloud.ChangeHost(node, novasim.HostChange{Power: "off"}))
-	if _, _, err := store.NoteFencedFor(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}, cause); err != nil {
+	if _, _, err := store.NoteFencedFor(context.Background(), h.w.records, node, "", record.Stamp{At: time.Now()}, cause, record.FoundUnknown); err != nil {
 		return err
 	}
 	return h.BanRemote(context.Background(), node)
@@ -1237,7 +1237,7 @@ func (c *contestedRecords) Replace(ctx context.Context, old record.Stored, r rec
 	return c.Store.Replace(ctx, old, r)
 }
 
-func TestAFailedClaimDoesNotUseUpTheSecondPowerOn(t *testing.T) {
+func TestAFailedClaimDoesNotUseUpThePowerOnAfterPacemakersReboot(t *testing.T) {
 	simulateWithPower(t, 5, func(w *world, h *fakePower) {
 		w.options = func(o *fakes) { o.Records = &contestedRecords{Store: o.Records} }
 		h.set(func() { h.switchErr = errors.New("the BMC does not answer") })

@@ -26,48 +26,65 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 	return err == nil && cause.IsZero()
 }
 
-// powerOn powers the claimed host on and releases the claim. host is its name in Nova, and ifOff is as in
-// lifecycle.Step. It is idempotent: if this supervisor dies, another one repeats it.
-func (c *claim) powerOn(host string, ifOff record.Message) {
-	node, again := c.node(), c.stored().Power != record.PowerOff
-	purged := false
-	if !again {
-		var empty bool
-		if empty, purged = c.purgeBeforeStart(host); !empty {
-			c.release(sameGeneration, func(*record.Record) {})
-			return
-		}
+// powerOn powers on the claimed host, which is recorded as off, and releases the claim. before is its record from
+// before the claim, host its name in Nova, and ifOff is as in lifecycle.Step. If this supervisor dies, another one
+// repeats the power-on.
+func (c *claim) powerOn(before record.Record, host string, ifOff record.Message) {
+	empty, purged := c.purgeBeforeStart(host)
+	if !empty {
+		c.release(sameGeneration, func(r *record.Record) { *r = r.AfterFailedPowerOn(before) })
+		return
 	}
-	err := cmp.Or(context.Cause(c.ctx), c.s.facts.CheckQuorum())
-	if err == nil {
-		why := "its instances have moved"
-		if c.stored().IsColdStart() {
-			why = "it was fenced at a cold start"
-		}
-		c.log.Info(why + ": powering the host on")
-		err = c.s.Cluster.On(c.ctx, node)
+	why := "its instances have moved"
+	if c.stored().IsColdStart() {
+		why = "it was fenced at a cold start"
 	}
-	message, interrupted := wasPoweredOn(node), err != nil && c.ctx.Err() != nil
+	c.log.Info(why + ": powering the host on")
+	err := c.switchOn()
+	message, interrupted := wasPoweredOn(c.node()), err != nil && c.ctx.Err() != nil
 	if err != nil {
-		c.log.Warnf("power the host on: %v", err)
 		message = powerOnError(c.stored().Record, err)
 	}
 	// If the host's fencing level includes the hook, the hook has already recorded that the host is on.
 	c.release(sameGeneration, func(r *record.Record) {
-		if err == nil {
-			*r, _ = r.WithPowerSeen(record.PowerOn, c.s.Now())
-		}
-		if err == nil && !again { // planPowerOn has checked the conditions of a start
+		if err != nil {
+			*r = r.AfterFailedPowerOn(before)
+		} else { // planPowerOn has checked the conditions of a start
+			*r, _ = r.WithoutPowerOnRequest().WithPowerSeen(record.PowerOn, c.s.Now())
 			checksAgain := c.s.Broker != nil || c.s.keepsOldDisks(*r) && c.s.prover.HasProven(r.Host)
 			keepsGate := r.Unreleased && checksAgain && c.s.role.outlastsBoots()
 			markReleased(r, purged)
 			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge, and for new proofs
 		}
 		// An interruption says nothing about the fence device, and the next claim repeats the power-on.
-		if !again && !interrupted && !r.OnHold() && (r.Skipped == 0 || err != nil) {
+		if !interrupted && !r.OnHold() && (r.Skipped == 0 || err != nil) {
 			r.Status = record.Join(message, ifOff)
 		}
 	})
+}
+
+// powerOnLate powers on the claimed host, which is recorded as on, and releases the claim. before is as for powerOn.
+func (c *claim) powerOnLate(before record.Record) {
+	powerErr := c.switchOn()
+	c.releaseKeepingAge(sameGeneration, func(r *record.Record) {
+		if powerErr != nil {
+			*r = r.AfterFailedPowerOn(before)
+			return
+		}
+		*r = r.WithoutPowerOnRequest()
+	})
+}
+
+// switchOn has the cluster power the claimed host on, and logs a failure.
+func (c *claim) switchOn() error {
+	err := cmp.Or(context.Cause(c.ctx), c.s.facts.CheckQuorum())
+	if err == nil {
+		err = c.s.Cluster.On(c.ctx, c.node())
+	}
+	if err != nil {
+		c.log.Warnf("power the host on: %v", err)
+	}
+	return err
 }
 
 // releaseGate lets the nova-compute of the claimed host start, and releases the claim. host is its name in Nova.

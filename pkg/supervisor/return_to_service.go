@@ -176,10 +176,7 @@ func (c *claim) clearForcedDown() {
 		c.log.Warnf("clear forced_down: %v. If TripleO's check-run-nova-compute waits for that, remove "+
 			"/var/lib/nova/instanceha/enabled on the host, and restart nova-compute", err)
 	}
-	// Unlike release, this keeps the record's age, by which a nova-compute that never starts pages an operator.
-	if err := c.update(anyGeneration, func(r *record.Record) { r.Owner = "" }); err != nil && !errors.Is(err, errLost) {
-		c.log.Warnf("release the host to another controller: %v", err)
-	}
+	c.releaseKeepingAge(anyGeneration, func(*record.Record) {})
 }
 
 func (c *claim) service() (nova.Service, error) { return c.s.facts.ServiceOf(c.ctx, c.stored().Record) }

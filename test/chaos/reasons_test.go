@@ -32,11 +32,12 @@ func (s *site) stopLibvirtFirst(h *siteHost) {
 	}
 }
 
-// checkNoOperatorIsBlamed requires that no host waits because it was disabled. No operator of a site disables one.
+// checkNoOperatorIsBlamed requires that no host waits because it was disabled, unless an operator has done that.
 func (s *site) checkNoOperatorIsBlamed() {
 	for _, p := range s.processes() {
 		for _, h := range p.supervisor.Status() {
-			if strings.Contains(h.WaitingFor, "an operator has disabled") {
+			isDisabled := s.serviceOf(h.Host).OperatorReason() == repairReason
+			if !isDisabled && strings.Contains(h.WaitingFor, "an operator has disabled") {
 				s.violate("%s is left alone, although only its nova-compute has disabled it: %s", h.Host, h.WaitingFor)
 			}
 		}

@@ -14,12 +14,13 @@ import (
 type class string
 
 const (
-	lostDisk   class = "lost disk"
-	splitBrain class = "split brain"
-	lostPower  class = "healthy host without power"
-	endedGuest class = "guest ended wrongly"
-	downUnsaid class = "down without a word"
-	brokenRule class = "broken rule"
+	lostDisk     class = "lost disk"
+	splitBrain   class = "split brain"
+	lostPower    class = "healthy host without power"
+	wrongPowerOn class = "host in repair powered on"
+	endedGuest   class = "guest ended wrongly"
+	downUnsaid   class = "down without a word"
+	brokenRule   class = "broken rule"
 )
 
 // classOf returns the class of a kind of harm. Two live evacuations count as the split brain that they risk.

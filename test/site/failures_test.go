@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -20,11 +21,12 @@ func drill(s *site) {
 	}
 }
 
-// powerCut cuts a host's power in a cluster that only `setup --apply` has configured, and then only watches.
+// powerCut cuts a host's power in a cluster that only `setup --apply` has configured, and follows status.
 func powerCut(s *site) {
 	const host = "compute-2"
 	s.addSharedDisk(host)
 	instances := len(s.host(host).Guests)
+	defer s.LeaveHostsOff()()
 	cut := time.Now()
 	s.must(s.Power(s.Context(), "off", host))
 	timeline := fmt.Sprintf("%4d s  %s loses its power, with %d instances", 0, host, instances)
@@ -35,10 +37,9 @@ func powerCut(s *site) {
 	reached("it is fenced and recorded")
 	s.awaitInstances()
 	reached("all instances run on other hosts")
-	s.awaitHost(host, "to be powered on", func(h novasim.HostState) bool { return h.Power == "on" })
-	reached("nova-evac has powered it on")
-	s.awaitHost(host, "to start nova-compute", func(h novasim.HostState) bool { return h.Compute == "running" })
-	reached("it has booted, the gate has opened, and nova-compute runs")
+	s.awaitRecord(host, "to be kept off", func(h status.Host) bool { return h.Reason == record.ReasonPowerOn })
+	s.follow("nova-evac admit --yes " + host)
+	reached("an operator has admitted it")
 	s.awaitHost(host, "to be in service", inService)
 	reached("it is back in service")
 

@@ -56,6 +56,8 @@ type Hook struct {
 	Coverage func(context.Context) (cluster.Coverage, error)
 	// WhyFenced is as in cluster.Witness. It may be nil.
 	WhyFenced func(ctx context.Context, node string) (record.Cause, error)
+	// PowerFound is as in sparing.Witness. It is nil only if there is no cluster.
+	PowerFound func(ctx context.Context, node string) (record.PowerFound, error)
 	// Recorded is called after a record was written. It may be nil.
 	Recorded func()
 	// Now returns the current time.
@@ -204,6 +206,8 @@ func (c *call) off(ctx context.Context) int {
 	stamp := record.Stamp{At: c.Now(), By: c.Machine}
 	cause := make(chan record.Cause, 1)
 	go func() { cause <- c.cause(recordCtx, recordStore.node) }()
+	power := make(chan record.PowerFound, 1)
+	go func() { power <- c.powerFound(recordCtx, recordStore.node) }()
 	_, _ = recordStore.Query(recordCtx) // it is cached, and repeated if it fails
 	cover, err := c.cover(recordCtx, recordStore.node)
 	if err != nil {
@@ -212,7 +216,7 @@ func (c *call) off(ctx context.Context) int {
 	if !cover.SharedPower.IsZero() {
 		return c.offWithoutProof(recordCtx, recordStore, cover)
 	}
-	stored, written, err := store.NoteFencedFor(recordCtx, recordStore, c.host, c.node, stamp, <-cause)
+	stored, written, err := store.NoteFencedFor(recordCtx, recordStore, c.host, c.node, stamp, <-cause, <-power)
 	if err != nil {
 		return c.fail(fmt.Errorf("off: host %s is NOT recorded: %w", c.host, err))
 	}
@@ -248,6 +252,23 @@ func (c *call) cause(ctx context.Context, node string) record.Cause {
 		c.warn("%v; a supervisor will decide", err)
 	}
 	return cause
+}
+
+// powerFound returns how the fencing has found the node's power. Only a sparing agent looks at that before the cut.
+func (c *call) powerFound(ctx context.Context, node string) record.PowerFound {
+	if !c.byPacemaker && !c.As.RequiresDown { // no device has switched anything
+		return record.ConfirmedOff
+	}
+	ctx, cancel := context.WithTimeout(ctx, CoverageTimeout)
+	defer cancel()
+	if cover, _ := c.cover(ctx, node); !cover.SparesSilent || c.PowerFound == nil {
+		return record.FoundUnknown
+	}
+	found, err := c.PowerFound(ctx, node)
+	if err != nil {
+		c.warn("find out whether %s was already off: %v", node, err)
+	}
+	return found
 }
 
 // mayBan reports whether off should keep the cluster from connecting to the node.

@@ -276,7 +276,7 @@ func TestWhenAFullMemberLosesItsPower(t *testing.T) {
 		"a panic":                        {day{facts: out, power: cluster.ReportedOn}, offWithWait, cut, 50},
 		"a link that returns":            {day{facts: out, later: &back}, offWithWait, spare, 20},
 		"a request during the wait":      {day{facts: out, later: &sparing.Facts{Member: true, Requested: true}}, offWithWait, cut, 20},
-		"a failed stop":                  {day{facts: failed}, offWithWait, cut, 0},
+		"a failed stop":                  {day{facts: failed}, offWithWait, cut, 1},
 		"its Pacemaker has died":         {day{facts: unclean}, offWithWait, cut, 10},
 		"the second level does not wait": {day{facts: out}, "action=off", cut, 0},
 		"the second level fails too":     {day{facts: back}, "action=off", spare, 0},

@@ -111,12 +111,12 @@ func Plugged(all []record.Stored, plug, node string) []record.Stored {
 // Plugged for plug and node. Repeated calls for the same fencing change nothing. A malformed record is replaced,
 // keeping the fields that can be parsed.
 func NoteFenced(ctx context.Context, store Records, plug, node string, now record.Stamp) (record.Stored, bool, error) {
-	return NoteFencedFor(ctx, store, plug, node, now, record.CauseUnknown)
+	return NoteFencedFor(ctx, store, plug, node, now, record.CauseUnknown, record.FoundUnknown)
 }
 
-// NoteFencedFor is NoteFenced with the cause of the fencing.
+// NoteFencedFor is NoteFenced with the cause of the fencing, and how that has found the power.
 func NoteFencedFor(
-	ctx context.Context, store Records, plug, node string, now record.Stamp, cause record.Cause,
+	ctx context.Context, store Records, plug, node string, now record.Stamp, cause record.Cause, power record.PowerFound,
 ) (record.Stored, bool, error) {
 	return modifyPlugged(ctx, store, plug, node, func(host string, s record.Stored, found bool) (record.Record, bool) {
 		node := cmp.Or(node, plug)
@@ -125,15 +125,16 @@ func NoteFencedFor(
 		}
 		switch {
 		case !found:
-			return record.NewlyFenced(host, node, now).WithCause(cause), true
+			return record.NewlyFenced(host, node, now).WithCause(cause).WithFound(power), true
 		case s.Err != nil:
-			return s.FencedUnreadable(node, now), true
+			return s.FencedUnreadable(node, now).WithFound(s.FoundAfter(power)), true
 		}
 		next, changed := s.FencedAgain(node, now)
 		if next.Gen > s.Gen && !s.Unfinished() { // otherwise the first fencing counts, which the owner may have yet to judge
 			next = next.WithCause(cause)
 		}
-		return next, changed
+		next = next.WithFound(s.FoundAfter(power))
+		return next, changed || next.Found != s.Found
 	})
 }
 

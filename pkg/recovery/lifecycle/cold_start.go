@@ -45,7 +45,7 @@ func (h *State) planWithoutNova() Step {
 		return h.reportWhileOff(keptOffWithoutNova(h.Record, veto, isMember && h.isGatedMember()))
 	case !isMember, h.DuplicateOf != "", !h.isGatedMember():
 		return h.reportWhileOff(offUntilNovaAnswers(h.NodeName(), isMember))
-	case node.Unclean, h.wasJustFenced(), h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval, !h.isOurTurn():
+	case node.Unclean, h.wasJustFenced(), h.hasJustTriedPowerOn(), !h.isOurTurn():
 		return Step{}
 	case !h.Fresh:
 		return Step{Query: QueryCluster}

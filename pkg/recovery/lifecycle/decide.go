@@ -83,8 +83,8 @@ func (h *State) nextAfterEvacuation() Step {
 		return h.wait(leftAlone(h.Record, h.vetoes().Against(h.fencingAction())))
 	case h.mayFenceForNoBoot() && h.isBootOverdue():
 		return h.planNoBoot()
-	case h.powerOnFailed():
-		return h.planSecondPowerOn()
+	case h.needsLatePowerOn():
+		return h.planLatePowerOn()
 	case h.mayFenceForNoBoot():
 		return h.wait(awaitsBoot(h.Record, h.BootTimeout()))
 	}
@@ -111,7 +111,7 @@ func (h *State) arrivalCheckIsDue() bool {
 	if h.Power == record.ComputeRunning {
 		return evacuated && h.ComputeSilent && sinceCheck >= timing.RPCResponseTimeout
 	}
-	// The cluster's reboot has left it dead, and so has a second power-on.
+	// The cluster's reboot has left it dead, and so has our power-on.
 	staysDead := h.longUnreachable() && h.Now.Sub(h.UnreachableSince) >= 2*powerOnTimeout
 	return evacuated && staysDead && sinceCheck >= skippedRecheckInterval
 }

@@ -235,7 +235,7 @@ func TestDecide(t *testing.T) {
 		{"it boots, and its record says why instances stay", on + skipped, silent(powerOnTimeout-time.Second, -time.Second), nil, "", Write, blocker{}},
 		{"it has been off for long, and its record says why instances stay", on + " skipped=2", silent(2*powerOnTimeout, -time.Minute), nil, "", Write, notMember("compute-1", true)},
 		{"it is silent, and another supervisor has called an operator", on + " skipped=2 waiting_for=" + stored(record.Join(found(record.ReasonInstancesSkipped))),
-			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnAgain = true }, nil, "", Write, blocker{}},
+			func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnIn = 1 }, nil, "", Write, blocker{}},
 		{"instances wait for its boot", on + " skipped=2 powered=1", burnt, stranded(map[Query]Result{}), "", Write, awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute)},
 		{"it has not booted", on + " skipped=2 powered=1", burnt, stranded(yes(QueryBootOverdue)), "", FenceAgain, blocker{}},
 		{"it has not booted, and a last check fails", on + " skipped=2 powered=1", burnt,
@@ -254,7 +254,7 @@ func TestDecide(t *testing.T) {
 		{"and it has booted, and waits for admit", on + " hold=operator", func(h *State) { h.Settings.ManualReturn = true }, nil,
 			on + " hold=operator waiting_for=" + stored(record.Join(manualAdmit("compute-1"))), Write, manualAdmit("compute-1")},
 		{"and it has booted, and is ready", on + " hold=operator", nil, nil, on + " owner=ctl1", ReturnToService, blocker{}},
-		{"it was powered on again before", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnAgain = true }, nil, "", Write, notMember("compute-1", true)},
+		{"it was powered on again before", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.PoweredOnIn = 1 }, nil, "", Write, notMember("compute-1", true)},
 		{"it is silent, and an operator powers it on", on, func(h *State) { silent(powerOnTimeout, time.Second)(h); h.Settings.KeepOff = true }, nil, "", Write, notMember("compute-1", true)},
 		{"it is silent during maintenance", on, func(h *State) {
 			silent(powerOnTimeout, time.Second)(h)
@@ -357,7 +357,7 @@ func TestDecide(t *testing.T) {
 				}
 				return r
 			}
-			h := State{Record: parse(c.record), Self: "ctl1", HasPower: true, Now: t0, FencedAt: t0, Ownership: Ownership{State: Claimable}, Match: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1"}}}
+			h := State{Record: parse(c.record), Self: "ctl1", HasPower: true, Now: t0, FencedAt: t0, Ownership: Ownership{State: Claimable}, Match: hostname.Match{State: hostname.Unique, Service: nova.Service{Host: "compute-1", DisabledReason: record.ReasonPrefix}}}
 			h.View = cluster.View{Quorum: true, Nodes: map[string]cluster.Node{"compute-1": {Online: true, Remote: true}}}
 			h.ComputeAlive = h.Power != record.PowerOff && !h.Unfinished()
 			if c.known != nil {
@@ -388,8 +388,14 @@ func TestDecide(t *testing.T) {
 					t.Errorf("its instances are still there, and it counts as evacuated: %s", s.Next.Encode())
 				}
 			}
-			if s.Next.Updated = t0; c.next != "" && s.Next != parse(c.next) {
-				t.Errorf("%s\nexpected %s", s.Next.Encode(), parse(c.next).Encode())
+			if s.Next.Updated = t0; c.next != "" {
+				want := parse(c.next)
+				if c.do == PowerOn {
+					want = want.PoweringOn(want.Owner, t0)
+				}
+				if s.Next != want {
+					t.Errorf("%s\nexpected %s", s.Next.Encode(), want.Encode())
+				}
 			}
 			if c.next == "" && c.waits.IsZero() && c.do == Write && s.Next != (record.Record{Updated: t0}) {
 				t.Errorf("%s, and nothing was to be done", s.Next.Encode())

@@ -95,7 +95,7 @@ func keptOffWithoutNova(r record.Record, veto permit.Vetoes, canBeAdmitted bool)
 	return b.WithCommand("power it on once Nova answers", "nova-evac admit "+r.Host)
 }
 
-// leftAlone reports that a veto prevents both a second power-on and a fencing of a host that does not respond.
+// leftAlone reports that a veto prevents both a power-on and a fencing of a host that does not respond.
 func leftAlone(r record.Record, veto permit.Vetoes) blocker {
 	b := vetoed(r, veto)
 	b.Problem = r.NodeName() + " was powered on, and does not respond."

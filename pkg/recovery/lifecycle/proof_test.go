@@ -50,7 +50,8 @@ func TestNoComputeStartsWhileAProofIsLacking(t *testing.T) {
 				View: cluster.View{Quorum: true,
 					Nodes: map[string]cluster.Node{"compute-1": {Online: true, Remote: true}}},
 				Match: hostname.Match{State: hostname.Unique,
-					Service: nova.Service{Host: "compute-1", ForcedDown: true, Partial: isCellDown}},
+					Service: nova.Service{Host: "compute-1", ForcedDown: true, Partial: isCellDown,
+						DisabledReason: record.ReasonPrefix}},
 			}
 			c.known(&h)
 			facts := map[Query]Result{QueryUnprovenDisks: proofs}

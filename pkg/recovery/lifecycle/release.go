@@ -1,10 +1,7 @@
 package lifecycle
 
 import (
-	"time"
-
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -13,40 +10,8 @@ import (
 // failed. A supervisor allows it in one of two ways, under the same conditions: it powers the host on, or it releases the
 // gate of a host that is on already.
 
-const (
-	// PowerOnRetryInterval is the interval between attempts to power a host on.
-	PowerOnRetryInterval = 30 * time.Second
-	// powerOnTimeout is how long a host that is recorded as powered on may be unreachable before it is powered on once
-	// more. When Pacemaker reboots a host, it ignores a fence device's failure to power the host on and proceeds to the
-	// hook, which records the host as on (seen on 2.1.5).
-	powerOnTimeout = 5 * time.Minute
-	// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after one RPC timeout.
-	migrationTimeout = 5 * timing.RPCResponseTimeout
-)
-
-// planPowerOn powers on an evacuated host, unless a veto prevents that.
-func (h *State) planPowerOn() Step {
-	if wait, blocked := h.awaitProofs(QueryUnprovenDisks); blocked { // a veto's status may advise a power-on
-		return wait
-	}
-	if veto := h.vetoes().Against(h.powerOnAction()); veto != permit.None {
-		return h.wait(h.keptOff(veto))
-	}
-	if h.Now.Sub(h.Tried.PowerOn) < PowerOnRetryInterval || h.mayBeFencedAgain() {
-		return Step{}
-	}
-	if wait, blocked := h.awaitStart(provenStopped); blocked {
-		return wait
-	}
-	if h.needsFreshVetoes() {
-		return Step{Query: QueryVetoes}
-	}
-	next := h.WithOwner(h.Self, h.Now)
-	if h.InstancesWait() { // they now wait for the boot, even if they could move sooner
-		next.PoweredOnIn = h.Gen
-	}
-	return Step{Next: next, Action: PowerOn, IfOff: h.instancesOfHostThatStaysOff()}
-}
+// migrationTimeout is how long a live migration to a dead host can last. Nova ends it after one RPC timeout.
+const migrationTimeout = 5 * timing.RPCResponseTimeout
 
 // awaitsRelease reports whether the host's gate may be waiting for a supervisor. The conditions of a start are checked
 // as late as possible: when the gate reports that it holds. Without a cluster node it cannot report.
@@ -225,44 +190,4 @@ func (h *State) reopenForOthers() Step {
 	return Step{Next: h.Reopened(h.Now), Follows: h.newestForeignID(), Warn: true,
 		Log: "another client is evacuating instances that remained on the host: " +
 			"nova-evac follows them before it powers the host on"}
-}
-
-// powerOnFailed reports whether the host is recorded as powered on but has long been unreachable, either since before
-// it can have booted or while an operator requests admit. Each supervisor powers such a host on once. Any other
-// unreachable host is not touched, because somebody may be working on the machine.
-// If the controllers' clocks are minutes apart, the attempt may be late or missing, and status asks for an operator.
-func (h *State) powerOnFailed() bool {
-	neverResponded := h.UnreachableSince.Before(h.RecordedOnAt.Add(timing.MinBoot))
-	policyAllows := h.vetoes().Allow(permit.PowerOn) && !h.IsColdStart()
-	wanted := h.admitRequested() || neverResponded && policyAllows
-	// A record that asks for a purge has had its wait already.
-	due := h.Now.Sub(h.RecordedOnAt) >= powerOnTimeout || h.admitRequested() && requiresPurge(h.Record)
-	return h.longUnreachable() && wanted && due && !h.PoweredOnAgain
-}
-
-// longUnreachable reports whether the host is recorded as powered on, but has been unreachable for powerOnTimeout.
-func (h *State) longUnreachable() bool {
-	return h.Power == record.PowerOn && !h.ComputeAlive &&
-		!h.UnreachableSince.IsZero() && h.Now.Sub(h.UnreachableSince) >= powerOnTimeout
-}
-
-// planSecondPowerOn powers on a host for which powerOnFailed is true. If the cluster's own reboot has left the host off,
-// no supervisor has released it, and its queue has yet to be checked.
-func (h *State) planSecondPowerOn() Step {
-	switch {
-	case h.Unreleased:
-		if wait, blocked := h.awaitStart(seemsStopped); blocked {
-			return wait
-		}
-	case !h.Fresh:
-		return Step{Query: QueryCluster}
-	case h.hasForeignEvacuations():
-		return h.reopenForOthers()
-	}
-	if h.needsFreshVetoes() {
-		return Step{Query: QueryVetoes}
-	}
-	s := h.claimFor(PowerOn)
-	s.Log = "the host is recorded as on, but is unreachable: powering it on again"
-	return s
 }

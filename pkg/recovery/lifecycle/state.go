@@ -29,8 +29,6 @@ type State struct {
 	Tried Attempts
 	// RecordedOnAt is when the record was written in which it first found the host on, since this fencing.
 	RecordedOnAt time.Time
-	// PoweredOnAgain is true if it has powered the host on since this fencing, although the host was recorded as on.
-	PoweredOnAgain bool
 
 	View cluster.View
 	// Fresh is true if View was just queried. Only then is a host powered on or returned to service.

@@ -65,10 +65,14 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (record.Store
 	}
 	isUnderWay := lookup.record != nil && lookup.record.Err == nil && lookup.record.Unfinished()
 	wentOffAgain := isUnderWay && b.PoweredOff && lookup.record.Power != record.PowerOff
+	power := record.FoundUnknown
 	if !isUnderWay || wentOffAgain {
-		if err := b.checkPoweredOff(ctx, lookup, host, node); err != nil {
+		if power, err = b.checkPoweredOff(ctx, lookup, host, node); err != nil {
 			return record.Stored{}, err
 		}
+	}
+	if b.PoweredOff {
+		power = record.ConfirmedOff
 	}
 	name := service.Host
 	if lookup.record != nil { // the fence device may have recorded it under another name
@@ -90,7 +94,7 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (record.Store
 		marker, fenced := service.FencingMarker()
 		switch readable := found && r.Err == nil; {
 		case readable && r.Unfinished() && lookup.unresolved == nil && !wentOffAgain:
-			return r.Record, false
+			return r.WithFound(max(r.Found, power)), power > r.Found
 		case !readable && fenced: // the record is lost, and evacuations may have been requested under it
 			marker.Node = cmp.Or(marker.Node, node)
 			next = record.FromMarker(name, marker, now.At)
@@ -100,7 +104,7 @@ func (b ManualEvacuation) Record(ctx context.Context, host string) (record.Store
 				next = next.Succeeding(lookup.unresolved.Record)
 			}
 		}
-		return b.begin(next, lookup.unresolved).WithCause(cause), true
+		return b.begin(next.WithFound(max(next.Found, power)), lookup.unresolved).WithCause(cause), true
 	})
 	if err == nil && lookup.unresolved != nil {
 		err = b.Records.Delete(ctx, *lookup.unresolved)
@@ -139,7 +143,7 @@ func (b ManualEvacuation) node(ctx context.Context, names ...string) (string, er
 // begin returns the record with which the evacuation starts. unresolved is another record that it replaces, or nil.
 func (b ManualEvacuation) begin(r record.Record, unresolved *record.Stored) record.Record {
 	if unresolved != nil {
-		r.Unconfirmed = r.Unconfirmed || unresolved.Unconfirmed
+		r.Unconfirmed, r.Found = r.Unconfirmed || unresolved.Unconfirmed, max(r.Found, unresolved.Found)
 		if !b.PoweredOff {
 			r, _ = r.WithPowerSeen(unresolved.Power, b.Now())
 		}
@@ -150,8 +154,11 @@ func (b ManualEvacuation) begin(r record.Record, unresolved *record.Stored) reco
 	return r
 }
 
-// checkPoweredOff returns an error unless there is proof that the host is off.
-func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResult, host, node string) error {
+// checkPoweredOff returns an error unless there is proof that the host is off. The result is record.ConfirmedOff if that
+// proof is somebody's word.
+func (b ManualEvacuation) checkPoweredOff(
+	ctx context.Context, lookup lookupResult, host, node string,
+) (record.PowerFound, error) {
 	service, clock, lastHeartbeat := lookup.match.Service, lookup.directory.Clock,
 		history.Stamp(lookup.match.Service.Updated)
 	if service.ForcedDown {
@@ -159,19 +166,21 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 		// again.
 		on := lookup.record != nil && lookup.record.Err == nil && lookup.record.Power != record.PowerOff
 		switch {
+		case lookup.record == nil && !b.Unconfirmed && !service.Marked(): // an operator has forced it down
+			return record.ConfirmedOff, nil
 		case !on || b.Unconfirmed:
-			return nil
+			return record.FoundUnknown, nil
 		case b.PoweredOff:
-			return b.checkUnreachable(ctx, service.Host,
+			return record.ConfirmedOff, b.checkUnreachable(ctx, service.Host,
 				"Run 'nova-evac host --fence "+service.Host+"' to power it off first")
 		default:
-			return &HostUpError{fmt.Errorf("host %s: it was powered on after its last fencing, so instances may be "+
+			return record.FoundUnknown, &HostUpError{fmt.Errorf("host %s: it was powered on after its last fencing, so instances may be "+
 				"running on it. Run 'nova-evac host --fence %[1]s' to power it off first; if you have powered it off "+
 				"yourself, confirm with --i-have-powered-it-off", service.Host)}
 		}
 	}
 	if b.PoweredOff {
-		return b.checkUnreachable(ctx, service.Host, "If it is off and another machine has that address, run 'openstack "+
+		return record.ConfirmedOff, b.checkUnreachable(ctx, service.Host, "If it is off and another machine has that address, run 'openstack "+
 			"compute service set --down "+service.Host+" nova-compute', then repeat this command")
 	}
 	names := []string{host, service.Host, node}
@@ -183,7 +192,7 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 		// While nova-compute is up in Nova, a timestamp from another machine's clock proves nothing.
 		ours := lookup.unresolved.StampedBy != "" && lookup.unresolved.StampedBy == b.Machine
 		if (ours || !service.Up) && !clock.LocalFencing(lookup.unresolved.Since).PossiblyBefore(lastHeartbeat) {
-			return nil // the host was fenced, and only its name in Nova was unresolved
+			return record.FoundUnknown, nil // the host was fenced, and only its name in Nova was unresolved
 		}
 	}
 	why := errors.New("there is no cluster with a fencing history")
@@ -198,8 +207,10 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 			off := f.CutPower() && !f.NeedsRecord || f.Confirmed && !service.Up
 			switch {
 			case !target, f.Failed, clock.LocalFencing(f.Completed).PossiblyBefore(lastHeartbeat):
+			case off && f.Confirmed:
+				return record.ConfirmedOff, nil
 			case off:
-				return nil
+				return record.FoundUnknown, nil
 			default:
 				why = errors.New("the cluster counts it as fenced, but no fence device is known to have cut its power")
 			}
@@ -207,12 +218,12 @@ func (b ManualEvacuation) checkPoweredOff(ctx context.Context, lookup lookupResu
 	}
 	seen := service.Updated.UTC().Format(time.RFC3339)
 	if service.Up {
-		return &HostUpError{fmt.Errorf("host %s: its nova-compute is up (last seen %s), so its instances are "+
+		return record.FoundUnknown, &HostUpError{fmt.Errorf("host %s: its nova-compute is up (last seen %s), so its instances are "+
 			"running; run 'nova-evac host --fence %[1]s' to power it off first",
 			service.Host, seen)}
 	}
 	// The host may be cut off from the network while its instances still run.
-	return fmt.Errorf("host %s: it has sent no heartbeat since %s, but nothing proves that it is off: %v. If its "+
+	return record.FoundUnknown, fmt.Errorf("host %s: it has sent no heartbeat since %s, but nothing proves that it is off: %v. If its "+
 		"instances are still running, an evacuation can corrupt their disks (split brain). Run 'nova-evac host "+
 		"--fence %[1]s' to power it off first; if you have powered it off yourself, confirm with "+
 		"--i-have-powered-it-off",

@@ -180,7 +180,7 @@ func (o Commands) store(
 		case found && r.Err == nil && r.Request == request:
 			// A write would restart the time after which the host is overdue.
 			repeated = &r
-			return next, false
+			return next.WithRequest(request, r.Updated), r.RequestHadPowerOn // the host may be off again
 		case !found && recorded:
 			return next, false // a supervisor has returned the host to service
 		case !found && reboot.Off > 0 && t.compute.Up:
@@ -194,7 +194,7 @@ func (o Commands) store(
 		}
 		return next.WithRequest(request, o.Now()), true
 	})
-	if repeated != nil {
+	if repeated != nil && !written && err == nil {
 		return *repeated, true, nil
 	}
 	return r, written && err == nil, cmp.Or(err, refused)

@@ -12,6 +12,8 @@ var inManual = map[Vetoes][2]string{
 	Held:               {"hold", "`nova-evac hold HOST`, for a fenced host that is not back in service"},
 	Disarmed:           {"disarm", "`nova-evac disarm`, for this host or for all. `nova-evac maintenance` disarms the host too"},
 	ShutDown:           {"clean shutdown", "the host had left cleanly before it was fenced, or has not come back from a cold start"},
+	ConfirmedOff:       {"confirmed off", "you have confirmed or declared that the host is off"},
+	FoundOff:           {"not needed", "the host was already off, is no controller, and no running instance waits for it"},
 	KeepOff:            {"`power_on=never`", "the parameter of that name"},
 	ClusterMaintenance: {"maintenance mode", "Pacemaker's property `maintenance-mode`"},
 	NodeMaintenance:    {"node maintenance", "the node's attribute `maintenance`"},

@@ -18,6 +18,8 @@ const (
 	Disarmed
 	// ShutDown means that the host had shut down cleanly before it was fenced, or has not come back from a cold start.
 	ShutDown
+	// ConfirmedOff means that an operator has confirmed or declared that the host is off.
+	ConfirmedOff
 	// KeepOff is power_on=never.
 	KeepOff
 	// ClusterMaintenance and NodeMaintenance are Pacemaker's maintenance modes.
@@ -29,6 +31,8 @@ const (
 	Standby
 	// Disabled means that an operator has disabled the host in Nova.
 	Disabled
+	// FoundOff means that a remote node was already off when it was fenced, and no running instance waits for it.
+	FoundOff
 )
 
 const (
@@ -44,6 +48,8 @@ const (
 var clauses = map[Vetoes]string{
 	Held:               "an operator holds it",
 	ShutDown:           "it has not failed",
+	ConfirmedOff:       "an operator has confirmed that it is off, and may be working on it",
+	FoundOff:           "it was already off, so somebody may be working on it",
 	KeepOff:            "power_on=never is set",
 	ClusterMaintenance: "the cluster is in maintenance mode",
 	NodeMaintenance:    "it is in maintenance mode",

@@ -5,9 +5,12 @@ type Action string
 
 // The actions. docs/automatic-actions.md is generated from their values, their comments and the table.
 const (
-	// PowerOn: its evacuation is over, and its nova-compute may start. Once more if it has not responded five minutes
-	// later.
+	// PowerOn: the cluster has cut its power, its evacuation is over, and its nova-compute may start. With one success
+	// for each fencing.
 	PowerOn Action = "power a host on"
+	// PowerOnUncut: likewise, if it is a controller or running instances wait for it, or if it is unknown whether it
+	// was off.
+	PowerOnUncut Action = "power on a host that was already off"
 	// ColdStart: the cluster has fenced it at its own start, and it was not off before the rest of the site.
 	ColdStart Action = "power a host on at a cold start"
 	// FenceGone: it has running instances, and has given no sign of life for ten minutes. If it has left the cluster
@@ -54,7 +57,8 @@ type row struct {
 // table has one rule: no machine is switched on or off under a veto of handsOff.
 var table = map[Action]row{
 	PowerOn:             {vetoes: handsOff | ShutDown | KeepOff},
-	ColdStart:           {vetoes: handsOff | ShutDown | KeepOff | Disabled},
+	PowerOnUncut:        {vetoes: handsOff | ShutDown | ConfirmedOff | KeepOff | Disabled | FoundOff},
+	ColdStart:           {vetoes: handsOff | ShutDown | ConfirmedOff | KeepOff | Disabled},
 	FenceGone:           {vetoes: handsOff | Disabled},
 	FenceUnhealthy:      {vetoes: handsOff | Disabled},
 	FenceNoBoot:         {vetoes: handsOff},

@@ -6,25 +6,27 @@ import (
 )
 
 var columns = []Vetoes{
-	Held, Disarmed, ShutDown, KeepOff, ClusterMaintenance, NodeMaintenance, ConnectionStopped, Standby, Disabled,
+	Held, Disarmed, ShutDown, ConfirmedOff, KeepOff, ClusterMaintenance, NodeMaintenance, ConnectionStopped, Standby,
+	Disabled, FoundOff,
 }
 
 func TestEachActionAgainstEachVeto(t *testing.T) {
 	want := map[Action]string{ // x: the veto of that column prevents the action
-		PowerOn:             "x x x x x x x x -",
-		ColdStart:           "x x x x x x x x x",
-		FenceGone:           "x x - - x x x x x",
-		FenceUnhealthy:      "x x - - x x x x x",
-		FenceNoBoot:         "x x - - x x x x -",
-		FenceAfterColdStart: "x x - - x x x x x",
-		Refence:             "x - - - - - - - -",
-		RefenceEarly:        "x x - - x x x x -",
-		RestartCompute:      "x x - - x x x x -",
-		StartGuests:         "- x - - x x - - -",
-		RestartGuest:        "- x - - x x - - -",
-		RemoveGuest:         "x x - - x x x x -",
-		Reconnect:           "- - - - x x x - -",
-		Park:                "- - - - - - x - -",
+		PowerOn:             "x x x - x x x x x - -",
+		PowerOnUncut:        "x x x x x x x x x x x",
+		ColdStart:           "x x x x x x x x x x -",
+		FenceGone:           "x x - - - x x x x x -",
+		FenceUnhealthy:      "x x - - - x x x x x -",
+		FenceNoBoot:         "x x - - - x x x x - -",
+		FenceAfterColdStart: "x x - - - x x x x x -",
+		Refence:             "x - - - - - - - - - -",
+		RefenceEarly:        "x x - - - x x x x - -",
+		RestartCompute:      "x x - - - x x x x - -",
+		StartGuests:         "- x - - - x x - - - -",
+		RestartGuest:        "- x - - - x x - - - -",
+		RemoveGuest:         "x x - - - x x x x - -",
+		Reconnect:           "- - - - - x x x - - -",
+		Park:                "- - - - - - - x - - -",
 	}
 	if len(want) != len(table) || len(columns) != len(clauses) {
 		t.Fatalf("the table has %d actions and %d vetoes", len(table), len(clauses))

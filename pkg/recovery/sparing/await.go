@@ -64,6 +64,9 @@ func Await(ctx context.Context, c Cluster, node string, timeout time.Duration, a
 		q.PowerAsked, q.PowerWasSilent = true, q.Earlier.Outcome == SparedNoDevice
 	}
 	if rule := Decide(q.Evidence); rule.Outcome != Undecided {
+		if rule.Outcome == Cut && !q.PowerAsked {
+			q.look(ctx)
+		}
 		return rule, q.Evidence
 	}
 	q.startQueries(ctx)

@@ -133,6 +133,12 @@ func program(t *testing.T, name string) string {
 	return path
 }
 
+// firesOnce is promtool's test that exactly one alert with these labels fires after 20 minutes.
+func firesOnce(selector string) object {
+	return object{"expr": `count(ALERTS{alertstate="firing",` + selector + `})`, "eval_time": "20m",
+		"exp_samples": []object{{"labels": "{}", "value": 1}}}
+}
+
 // TestAlertsPageOncePerCause has promtool evaluate the rules on the metrics of a host that has needed an operator for
 // 20 minutes. The alert of its cause must fire, since routes and silences match on that name, and only one alert
 // may be critical.
@@ -151,12 +157,25 @@ func TestAlertsPageOncePerCause(t *testing.T) {
 		s, m := fakeSupervisor{hosts: []status.Host{host}}, New("0.1.0")
 		m.watch(s)
 		_, text := getMetrics(t, m, s, "/metrics")
-		once := func(selector string) object {
-			return object{"expr": `count(ALERTS{alertstate="firing",` + selector + `})`, "eval_time": "20m",
-				"exp_samples": []object{{"labels": "{}", "value": 1}}}
-		}
 		tests = append(tests, object{"interval": "1m", "input_series": steadySeries(text, "nova_evac_host"),
-			"promql_expr_test": []object{once(`alertname="` + alert + `"`), once(`severity="critical"`)}})
+			"promql_expr_test": []object{firesOnce(`alertname="` + alert + `"`), firesOnce(`severity="critical"`)}})
+	}
+	evaluateRules(t, tests)
+}
+
+func TestAHostThatIsKeptOffWarns(t *testing.T) {
+	var tests []object
+	for urgency, want := range map[record.Urgency]string{
+		record.Deferred:       `alertname="NovaEvacHostKeptOff",severity="warning"`,
+		record.ActionRequired: `alertname="NovaEvacNeedsOperator",severity="critical"`, // instances wait
+	} {
+		host := status.Host{Host: "compute-1", Phase: record.Evacuated, WaitingFor: "an operator",
+			Reason: record.ReasonPowerOn, Urgency: urgency}
+		s, m := fakeSupervisor{hosts: []status.Host{host}}, New("0.1.0")
+		m.watch(s)
+		_, text := getMetrics(t, m, s, "/metrics")
+		tests = append(tests, object{"interval": "1m", "input_series": steadySeries(text, "nova_evac_host"),
+			"promql_expr_test": []object{firesOnce(want), firesOnce(`host="compute-1"`)}})
 	}
 	evaluateRules(t, tests)
 }

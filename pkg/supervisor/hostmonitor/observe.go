@@ -293,23 +293,23 @@ func (m *Monitor) recordHostsThatAreOff(ctx context.Context) error {
 
 func (m *Monitor) recordAsFenced(ctx context.Context, h host, c condition) error {
 	stamp := record.Stamp{At: m.Now(), By: m.Machine}
+	found, proof := record.ConfirmedOff, "an operator has confirmed that the host is off"
+	if c == resetOff {
+		found, proof = record.FoundUnknown, "the watchdog timeout has expired"
+	}
 	var stored record.Stored
 	var err error
 	if h.record == nil {
-		stored, err = m.Records.Create(ctx, record.NewlyFenced(h.cover.Plug, h.nodeUnlessPlug(), stamp))
+		stored, err = m.Records.Create(ctx, record.NewlyFenced(h.cover.Plug, h.nodeUnlessPlug(), stamp).WithFound(found))
 	} else {
 		next, _ := h.record.FencedAgain(h.record.Node, stamp)
-		stored, err = m.Records.Replace(ctx, *h.record, next)
+		stored, err = m.Records.Replace(ctx, *h.record, next.WithFound(h.record.FoundAfter(found)))
 	}
 	if errors.Is(err, store.ErrExists) || errors.Is(err, store.ErrConflict) {
 		return nil
 	}
 	if err != nil {
 		return err
-	}
-	proof := "an operator has confirmed that the host is off"
-	if c == resetOff {
-		proof = "the watchdog timeout has expired"
 	}
 	m.Log.WithField("host", h.cover.Plug).Warn(proof + ", and it is unreachable: recorded as fenced")
 	m.noteRecord(stored)

@@ -130,6 +130,8 @@ type Lab struct {
 	plane bool // it has [Options.ControlPlane]
 	env   []string
 	http  *http.Client
+
+	operator operator
 }
 
 // Up brings a lab up and waits until all of its configuration runs. The lab goes down
@@ -258,6 +260,7 @@ func networkAfter(network string) (string, error) {
 // Down takes the lab down: every process, namespace and file of it. Doing it twice is
 // no error.
 func (l *Lab) Down() error {
+	l.LeaveHostsOff()
 	l.http.CloseIdleConnections()
 	_, err := l.run(context.Background(), shortTimeout, unix.SIGTERM, "down.sh")
 	return err
@@ -301,6 +304,9 @@ func (l *Lab) Network() string { return l.net }
 // of a compute host start and end with its power, before Power returns.
 func (l *Lab) Power(ctx context.Context, action, node string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "power.sh", action, node)
+	if action == "off" {
+		l.callOperator()
+	}
 	return err
 }
 
@@ -317,6 +323,7 @@ func (l *Lab) Power(ctx context.Context, action, node string) error {
 //	panic   the kernel of an emulated machine panics: see [Lab.Emulate]
 func (l *Lab) Kill(ctx context.Context, node, mode string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "kill-node.sh", node, mode)
+	l.callOperator()
 	return err
 }
 
