@@ -51,11 +51,10 @@ func (h host) judgeFailure() condition {
 		attempts[n].Failed = f.Failed || cutNothing && !f.Confirmed
 	}
 	novaKnows := h.novaKnows()
-	lastBeat := history.Stamp(h.nova.Service.Updated)
 	_, confirmed := h.failureAndConfirmation(attempts)
 	failedSince, confirmedSince := h.failureAndConfirmation(
 		slices.DeleteFunc(attempts, func(f cluster.Fencing) bool {
-			return !novaKnows || h.clock.LocalFencing(f.Completed).PossiblyBefore(lastBeat)
+			return !novaKnows || h.clock.LocalFencing(f.Completed).PossiblyBefore(h.beatStamp())
 		}),
 	)
 	if !failedSince.IsZero() { // a failure since the last heartbeat voids older confirmations
@@ -85,7 +84,7 @@ func (h host) judgeFailure() condition {
 // looksDead reports whether the machine is unreachable, and Nova has had no heartbeat from the host for a minute.
 func (h host) looksDead() bool {
 	return h.unreachable() && !h.nova.Service.Up &&
-		h.clock.Time(h.now).Sub(history.Stamp(h.nova.Service.Updated)) >= history.HeartbeatTimeout
+		h.clock.Time(h.now).Sub(h.beatStamp()) >= history.HeartbeatTimeout
 }
 
 // off reports whether a host in this state is to be recorded.

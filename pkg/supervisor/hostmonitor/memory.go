@@ -51,6 +51,7 @@ type Memory struct {
 	// tracks those.
 	othersAlive bool
 	heartbeats  history.Heartbeats
+	lastBeat    lastBeat
 
 	// healthyAt is the last poll at which the host was healthy; zero if there was none.
 	healthyAt time.Time

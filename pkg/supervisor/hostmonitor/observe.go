@@ -78,6 +78,7 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	for _, h := range hosts {
 		h.noteFencings(fencings, m.facts.Began)
 		h.noteLoss()
+		h.noteBeat()
 		if h.needsProbe() {
 			doubted = append(doubted, h)
 		} else {
