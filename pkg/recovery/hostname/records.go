@@ -61,6 +61,11 @@ func Disarmed(windows []record.Disarmed, r record.Record, host string) (record.D
 	return record.Disarmed{}, false
 }
 
+// Maintenance is like Disarmed for the windows of 'nova-evac maintenance' alone.
+func Maintenance(windows []record.Disarmed, r record.Record, host string) (record.Disarmed, bool) {
+	return Disarmed(slices.DeleteFunc(slices.Clone(windows), func(d record.Disarmed) bool { return !d.Parks }), r, host)
+}
+
 // Recorded returns the records that best match name, without consulting Nova.
 func Recorded(all []record.Stored, name string) []record.Stored {
 	var names []Names

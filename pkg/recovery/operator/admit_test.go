@@ -15,7 +15,7 @@ type unreadableWindows struct{ store.Store }
 func (unreadableWindows) Disarmed(context.Context) ([]record.Disarmed, error) { return nil, errOutage }
 
 // The host still has NoNetworkReason if Nova was down when its maintenance began.
-func TestAdmitEnablesNoHostInMaintenance(t *testing.T) {
+func TestAdmitRefusesAHostInMaintenance(t *testing.T) {
 	for name, c := range map[string]struct {
 		window      record.Disarmed
 		change      func(*Commands)
@@ -24,9 +24,10 @@ func TestAdmitEnablesNoHostInMaintenance(t *testing.T) {
 	}{
 		"another host's maintenance": {window: record.Disarmed{Host: other, Parks: true}, wantEnabled: true},
 		"it is only disarmed":        {window: record.Disarmed{Host: host}, wantEnabled: true},
-		"its maintenance":            {window: record.Disarmed{Host: "compute-1", Parks: true}},
+		"its maintenance":            {window: record.Disarmed{Host: "compute-1", Parks: true}, wantErr: ErrInMaintenance},
 		"under a mapped name": {
 			window: record.Disarmed{Host: "node-1", Parks: true}, change: func(o *Commands) { o.Node = nodeOne },
+			wantErr: ErrInMaintenance,
 		},
 		"its node is unknown": {
 			window: record.Disarmed{Host: "node-1", Parks: true}, wantErr: errOutage,
@@ -43,8 +44,6 @@ func TestAdmitEnablesNoHostInMaintenance(t *testing.T) {
 			if c.change != nil {
 				c.change(&f.commands)
 			}
-			isTold := false
-			f.commands.Notice = func(string, string) { isTold = true }
 			f.wantError(f.commands.Admit(f.Context(), host), c.wantErr)
 
 			services, err := f.commands.Nova.Services(f.Context())
@@ -53,9 +52,6 @@ func TestAdmitEnablesNoHostInMaintenance(t *testing.T) {
 				if s.Host == host && s.Enabled != c.wantEnabled {
 					f.Errorf("enabled: got %v, want %v", s.Enabled, c.wantEnabled)
 				}
-			}
-			if want := !c.wantEnabled && c.wantErr == nil; isTold != want {
-				f.Errorf("the operator is told that it stays disabled: got %v, want %v", isTold, want)
 			}
 		})
 	}

@@ -60,6 +60,11 @@ func (l LateMembers) Admit(ctx context.Context, o Commands, names ...string) err
 	if err != nil {
 		return err
 	}
+	for _, h := range hosts {
+		if err := o.CheckAdmit(ctx, h); err != nil {
+			return err
+		}
+	}
 	results := &results{Commands: o}
 	var stored []pending
 	for _, h := range hosts {

@@ -12,12 +12,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Admit returns hosts to service now, with the instances that remain on them, and waits for the results. A host that is
-// kept off is powered on first. On success each host is up in Nova, and enabled unless an operator disabled it or it is
-// in maintenance; its instances are started and its record is deleted. An error describes what blocks the supervisors.
+// kept off is powered on first. It refuses a host in maintenance. On success each host is up in Nova, and enabled unless
+// an operator disabled it; its instances are started and its record is deleted. An error describes
+// what blocks the supervisors.
 func (o Commands) Admit(ctx context.Context, hosts ...string) error {
 	return o.request(ctx, record.RequestAdmit, hosts, o.checkAdmit)
 }
@@ -29,6 +29,14 @@ type target struct {
 	compute nova.Service
 	// needed is false if the host is already as the request would leave it.
 	needed bool
+}
+
+func (t target) asHost() Host {
+	h := Host{Name: t.name, Service: t.compute, Recorded: t.record != nil}
+	if h.Recorded {
+		h.Record = *t.record
+	}
+	return h
 }
 
 // request checks all hosts, then stores all requests, and only then waits. A host that returns may end a storm hold, and
@@ -93,6 +101,9 @@ func (o Commands) checkAdmit(ctx context.Context, host string, f lookupResult) (
 	}
 	service, err := f.service(host)
 	t := target{host, f, service, true}
+	if err == nil {
+		err = o.CheckAdmit(ctx, t.asHost())
+	}
 	switch {
 	case err != nil:
 	case service.Host == "":
@@ -144,7 +155,7 @@ func (o Commands) store(
 	ctx context.Context, t target, request record.OperatorRequest,
 ) (r record.Stored, waits bool, err error) {
 	if !t.needed && request == record.RequestAdmit && t.compute.MayEnable(nova.Admit) {
-		return r, false, o.enable(ctx, t)
+		return r, false, o.Nova.Enable(ctx, t.compute)
 	}
 	if !t.needed {
 		return r, false, nil
@@ -198,29 +209,6 @@ func (o Commands) store(
 		return *repeated, true, nil
 	}
 	return r, written && err == nil, cmp.Or(err, refused)
-}
-
-// enable enables a host whose return is otherwise complete, unless it is in maintenance. A supervisor then gives it the
-// reason of that, as it does at a host's return.
-func (o Commands) enable(ctx context.Context, t target) error {
-	windows, err := o.Records.Disarmed(ctx)
-	node := "" // a window has the node's name, which a host map may have mapped to another one in Nova
-	if err == nil && o.Node != nil {
-		node, err = o.Node(ctx, t.compute.Host, t.name)
-	}
-	if err != nil {
-		return fmt.Errorf("host %s: it is not enabled, because it may be in maintenance: %w", t.name, err)
-	}
-	n := slices.IndexFunc(windows, func(w record.Disarmed) bool {
-		return w.Parks && (w.Host == node || hostname.Matches(w.Host, t.compute.Host))
-	})
-	if n < 0 {
-		return o.Nova.Enable(ctx, t.compute)
-	}
-	if o.Notice != nil {
-		o.Notice(t.name, "It stays disabled in Nova until 'nova-evac maintenance --end "+windows[n].Host+"'.")
-	}
-	return nil
 }
 
 // newRecord builds a record for a host that has none, from its Nova marker if there is one.

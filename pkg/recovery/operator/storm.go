@@ -61,7 +61,10 @@ const partlyEvacuated = "it is partly evacuated"
 // whySkipped returns why the record of a host excludes it from an admission of all hosts, or "". A host that is not held
 // yet is included if its evacuation has not begun: the storm is about to hold it, too.
 func whySkipped(r record.Stored, match hostname.Match, disarmed []record.Disarmed) string {
+	_, inMaintenance := hostname.Maintenance(disarmed, r.Record, match.Service.Host)
 	switch {
+	case inMaintenance:
+		return ErrInMaintenance.Error()
 	case r.Err != nil:
 		return "its record cannot be read"
 	case r.PurgeDue:

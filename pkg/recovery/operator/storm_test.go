@@ -33,12 +33,13 @@ func TestWhichHostsAnAdmissionOfAllSkips(t *testing.T) {
 		{"resumed", func(r *record.Stored) { r.Hold = record.Resumed }, "its evacuation has begun"},
 		{"examined", func(r *record.Stored) { r.Hold, r.Total = "", 3 }, "its evacuation has begun"},
 		{"disarmed under its node's name", func(r *record.Stored) { r.Node = "rack-2" }, "it is disarmed"},
+		{"in maintenance", func(r *record.Stored) { r.Node, r.Request = "rack-3", record.RequestAdmit }, "it is in maintenance"},
 		{"in maintenance mode", func(r *record.Stored) { r.Status.Reason = record.ReasonMaintenance }, "it failed during maintenance"},
 	} {
 		r := record.Stored{Host: "a", Phase: record.Fenced, Hold: record.HeldByGuard}
 		r.Status.Reason = record.ReasonStorm
 		tt.change(&r)
-		if got := whySkipped(r, hostname.Match{State: hostname.Unique}, []record.Disarmed{{Host: "rack-2"}}); got != tt.want {
+		if got := whySkipped(r, hostname.Match{State: hostname.Unique}, []record.Disarmed{{Host: "rack-2"}, {Host: "rack-3", Parks: true}}); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
 	}
