@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,7 +26,8 @@ func (h Host) advice(view Viewer) []string {
 
 // displayLines returns the messages and steps of the host's status, worded for a screen.
 func (h Host) displayLines(now time.Time) []string {
-	return append(record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity())), record.Lines(h.Unstable)...)
+	own := record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity()))
+	return slices.Concat(own, record.Lines(h.Unstable), h.maintenanceLines())
 }
 
 // activity explains a record that has no status while its owner returns the host to service. That may take minutes.

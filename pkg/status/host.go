@@ -35,6 +35,8 @@ type Host struct {
 	TimeoutSeconds int            `json:"timeout_seconds,omitempty"`
 	// InMaintenance is true if the host is in 'nova-evac maintenance', and not merely disarmed.
 	InMaintenance bool `json:"in_maintenance,omitempty"`
+	// Maintenance describes that maintenance.
+	Maintenance Maintenance `json:"maintenance,omitzero"`
 	// Outage is when the guests of a host went off that has the cause Rebooted.
 	Outage record.Outage `json:"outage,omitzero"`
 	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.

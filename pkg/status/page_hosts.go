@@ -75,7 +75,7 @@ func (p Page) hostGroups() []hostGroup {
 	return groups
 }
 
-// label is the host's phase for people. Scripts know a maintenance by the phase Disarmed.
+// label is the host's phase for people. In JSON, a maintenance has the phase Disarmed.
 func (h Host) label() string {
 	if h.Phase == Disarmed && h.InMaintenance {
 		return "in maintenance"

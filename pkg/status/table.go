@@ -73,10 +73,10 @@ func (v Viewer) columns() []column {
 
 func phase(h Host) string { return screen.OneLine(string(h.Phase)) }
 
-// phase returns the host's label on a terminal, and otherwise the phase that scripts know.
+// phase returns the host's label. Without a terminal it is one word, so that scripts can count the columns.
 func (v Viewer) phase(h Host) string {
 	if v.Width == 0 {
-		return phase(h)
+		return strings.TrimPrefix(h.label(), "in ")
 	}
 	return h.label()
 }
@@ -152,7 +152,8 @@ func Table(hosts []Host, view Viewer) string {
 				text = h.textAt(view.Now)
 			}
 			text = screen.OneLine(record.DisplayText(text))
-			text = record.Steps(append(record.Lines(cmp.Or(text, h.activity())), record.Lines(h.Unstable)...)...)
+			own := record.Lines(cmp.Or(text, h.activity()))
+			text = record.Steps(slices.Concat(own, record.Lines(h.Unstable), h.maintenanceLines())...)
 			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))

@@ -40,7 +40,7 @@ func (f Failures) UnstableHosts(now time.Time, within time.Duration) (entries []
 			Problem: fmt.Sprintf("%s keeps failing: it was evacuated %d times within %s, last at %s.",
 				host, len(recent), record.FormatDuration(within), record.FormatTime(last)),
 			Next:   "Whenever it is in service, it gets new instances.",
-			Action: "Check its hardware. To empty it for a repair: nova-evac maintenance --migrate " + host,
+			Action: "Check its hardware. To empty it for a repair: nova-evac maintenance --migrate --reason repair " + host,
 		}))
 		entry.Urgency = record.Deferred
 		entries = append(entries, entry)

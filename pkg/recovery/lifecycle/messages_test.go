@@ -61,6 +61,8 @@ func TestMessages(t *testing.T) {
 	c.Add("InstancesWait", InstancesWait(burnt))
 	c.Add("awaitsBoot", awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute))
 	c.Add("awaitsBoot, at a cold start", awaitsBoot(late, time.Hour))
+	c.Add("leftToTechnician", leftToTechnician(record.Record{Host: "compute-1"}))
+	c.Add("leftToTechnician, after a boot", leftToTechnician(record.Record{Host: "compute-1", Power: record.PowerOn}))
 	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
 	for _, proof := range []verify.Proof{verify.ProofAwaited, verify.ProofUnanswered, verify.ProofMissing} {
 		web := verify.Result{Instance: "3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f", Name: "web",
@@ -72,15 +74,15 @@ func TestMessages(t *testing.T) {
 }
 
 func TestAHostThatBootsInAWindowStillShowsIt(t *testing.T) {
-	for command, parks := range map[string]bool{"nova-evac maintenance --end ctl3": true, "nova-evac arm ctl3": false} {
+	for _, inMaintenance := range []bool{false, true} { // status itself adds a maintenance, and admit refuses it
 		step, _ := decided(State{
 			Record: record.NewlyRebooted("ctl3", "", record.Outage{From: t0, To: t0}, 6, record.Stamp{At: t0}),
 			Now:    t0, Ownership: Ownership{State: Claimable}, Match: hostname.Match{State: hostname.Unique},
-			Disarmed: []record.Disarmed{{Host: "ctl3", Reason: "new PSU", Parks: parks}},
+			Disarmed: []record.Disarmed{{Host: "ctl3", Reason: "new PSU", Parks: inMaintenance}},
 		}, nil)
-		for _, want := range []string{"(new PSU)", command, "nova-evac admit ctl3"} {
-			if s := step.Next.Status; !strings.Contains(s.String(), want) || s.Urgency != record.Deferred {
-				t.Errorf("%v: %q, want %q", s.Urgency, s, want)
+		for _, text := range []string{"(new PSU)", "nova-evac arm ctl3", "nova-evac admit ctl3"} {
+			if s := step.Next.Status; strings.Contains(s.String(), text) == inMaintenance || s.Urgency != record.Deferred {
+				t.Errorf("%v: %q, want %q only without a maintenance", s.Urgency, s, text)
 			}
 		}
 	}

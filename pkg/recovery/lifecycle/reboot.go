@@ -37,11 +37,12 @@ func (h *State) withWindow(b blocker, veto permit.Vetoes) blocker {
 	if !covered || veto != permit.Disarmed {
 		return b
 	}
+	if _, inMaintenance := hostname.Maintenance(h.Disarmed, h.Record, h.Match.Service.Host); inMaintenance {
+		b.Next, b.Action = "nova-evac starts them after the maintenance.", "" // admit refuses, and status names the end
+		return b
+	}
 	entry := window.Message()
 	b.Problem = entry.Problem + " " + b.Problem
-	if window.Parks {
-		b.Next = "nova-evac does not start them during the maintenance."
-	}
 	b.Action = record.Steps(entry.Action, "To start the guests now: nova-evac admit "+h.Host)
 	return b
 }

@@ -69,7 +69,7 @@ const (
 // instances could move, and each write restarts the host's timeouts.
 func (h *State) waitQuietly(cause blocker) Step {
 	explainsSkipped := h.Status.Reason == record.ReasonInstancesSkipped && h.Missed() > 0
-	if !explainsSkipped || h.ComputeAlive || h.Request != "" {
+	if !explainsSkipped || h.ComputeAlive || h.Request != "" || h.isExcusedByMaintenance(cause) {
 		return h.wait(cause)
 	}
 	if !h.longUnreachable() && !h.isChoiceOverdue() {
@@ -85,6 +85,10 @@ func (h *State) waitQuietly(cause blocker) Step {
 // wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
 // the record to the phase returning.
 func (h *State) wait(cause blocker) Step {
+	isExcused := h.isExcusedByMaintenance(cause)
+	if isExcused {
+		cause = leftToTechnician(h.Record)
+	}
 	next, wait := h.Record, record.JoinAfter(h.Status, h.Now, cause, h.instancesDown())
 	asksForPurge := cause.Reason == record.ReasonQueuedRPC
 	switch {
@@ -93,7 +97,7 @@ func (h *State) wait(cause blocker) Step {
 		if isHeld(h.Record) { // it is not in service yet, and may be switched off again
 			next.Hold = h.Hold
 		}
-	case h.showsPurgeRequest() && !asksForPurge && h.Owner == "" && h.Request == "":
+	case h.showsPurgeRequest() && !asksForPurge && !isExcused && h.Owner == "" && h.Request == "":
 		return Step{} // the operator can do that meanwhile
 	}
 	next.PurgeDue = next.PurgeDue || asksForPurge
