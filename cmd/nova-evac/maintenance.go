@@ -38,7 +38,8 @@ func maintenanceCommand() *cli.Command {
 			"local disk\nmoves only with --copy-local-disks. A migration that does not converge, or sends nothing, is " +
 			"aborted. It gets\na second try after the other guests, under Nova's own limits.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
-			"connected to each host whose pacemaker_remote runs.",
+			"connected to each host whose pacemaker_remote runs. A fenced host that is off is powered on after its\n" +
+			"evacuation, unless you hold it, or power_on=never is set.",
 		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records", "state_dir"), []cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"},
 			&cli.BoolFlag{Name: "end", Usage: "end the maintenance, or the drain", DisableDefaultText: true},
@@ -60,7 +61,7 @@ func maintenanceCommand() *cli.Command {
 				Notice: func(text string) { fmt.Fprintln(c.App.ErrWriter, text) },
 			}
 			if c.IsSet("records") { // without a cluster there are only drains
-				m.Disarmings = &store.Memory{}
+				m.Disarmings, m.Records = &store.Memory{}, &store.Memory{}
 				m.Coverage = func(context.Context) (cluster.Coverage, error) { return cluster.Coverage{}, nil }
 			}
 			if c.Bool("migrate") {
@@ -223,18 +224,28 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 	if len(windows) == 0 {
 		return nil
 	}
-	absent, inNova, err := m.End(c.Context, windows)
+	endings, err := m.End(c.Context, windows)
 	if err != nil {
 		return fmt.Errorf("maintenance: %w", err)
 	}
 	for _, window := range windows {
-		printNotes(c, window.Host, notesAtEnd(inNova[window.Host]))
-		more := ""
-		if slices.Contains(absent, window.Host) {
-			more = "; the cluster is not connected to it yet: see 'nova-evac status'. " +
-				"If it is off, power it on, or run: nova-evac admit " + window.Host
-		}
-		fmt.Fprintf(c.App.Writer, "%s: the maintenance is over%s\n", window.Host, more)
+		ending := endings[window.Host]
+		printNotes(c, window.Host, notesAtEnd(ending.InNova))
+		fmt.Fprintf(c.App.Writer, "%s: the maintenance is over%s\n", window.Host, outlook(window.Host, ending))
 	}
 	return nil
+}
+
+// outlook says what a host still waits for after its maintenance.
+func outlook(host string, ending maintenance.Ending) string {
+	switch {
+	case ending.PowerOn == maintenance.Asked:
+		return "; its power-on is requested. To follow that: nova-evac status " + host
+	case ending.PowerOn == maintenance.Held:
+		return "; it stays off, because an operator holds it: see 'nova-evac status " + host + "'"
+	case ending.IsAbsent:
+		return "; the cluster is not connected to it yet: see 'nova-evac status'. " +
+			"If it is off, power it on, or run: nova-evac admit " + host
+	}
+	return ""
 }

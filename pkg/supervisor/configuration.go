@@ -73,3 +73,16 @@ func (w *watch) endExpiredWindows(ctx context.Context) error {
 	}
 	return nil
 }
+
+// repairWindows keeps the maintenances of the recorded hosts and their notes in agreement.
+func (w *watch) repairWindows(ctx context.Context, recorded []record.Stored) error {
+	if !w.s.windows.IsDue(recorded, w.configuration.disarmed) {
+		return nil
+	}
+	err := w.s.windows.Reconcile(ctx)
+	w.windowErrors.Observe(err, w.s.Log, "compare the maintenances with the records")
+	w.s.changed()
+	w.s.facts.Reread()
+	w.configuration.reads = -1
+	return w.readConfiguration(ctx)
+}

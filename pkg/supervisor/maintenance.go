@@ -12,7 +12,7 @@ import (
 func (s *Supervisor) newDisabler() *parking.Disabler {
 	return parking.NewDisabler(parking.DisablerOptions{
 		Nova: s.Nova, LastRoster: s.lastRoster, ReadRoster: s.readRoster, Directory: s.facts.Directory,
-		EnsureQuorum: s.facts.EnsureQuorum, Now: s.Now, Log: s.Log,
+		LastRecords: s.facts.CachedRecords, EnsureQuorum: s.facts.EnsureQuorum, Now: s.Now, Log: s.Log,
 	})
 }
 

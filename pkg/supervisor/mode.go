@@ -64,6 +64,9 @@ func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 	if err := s.markers.DeleteReappeared(ctx); err != nil {
 		return nil, err
 	}
+	if err := w.repairWindows(ctx, recorded); err != nil {
+		return nil, err
+	}
 	w.storageErrors.Observe(s.completeStorages(ctx, recorded), s.Log, "record the marks of fenced hosts")
 	if s.backend.hasPower() && len(recorded)+len(w.configuration.banned) > 0 {
 		// A failure for one host must not keep the others from returning to service.

@@ -19,6 +19,9 @@ func (s *Supervisor) vetoesOf(r record.Record) permit.Vetoes {
 
 // readVetoes runs QueryVetoes. host is the name of r's host in Nova.
 func (s *Supervisor) readVetoes(ctx context.Context, r record.Record, host string) (permit.Vetoes, error) {
+	if _, err := s.windows.RepairWindow(ctx, r); err != nil { // only this poll's services may show a lost maintenance
+		return permit.None, err
+	}
 	disarmed, err := s.role.disarmed(ctx)
 	if err != nil {
 		return permit.None, err

@@ -111,7 +111,7 @@ func (s *site) endMaintenance(about string, h *siteHost) {
 		s.log("%s is armed: %v", h.name, m.Disarmings.Arm(ctx, windows[0]))
 		return
 	}
-	_, _, err := m.End(ctx, windows)
+	_, err := m.End(ctx, windows)
 	s.log("the maintenance of %s has ended: %v", h.name, err)
 }
 

@@ -84,6 +84,9 @@ func (m Command) Begin(
 		if err := m.Disarmings.Disarm(ctx, window); err != nil {
 			return nil, err
 		}
+		if err := m.noteBeginning(ctx, window); err != nil {
+			return nil, err
+		}
 	}
 	// A supervisor may just have decided to power a host on or to unpark it, so the state has to last.
 	err = m.await(ctx, timing.AlertSettling, func() ([]string, error) { return m.obstacles(ctx, nodes) })
@@ -92,6 +95,7 @@ func (m Command) Begin(
 	}
 	return m.eachService(ctx, hosts, func(ctx context.Context, host *InNova) {
 		m.disable(ctx, host) // a return to service may have enabled it meanwhile
+		m.mark(ctx, host, func(r record.Record) record.Record { return r })
 		m.findGuests(ctx, host)
 	}), nil
 }
@@ -144,7 +148,7 @@ func (m Command) obstacles(ctx context.Context, nodes map[string]string) (found 
 		case !view.Quorum:
 			return []string{"the cluster has no quorum"}, nil
 		case state.Unclean:
-			found = append(found, host+" is being fenced")
+			found = append(found, host+" is being fenced (if that has failed, see 'nova-evac status "+host+"')")
 		case slices.Contains(switched, node): // a hold or a supervisor's stop ends the claim, but not its power-on
 			found = append(found, "Pacemaker is switching the power of "+host)
 		case slices.ContainsFunc(hostname.Recorded(records, host), isBeingSwitched):
@@ -161,23 +165,41 @@ func isBeingSwitched(r record.Stored) bool {
 	return r.Owner != "" && !r.Unfinished() || r.Request == record.RequestAdmit && r.Power == record.PowerOff
 }
 
-// End ends the windows, and returns when the cluster is connected to each parked host whose pacemaker_remote runs.
-// absent are the other parked hosts, which the supervisors unpark later. inNova has no guests.
-func (m Command) End(
-	ctx context.Context, windows []record.Disarmed,
-) (absent []string, inNova map[string]InNova, err error) {
-	var hosts []string
+// Ending is what the end of its maintenance has done for one host.
+type Ending struct {
+	// InNova has no guests.
+	InNova
+	// IsAbsent is true for a parked host to which the cluster cannot connect. The supervisors unpark it later.
+	IsAbsent bool
+	PowerOn  PowerOn
+}
+
+// End ends the windows, and asks for the power-on of the fenced hosts that are off. It returns when the cluster is
+// connected to each parked host whose pacemaker_remote runs. The keys of the result are the windows' hosts.
+func (m Command) End(ctx context.Context, windows []record.Disarmed) (map[string]Ending, error) {
+	// Nova comes first: once a window is gone, an owner may write its claim into the marker.
+	m.markEnds(ctx, windows)
+	var hosts, absent []string
+	powerOns := map[string]PowerOn{}
 	for _, window := range windows {
+		var err error
+		if powerOns[window.Host], err = m.noteEnd(ctx, window); err != nil {
+			return nil, err
+		}
 		if err := m.Disarmings.Arm(ctx, window); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		hosts = append(hosts, window.Host)
 	}
-	err = m.await(ctx, 0, func() (waiting []string, err error) {
+	err := m.await(ctx, 0, func() (waiting []string, err error) {
 		absent, waiting, err = m.unconnected(ctx, hosts)
 		return waiting, err
 	})
-	return absent, m.eachService(ctx, hosts, m.enable), err
+	endings := map[string]Ending{}
+	for host, inNova := range m.eachService(ctx, hosts, m.enable) {
+		endings[host] = Ending{InNova: inNova, IsAbsent: slices.Contains(absent, host), PowerOn: powerOns[host]}
+	}
+	return endings, err
 }
 
 // unconnected returns the remote nodes whose pacemaker_remote does not run, and a phrase for each that the cluster is

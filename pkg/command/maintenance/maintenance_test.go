@@ -48,7 +48,7 @@ func TestMaintenanceBeginsOnlyWhenNothingSwitchesTheMachine(t *testing.T) {
 			return r.Finished(r.Since).WithOwner("ctl1", r.Since)
 		}), nil, false},
 		"admit is about to power it on": {withRecord(func(r record.Record) record.Record {
-			return r.Finished(r.Since).WithRequest(record.RequestAdmit, r.Since)
+			return r.WithRequest(record.RequestAdmit, r.Since)
 		}), nil, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,7 +100,8 @@ func TestMaintenanceEnds(t *testing.T) {
 			if probe == cluster.Connectable {
 				time.AfterFunc(time.Minute, f.unpark)
 			}
-			got, _, err := m.End(f.Context(), f.windows())
+			endings, err := m.End(f.Context(), f.windows())
+			got := slices.DeleteFunc([]string{host, member}, func(name string) bool { return !endings[name].IsAbsent })
 			if err != nil || !slices.Equal(got, absent) || len(f.windows()) > 0 {
 				t.Errorf("absent: %v, %v; windows: %v", got, err, f.windows())
 			}

@@ -42,6 +42,8 @@ type InNova struct {
 	// there. GuestsErr is why they may be incomplete.
 	Running, Arriving []nova.Server
 	GuestsErr         error
+
+	name string // of the host's window
 }
 
 // eachService calls do concurrently with the service of each host, which is named as its window is.
@@ -60,7 +62,7 @@ func (m Command) eachService(
 	group.SetLimit(novaConcurrency)
 	for n, host := range hosts {
 		match := directory.Named(coverage.PlugOf(host))
-		results[n].Service = match.Service
+		results[n].Service, results[n].name = match.Service, host
 		switch {
 		case err != nil:
 			results[n].Err = err
@@ -89,13 +91,13 @@ func (m Command) listServices(ctx context.Context) (hostname.Directory, error) {
 }
 
 func (m Command) disable(ctx context.Context, host *InNova) {
-	if host.Service.MayReplace(nova.BeginMaintenance) {
+	if host.Service.MayReplace(nova.BeginMaintenance) && !m.awaitsForcedDown(ctx, host) {
 		host.Err = m.Nova.Disable(ctx, host.Service, nova.MaintenanceReason)
 	}
 }
 
 func (m Command) enable(ctx context.Context, host *InNova) {
-	if host.Service.MayEnable(nova.EndMaintenance | nova.EndDrain) {
+	if host.Service.MayEnable(nova.EndMaintenance|nova.EndDrain) && !m.awaitsForcedDown(ctx, host) {
 		host.Err = m.Nova.Enable(ctx, host.Service)
 	}
 }

@@ -79,7 +79,7 @@ func TestMaintenanceUndoesOnlyItsOwnDisabling(t *testing.T) {
 				if c.meanwhile != "" {
 					f.must(f.cloud.SetService(host, nova.Disabled(c.meanwhile)))
 				}
-				_, _, err := f.maintenance().End(f.Context(), f.windows())
+				_, err := f.maintenance().End(f.Context(), f.windows())
 				f.must(err)
 				f.expectWrites(0, c.writes...)
 				if reason := f.cloud.Host(host).DisabledReason; reason != c.before+c.meanwhile {
@@ -97,7 +97,7 @@ func TestMaintenanceWorksWhileNovaHangs(t *testing.T) {
 		if inNova := f.begin(); inNova.Err == nil || time.Since(began) > 2*novaTimeout+10*time.Second {
 			t.Errorf("after %v: %+v", time.Since(began), inNova)
 		}
-		_, inNova, err := f.maintenance().End(f.Context(), f.windows())
+		inNova, err := f.maintenance().End(f.Context(), f.windows())
 		if err != nil || inNova[host].Err == nil || len(f.windows()) > 0 {
 			t.Errorf("got %v, %+v and the windows %v", err, inNova, f.windows())
 		}

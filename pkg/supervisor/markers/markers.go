@@ -4,6 +4,7 @@
 //	a marker, and no record    -> restore the record     (restore.go)
 //	a marker of a healthy host -> remove the marker      (outlived.go)
 //	a released record          -> add that to the marker (release.go)
+//	a note of a maintenance    -> add that to the marker (maintenance.go)
 package markers
 
 import (
@@ -15,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/windows"
 )
 
 // Nova is the part of the Nova API that a Keeper uses. *nova.Client implements it.
@@ -30,6 +32,8 @@ type Nova interface {
 type Keeper struct {
 	Facts *facts.Facts
 	Nova  Nova
+	// Windows must get each list of services that Nova returns.
+	Windows *windows.Keeper
 	// APITimeout is how long a request to Nova can take effect.
 	APITimeout time.Duration
 	// Handles reports whether this supervisor may act on a record's host.

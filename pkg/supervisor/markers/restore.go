@@ -30,6 +30,7 @@ const (
 // that their hosts have outlived, until ctx ends.
 func (k *Keeper) Run(ctx context.Context) {
 	foreign, sent := map[string]record.NovaMarker{}, removals{}
+	var behind lags
 	var failures loop.FailureLog
 	for ctx.Err() == nil {
 		vanished := k.Facts.Cache.Vanished()
@@ -41,7 +42,8 @@ func (k *Keeper) Run(ctx context.Context) {
 		case err == nil:
 			k.Facts.Cache.DropVanished(vanished)
 			k.Facts.Probes.Forget(vanished)
-			err = k.removeOutlivedMarkers(ctx, services, sent)
+			behind, err = k.markMaintenances(ctx, services, behind)
+			err = errors.Join(err, k.removeOutlivedMarkers(ctx, services, sent))
 		case len(vanished) > 0:
 			k.Facts.Cache.OnVanish.Signal()
 		}
@@ -175,7 +177,8 @@ func laterInNova(marker record.NovaMarker, r record.Record) bool {
 // forces the host down, only updated_at differs from a host whose record was lost.
 func (l lostRecord) mayBeOver(clock history.Clock) bool {
 	corroborated := l.lastSeen != nil || l.stored != nil && l.stored.Unfinished()
-	return !corroborated && l.service.TakenOutOfUse() && !clock.UntouchedSinceFencing(l.service)
+	isOfLaterRelease := l.marker.Maintenance.Serial > 0
+	return !corroborated && !isOfLaterRelease && l.service.TakenOutOfUse() && !clock.UntouchedSinceFencing(l.service)
 }
 
 // heldIfUnproven returns the record r that restores l, on hold if its fencing may be over. Such a record moves no
@@ -197,15 +200,16 @@ func (k *Keeper) restore(ctx context.Context, lost lostRecord, view cluster.View
 		return err
 	}
 	if lost.lastSeen != nil { // unlike the marker, it has any operator's hold and the power state
-		_, err := k.Facts.Records.Create(ctx, lost.lastSeen.Record)
-		return err
+		return k.recreate(ctx, lost.lastSeen.Record)
 	}
 	r := record.FromMarker(lost.host, lost.marker, k.Now())
 	if r.Node == "" { // the lost record had the node's name; this one has Nova's, which may be a full one
 		r.Node = hostname.NodeOf(slices.Collect(maps.Keys(view.Nodes)), lost.host)
 	}
-	_, err := k.Facts.Records.Create(ctx, lost.heldIfUnproven(r, clock))
-	return err
+	if lost.marker.Maintenance.IsInForce() && r.Claim != "" { // its evacuation had begun, so that is not postponed
+		r = r.Resuming(k.Now())
+	}
+	return k.recreate(ctx, lost.heldIfUnproven(r, clock))
 }
 
 // errReturned means that the marker that was read is no longer in Nova.
@@ -247,6 +251,9 @@ func (k *Keeper) DeleteReappeared(ctx context.Context) error {
 			k.Facts.Cache.ForgetReturn(r.Record)
 			k.Facts.Reread()
 			continue
+		}
+		if _, err := k.Windows.RepairWindow(ctx, r.Record); err != nil { // an ended maintenance may be back with it
+			return err
 		}
 		k.Log.WithField("host", r.Host).Warn("the record reappeared although the host is back in service: deleted")
 		if err := k.Facts.Records.Delete(ctx, r); err != nil {

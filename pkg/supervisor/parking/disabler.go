@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
@@ -28,6 +29,8 @@ type DisablerOptions struct {
 	// LastRoster returns a recent Roster without a query. ReadRoster reads the current one.
 	LastRoster func() Roster
 	ReadRoster func(ctx context.Context) (Roster, error)
+	// LastRecords returns recent records without a query.
+	LastRecords func() []record.Stored
 	// Directory resolves names against Nova's services.
 	Directory func(services []nova.Service) hostname.Directory
 	// EnsureQuorum returns an error unless this node has quorum.
@@ -143,5 +146,18 @@ func (d *Disabler) plan(roster Roster, services []nova.Service) (disable, enable
 			d.enableAt[service.Host] = now.Add(strayReasonTime)
 		}
 	}
-	return disable, enable
+	if len(disable)+len(enable) == 0 {
+		return nil, nil
+	}
+	records := directory.ByHost(d.LastRecords())
+	mustWait := func(s nova.Service) bool { return AwaitsForcedDown(s, records[s.Host]) }
+	return slices.DeleteFunc(disable, mustWait), slices.DeleteFunc(enable, mustWait)
+}
+
+// AwaitsForcedDown reports whether a maintenance must leave a service alone, given its host's records. The host is known
+// to be off, and its evacuation has yet to force it down. Until then, any change would pass for a heartbeat after the
+// fencing, and stop the evacuation. Nova schedules nothing to a host that is down.
+func AwaitsForcedDown(service nova.Service, records []record.Stored) bool {
+	isUnfinished := func(r record.Stored) bool { return r.Err == nil && r.Unfinished() }
+	return !service.Up && !service.ForcedDown && slices.ContainsFunc(records, isUnfinished)
 }
