@@ -5,4 +5,5 @@ nova_evac_kolla_command: [kolla-ansible, reconfigure]
 nova_evac_kolla_volumes: []
 nova_evac_correct_fencing: []
 nova_evac_keep_leftover_guests: false
+nova_evac_disarmed: false
 nova_evac_masakari_monitor_stopped: false

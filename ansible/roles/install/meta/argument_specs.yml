@@ -29,6 +29,11 @@ argument_specs:
       nova_evac_keep_leftover_guests:
         description: Forbids this compute host's instance monitor to remove leftover guests. Each then needs an operator.
         type: bool
+      nova_evac_disarmed:
+        description: >-
+          Has a first installation begin with a trial, in which no host is recovered until C(nova-evac arm). It has no
+          effect on a site that has nova-evac.
+        type: bool
       nova_evac_masakari_monitor_stopped:
         description: States that masakari-hostmonitor is stopped on every machine. A first installation beside Masakari needs it.
         type: bool

@@ -30,7 +30,7 @@
         nova_evac_headline: "{{ nova_evac_status.stdout_lines[:1] }}"
         nova_evac_warnings: >-
           {{ nova_evac_warnings + nova_evac_found.warnings
-             + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared') | list
+             + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared|--disarmed') | list
              + ([] if nova_evac_controllers == groups.hacluster else
              ['WARNING: run this playbook again when these are back, which may have old secrets: '
               ~ groups.hacluster | difference(nova_evac_controllers) | join(', ')]) }}
@@ -38,5 +38,7 @@
           - A pulled plug also kills the BMC. Without a PDU, instances stay down until you confirm the host off.
           - With a PDU, list and drill the outlet of each power supply, or a running host may be evacuated.
           - >-
-            {{ 'Next: run a failover drill for each machine or fence device that is new.' if nova_evac_site.is_installed
+            {{ "The site is DISARMED, and recovers no host. Next: watch 'nova-evac status', run 'nova-evac arm', and then a failover drill."
+               if nova_evac_is_in_trial
+               else 'Next: run a failover drill for each machine or fence device that is new.' if nova_evac_site.is_installed
                else 'Next: run a failover drill, as in docs/tutorial.md, and then the playbook nova_evac.ha.monitoring.' }}

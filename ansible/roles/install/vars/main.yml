@@ -23,6 +23,8 @@ nova_evac_has_other_supervisors: "{{ nova_evac_cluster.versions | difference([no
 nova_evac_surveys: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_survey') | list }}"
 nova_evac_open_ports: "{{ ansible_play_hosts_all | map('extract', hostvars, ['nova_evac_opened', 'ports']) | flatten }}"
 nova_evac_blocked_ports: "{{ nova_evac_controllers | map('extract', hostvars, ['nova_evac_probed', 'ports']) | flatten }}"
+# A dry run has not begun the trial.
+nova_evac_is_in_trial: "{{ nova_evac_cluster.is_in_trial or nova_evac_disarmed | bool and not nova_evac_site.is_installed }}"
 # The absolute paths of the operator's files. One that is not set is empty.
 nova_evac_local:
   nova_evac_dist: "{{ nova_evac_dist | default('') | nova_evac.ha.local_path }}"
