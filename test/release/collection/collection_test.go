@@ -167,7 +167,7 @@ func (s *site) startCloud(instances ...novasim.Batch) (*novasim.Cloud, string) {
 
 func TestPlugins(t *testing.T) {
 	s := newSite(t)
-	for _, file := range []string{"plugins.py", "preflight.py"} {
+	for _, file := range []string{"plugins.py", "preflight.py", "reservation.py"} {
 		if out, err := s.command(python, "-c", s.read("testdata/"+file)).CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s", file, err, out)
 		}

@@ -34,6 +34,11 @@ argument_specs:
           Has a first installation begin with a trial, in which no host is recovered until C(nova-evac arm). It has no
           effect on a site that has nova-evac.
         type: bool
+      nova_evac_reserve_evacuations:
+        description: >-
+          Whether to write the rule with which Nova refuses evacuations to all but nova-evac. By default, only a first
+          installation does, if nobody else has to evacuate. False takes out no rule.
+        type: bool
       nova_evac_masakari_monitor_stopped:
         description: States that masakari-hostmonitor is stopped on every machine. A first installation beside Masakari needs it.
         type: bool

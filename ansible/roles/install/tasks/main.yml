@@ -34,3 +34,11 @@
 
 - name: Check the result
   ansible.builtin.import_tasks: result.yml
+
+- name: Reserve evacuations
+  ansible.builtin.include_tasks: reserve.yml
+  when: inventory_hostname == nova_evac_leader
+
+- name: Note that the installation has ended
+  ansible.builtin.file: {path: "{{ nova_evac_first_install_file }}", state: absent}
+  when: nova_evac_is_controller

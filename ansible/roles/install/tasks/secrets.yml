@@ -2,6 +2,14 @@
 - name: Create /etc/nova-evac
   ansible.builtin.file: {path: /etc/nova-evac, state: directory, owner: root, mode: "0700"}
 
+# If this run ends after setup, only this file tells the next one that evacuations are still to be reserved.
+- name: Note that the installation is a first one
+  ansible.builtin.copy:
+    dest: "{{ nova_evac_first_install_file }}"
+    content: "The playbook nova_evac.ha.install has begun a first installation, and has yet to end it.\n"
+    mode: "0600"
+  when: not nova_evac_site.is_installed
+
 # The fence devices of a host that --limit leaves out need their passwords there too.
 - name: Give a new controller the files of the others
   when: nova_evac_is_joining

@@ -23,6 +23,20 @@ nova_evac_has_other_supervisors: "{{ nova_evac_cluster.versions | difference([no
 nova_evac_surveys: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_survey') | list }}"
 nova_evac_open_ports: "{{ ansible_play_hosts_all | map('extract', hostvars, ['nova_evac_opened', 'ports']) | flatten }}"
 nova_evac_blocked_ports: "{{ nova_evac_controllers | map('extract', hostvars, ['nova_evac_probed', 'ports']) | flatten }}"
+nova_evac_is_first: "{{ not nova_evac_site.is_installed or nova_evac_unfinished.stat.exists }}"
+nova_evac_read_apis: >-
+  {{ nova_evac_policies.results | selectattr('has_api', 'defined') | selectattr('has_api') | map(attribute='item') | list }}
+# For the filters in plugins/filter/reservation.py.
+nova_evac_reservation:
+  wish: "{{ [nova_evac_reserve_evacuations | bool] if nova_evac_reserve_evacuations is defined else [] }}"
+  is_first: "{{ nova_evac_is_first | bool }}"
+  is_in_trial: "{{ nova_evac_is_in_trial | bool }}"
+  under_kolla: "{{ nova_evac_under_kolla | bool }}"
+  is_listed: "{{ groups['nova-api'] | default([]) | length > 0 }}"
+  left_out: "{{ nova_evac_left_out_apis }}"
+  machines: "{{ nova_evac_policies.results | default([]) }}"
+  source: "{{ nova_evac_policy_source }}"
+  cloud: "{{ nova_evac_cloud }}"
 # A dry run has not begun the trial.
 nova_evac_is_in_trial: "{{ nova_evac_cluster.is_in_trial or nova_evac_disarmed | bool and not nova_evac_site.is_installed }}"
 # The absolute paths of the operator's files. One that is not set is empty.

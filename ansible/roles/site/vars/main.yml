@@ -31,6 +31,13 @@ nova_evac_retries: "{{ nova_evac_timeout | int // 5 }}"
 nova_evac_login: >-
   {{ {'auth_url': nova_evac_auth_url, 'username': nova_evac_username, 'project_name': nova_evac_project_name}
      | nova_evac.ha.login(nova_evac_parameters, nova_evac_cacert is defined) }}
+# The machines that may have nova-api, and those of them that --limit leaves out.
+nova_evac_all_apis: "{{ groups['nova-api'] | default(groups.hacluster, true) }}"
+nova_evac_api_hosts: "{{ nova_evac_all_apis | select('in', query('inventory_hostnames', ansible_limit | default('all'))) | list }}"
+nova_evac_left_out_apis: "{{ nova_evac_all_apis | reject('in', nova_evac_api_hosts) | list }}"
+nova_evac_kolla_policy: "{{ nova_evac_kolla_directory }}/config/nova"
+# It exists on the controllers until a first installation has ended.
+nova_evac_first_install_file: /etc/nova-evac/first-install
 # It exists while nova_evac_keep_leftover_guests is true.
 nova_evac_keep_guests_file: /etc/systemd/system/nova-evac-instance-monitor.service.d/nova-evac-keep-guests.conf
 # Under Kolla: what the packages would have installed. Each path has the name of its template.

@@ -19,6 +19,10 @@
   delegate_to: "{{ nova_evac_leader }}"
   run_once: true
 
+- name: Let the administrators evacuate again
+  ansible.builtin.include_tasks: policy.yml
+  when: inventory_hostname == nova_evac_leader
+
 - name: Hand the cluster back to Kolla
   ansible.builtin.include_tasks: kolla_cluster.yml
   when: nova_evac_under_kolla
@@ -50,5 +54,5 @@
 # The fence devices still need the BMCs' password.
 - name: Remove the secrets
   ansible.builtin.file: {path: "/etc/nova-evac/{{ item }}", state: absent}
-  loop: [password, transport.conf]
+  loop: [password, transport.conf, "{{ nova_evac_first_install_file | basename }}"]
   when: nova_evac_is_controller
