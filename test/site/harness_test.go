@@ -48,6 +48,8 @@ type site struct {
 	cutsBefore map[string]int
 	// novaHosts are the compute hosts with which the cloud begins.
 	novaHosts []string
+	// hasRealNova is true if the cloud is not novasim, and so has its own broker.
+	hasRealNova bool
 	// dead is the controller that this step has destroyed.
 	dead string
 	// packagesOf is the source tree whose packages this step builds, if not the working tree.
@@ -60,18 +62,19 @@ func boot(t *testing.T, suite string) *site {
 	return bootImage(t, lab.Options{Suite: suite})
 }
 
-// bootImage is boot for the image that Suite and Deploy choose. Controllers and Remotes may ask for fewer machines.
+// bootImage is boot for the image that Suite and Deploy choose. Controllers and Remotes may ask for fewer machines,
+// and Cloud for the real Nova.
 func bootImage(t *testing.T, image lab.Options) *site {
 	t.Helper()
 	lab.RequireRoot(t)
-	s := &site{T: t, manual: readManual(t), novaHosts: computes}
+	s := &site{T: t, manual: readManual(t), novaHosts: computes, hasRealNova: image.Cloud == lab.Nova}
 	if image.Suite == "bookworm" { // as the manual says
 		s.manual.installCluster = strings.Replace(s.manual.installCluster, "fence-agents-ipmilan", "fence-agents", 1)
 	}
 	s.runLocally("make build")
 	var err error
 	s.Lab, err = lab.Up(t.Context(), lab.Options{
-		Systemd: true, Suite: image.Suite, Deploy: image.Deploy, IPMI: true, Keep: *keep,
+		Cloud: image.Cloud, Systemd: true, Suite: image.Suite, Deploy: image.Deploy, IPMI: true, Keep: *keep,
 		Controllers: image.Controllers, Remotes: cmp.Or(image.Remotes, len(computes)+1),
 	})
 	s.must(err)

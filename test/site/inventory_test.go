@@ -38,7 +38,9 @@ func (s *site) makePackages(source string) {
 
 // installCollection installs the archive in /mnt on the deployer, and writes an inventory with its secrets there.
 func (s *site) installCollection(inventory string) {
-	s.startBroker()
+	if !s.hasRealNova {
+		s.startBroker()
+	}
 	s.writeInventory(inventory)
 	s.runLocally(`ln -sfn . "$DIR/dist"; mkdir -p "$DIR/group_vars"`, "DIR="+s.Shared())
 	s.share("group_vars/all.yml", s.vaultVariables())

@@ -107,8 +107,9 @@ func makeMistakes(s *site) {
 	}
 	out := s.playbook("install --extra-vars nova_evac_shared_disk=ceph")
 	_, end, _ := strings.Cut(out, "PLAY [Report]")
+	usual := strings.Count(end, "WARNING: alerts ") + strings.Count(end, "WARNING: evacuations ") // it has no nova-api
 	if !strings.Contains(end, "Did you mean nova_evac_shared_disks?") || strings.Contains(out, "Nothing proves") ||
-		strings.Count(end, "WARNING") != 1+strings.Count(end, "WARNING: alerts ") || changes.MatchString(out) {
+		strings.Count(end, "WARNING") != 1+usual || changes.MatchString(out) {
 		s.Errorf("it does not end with one warning, changes something, or has not proven all BMCs:\n%s", out)
 	}
 	if after := s.fencingState(); after != before {

@@ -20,6 +20,7 @@ func TestTutorial(t *testing.T) {
 	runStepsAt(bootImage(t, lab.Options{Deploy: true}), []step{
 		{"a cloud without a cluster", func(s *site) {
 			startCloud(s)
+			s.installNovaAPI()
 			for _, host := range computes {
 				s.addSharedDisk(host)
 			}
@@ -44,7 +45,10 @@ func TestTutorial(t *testing.T) {
 		{"removing a host", withListeners(removeHost), nil},
 		{"replacing a controller", withListeners(replaceControllerByHand), []string{"ctl3"}},
 		{"setup --remove", removeFromCluster, nil},
-		{"removal of the packages", purge, nil},
+		{"removal of the packages", func(s *site) {
+			s.runOnAll(controllers, "rm -f "+ourPolicy) // the replaced controller has none
+			purge(s)
+		}, nil},
 	})
 }
 

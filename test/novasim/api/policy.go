@@ -2,6 +2,7 @@ package api
 
 import (
 	"encoding/json"
+	"net/http"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -22,6 +23,20 @@ func (s *Server) SetPolicy(p Policy) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.policy = p
+}
+
+// listRoles is GET /v3/roles?name=evacuator. That role always exists.
+func listRoles(*request) (any, error) {
+	return object{"roles": []named{{ID: "r-evacuator", Name: nova.EvacuatorRole}}}, nil
+}
+
+// grantEvacuator gives the administrator that role.
+func (s *Server) grantEvacuator(r *request) (any, error) {
+	if !r.admin {
+		return keystoneError(403, "Forbidden", "You are not authorized to perform the requested action."), nil
+	}
+	s.policy.Granted = true
+	return reply{code: http.StatusNoContent}, nil
 }
 
 // checkEvacuationPolicy returns the policy's refusal of an evacuation, or nil. Nova checks the policy after it has found

@@ -116,6 +116,9 @@ func (s *Server) routes() {
 		"GET /v3/auth/projects": {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects":      {"projects", s.withToken(s.listProjects)},
 		"GET /v3/projects/{id}": {"projects", s.withToken(s.showProject)},
+		"GET /v3/roles":         {"keystone", s.withToken(listRoles)},
+
+		"PUT /v3/projects/{id}/users/u-admin/roles/r-evacuator": {"keystone", s.withToken(s.grantEvacuator)},
 
 		"GET /v2.1":                                               {"version", s.novaVersion},
 		"GET /v2.1/{$}":                                           {"version", s.novaVersion},
