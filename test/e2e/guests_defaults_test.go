@@ -14,7 +14,7 @@ import (
 )
 
 // TestGuestsOnTheDefaults has real guests on local disks, default timers, and a site that has chosen nothing. It has
-// neither the gate nor access to the broker, and begins with the supervisors of 0.8.0.
+// neither the gate nor access to the broker, and begins with the supervisors of the last release.
 func TestGuestsOnTheDefaults(t *testing.T) {
 	lab.RequireRoot(t)
 	source, old := older.Source(t, older.Previous), filepath.Join(dirForNodes(t), "nova-evac")

@@ -11,8 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/test/support/suite"
 )
 
-// Previous is the last release, 0.9.0. Its programs may run beside today's.
-const Previous = "26a62409"
+// Previous is the commit of the last release, and PreviousVersion its version. Its programs may run beside today's.
+const Previous, PreviousVersion = "26a62409", "0.9.0"
 
 // Source returns a directory with the files of a commit. If the repository lacks the commit, as a shallow
 // clone does, Source ends the test with suite.Lacks.
