@@ -139,8 +139,8 @@ type instance struct {
 	aftermath
 	// wasReset is true once this run has reset its state.
 	wasReset bool
-	// holdsUpOthers is true if another instance waits for the end of its migration: for its turn or, after harm, for the
-	// operator who waits for the drain's result. Only decide sets it.
+	// holdsUpOthers is true if another instance waits for the end of its migration: for its turn or, after harm, for
+	// the operator who waits for the drain's result. Only decide sets it.
 	holdsUpOthers bool
 	// novaMayErr is as in Drain.
 	novaMayErr bool
@@ -197,7 +197,8 @@ func (i instance) wasRefused() bool   { return i.requests >= maxRequests }
 // (nova/virt/libvirt/migration.py, find_job_type).
 func (i instance) wasAborted() bool {
 	wasAsked := i.isOwnAbort || i.lastSetback().WasCancelled
-	return i.migration.Status == nova.StatusCancelled || (i.isRolledBack() && wasAsked) || (i.hasMigration() && i.hasErred)
+	hasEndedOnRequest, hasEndedInError := wasAsked && i.isRolledBack(), i.hasErred && i.hasMigration()
+	return i.migration.Status == nova.StatusCancelled || hasEndedOnRequest || hasEndedInError
 }
 
 // isRolledBack reports whether Nova has given the instance back to its source. The status error allows that if it

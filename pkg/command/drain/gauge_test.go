@@ -87,8 +87,8 @@ func TestTheGaugeFindsAMigrationThatDoesNotConverge(t *testing.T) {
 	})
 }
 
-// throttledPasses returns the passes of a guest that rewrites hot bytes at a rate, under QEMU's auto-converge. It is nil
-// if even the last step of the throttle does not end the migration.
+// throttledPasses returns the passes of a guest that rewrites hot bytes at a rate, under QEMU's auto-converge. It is
+// nil if even the last step of the throttle does not end the migration.
 func throttledPasses(c copier, dirtyPerSecond int64) (passes []int64) {
 	var throttle, excesses int64
 	for pass := c.size; pass > c.perSecond/20; {
@@ -119,7 +119,8 @@ func TestTheGaugeLetsAutoConvergeFinish(t *testing.T) {
 					sent, end := c.perSecond*int64(elapsed/time.Second), int64(0)
 					for _, pass := range passes {
 						if end += pass; sent < end {
-							return nova.MigrationProgress{Memory: nova.Bytes{Total: c.size, Sent: sent, Remaining: end - sent}}, true
+							bytes := nova.Bytes{Total: c.size, Sent: sent, Remaining: end - sent}
+							return nova.MigrationProgress{Memory: bytes}, true
 						}
 					}
 					return nova.MigrationProgress{}, false

@@ -123,7 +123,9 @@ func TestAnInstanceIsResetOnlyIfItsGuestRunsOnTheSourceAlone(t *testing.T) {
 		}, "blocks:aborted"},
 		"the destination has a guest": {func(s *site, id string) { s.StartBehindNova(id, "b") }, "blocks:second_guest"},
 		"a third host has a guest":    {func(s *site, id string) { s.StartBehindNova(id, "c") }, "blocks:second_guest"},
-		"its guest is paused":         {func(s *site, id string) { s.must(s.SetIOError(id, true)) }, "blocks:guest_down"},
+		"its guest is paused": {func(s *site, id string) {
+			s.must(s.SetIOError(id, true))
+		}, "blocks:guest_down"},
 		"no allocation proves the rollback": {fail(api.Match{Path: "/allocations/"}, http.StatusServiceUnavailable),
 			"blocks:second_guest"},
 		"the rollback has failed": {func(s *site, _ string) { s.SetArrivalFault("b", novasim.ArrivalIsNotUndone) },
@@ -178,7 +180,8 @@ func TestAnErrorAfterAnotherAbortIsNeitherResetNorHarm(t *testing.T) {
 				s.is("a reset", s.wasReset(id), false)
 				s.requireNoBlame()
 				if c.request != "" {
-					golden.Compare(s.T, "testdata/not_reset.golden", s.last.Report().ResultText(screen.Terminal{Width: 100}))
+					result := s.last.Report().ResultText(screen.Terminal{Width: 100})
+					golden.Compare(s.T, "testdata/not_reset.golden", result)
 				}
 			})
 		})
@@ -210,6 +213,25 @@ func TestABusyGuestIsNotAbortedIfNoMonitorCouldConfirmItsReset(t *testing.T) {
 		s.is("migrations", s.routes(), "[b:running]")
 		s.is("it says why", strings.Contains(s.last.Report().Instances[0].Choices, "monitors of a and b"), true)
 	})
+}
+
+func TestAnInstanceIsNotResetWhileItsGuestDoesNotRunOrItHasATask(t *testing.T) {
+	for name, c := range map[string]struct {
+		domain   instancemonitor.Domain
+		task     string
+		isNeeded bool
+	}{
+		"it runs":       {instancemonitor.Domain{State: instancemonitor.Running}, "", true},
+		"it is paused":  {instancemonitor.Domain{State: instancemonitor.Paused}, "", false},
+		"it is off":     {instancemonitor.Domain{State: instancemonitor.ShutOff}, "", false},
+		"it has a task": {instancemonitor.Domain{State: instancemonitor.Running}, "rebooting_hard", false},
+	} {
+		i := running(func(i *instance) { i.VMState, i.TaskState, i.domain = "error", c.task, &c.domain })
+		i.hasErred, i.isOwnAbort, i.isWitnessed = true, true, true
+		if i.needsReset() != c.isNeeded {
+			t.Errorf("%s: reset: %v, want %v", name, i.needsReset(), c.isNeeded)
+		}
+	}
 }
 
 // A poll reads the records and the doubts at different moments.

@@ -126,7 +126,8 @@ func (i *instance) postponeIfGivenWay() {
 	if !i.hasGivenWay() || i.Migrating() {
 		return
 	}
-	i.setbacks = slices.DeleteFunc(slices.Clone(i.setbacks), func(s setback) bool { return s.record.ID == i.migration.ID })
+	isOfThisTry := func(s setback) bool { return s.record.ID == i.migration.ID }
+	i.setbacks = slices.DeleteFunc(slices.Clone(i.setbacks), isOfThisTry)
 	i.firstTry = firstTry{i.abortedFor, i.migration.Dest}
 	i.migration, i.requests, i.transfer = nova.Migration{}, 0, transfer{}
 }

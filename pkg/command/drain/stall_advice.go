@@ -188,7 +188,8 @@ func (v verdict) explainErrorAfterAbort() (why, choices string) {
 	case v.reset.err != nil:
 		why += "The request to reset it has failed (" + nova.MessageOf(v.reset.err) + ")"
 	default:
-		why += "It is not reset, because the instance monitors do not show that its guest runs on " + v.source + " alone"
+		why += "It is not reset, because the instance monitors do not show that its guest runs on " +
+			v.source + " alone"
 	}
 	return why, fmt.Sprintf("If 'virsh domstate %s' finds its guest running on %s, and none on %s, run: %s",
 		v.ID, v.source, v.latest.Dest, reset)

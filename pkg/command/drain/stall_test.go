@@ -122,20 +122,20 @@ func TestASecondTryGetsItsRoomBeforeAnInstanceThatMayGoDown(t *testing.T) {
 func TestAnOperatorsTimeoutEndsTheSecondTry(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.addBusy()
-		s.add(batch{})
-		s.options.Timeout = 6 * time.Minute
-		s.drain(ErrNotEmpty, "blocks:aborted moved")
-		s.is("migrations", s.records(), "[cancelled completed cancelled]")
+		s.SetArrivalFault("b", novasim.ArrivalIsSilent)
+		s.options.Timeout = maxSilence + time.Minute
+		s.drain(ErrNotEmpty, "blocks:aborted")
+		s.is("migrations", s.records(), "[cancelled cancelled]")
 	})
 }
 
 func TestASecondTryNeedsAGuestThatIsConfirmedToRun(t *testing.T) {
 	simulate(t, func(s *site) {
 		s.addBusy()
-		s.add(batch{})
+		s.SetArrivalFault("b", novasim.ArrivalIsSilent)
 		s.must(s.addFault(api.Fault{Match: api.Match{Kind: "diagnostics"}, Status: http.StatusConflict}))
-		s.drainFor(10*time.Minute, ErrNotEmpty, "blocks:failed moved")
-		s.is("migrations", s.records(), "[cancelled completed]")
+		s.drainFor(10*time.Minute, ErrNotEmpty, "blocks:failed")
+		s.is("migrations", s.records(), "[cancelled]")
 	})
 }
 
@@ -238,7 +238,8 @@ func TestARepeatedCommandForcesTheMigrationThatItFinds(t *testing.T) {
 func stalled(i *instance) {
 	migrating(i)
 	withRecord(nova.StatusRunning)(i)
-	i.progress.HasBytes, i.gauge = true, gauge{isOfMemory: true, futileRounds: maxFutileRounds, futilePasses: throttlePasses}
+	i.progress.HasBytes = true
+	i.gauge = gauge{isOfMemory: true, futileRounds: maxFutileRounds, futilePasses: throttlePasses}
 	i.holdsUpOthers = true
 	i.limits = Limits{ForcesCompletion: true}
 }
@@ -248,9 +249,11 @@ func TestWhatBecomesOfAStalledMigration(t *testing.T) {
 		change           func(*instance)
 		aborts, isForced bool
 	}{
-		"with the flag":               {func(*instance) {}, false, true},
-		"without the flag":            {func(i *instance) { i.limits = Limits{} }, true, false},
-		"nobody waits":                {func(i *instance) { i.limits, i.holdsUpOthers = Limits{}, false }, false, false},
+		"with the flag":    {func(*instance) {}, false, true},
+		"without the flag": {func(i *instance) { i.limits = Limits{} }, true, false},
+		"nobody waits": {func(i *instance) {
+			i.limits, i.holdsUpOthers = Limits{}, false
+		}, false, false},
 		"nobody waits, with the flag": {func(i *instance) { i.holdsUpOthers = false }, false, true},
 		"nobody waits, and it is silent": {func(i *instance) {
 			i.holdsUpOthers, i.gauge.readAt = false, i.gauge.changedAt.Add(maxSilence)

@@ -129,8 +129,8 @@ func (m Move) closingAdvice() string {
 	}
 	update := fmt.Sprintf("in the database of its cell: UPDATE migrations SET status='%s' WHERE id=%d;", status, m.ID)
 	if m.Evacuation && m.Server.Host != m.Source {
-		return fmt.Sprintf("Nova closes it at the next start of nova-compute on %s. Only if that host is gone for good, "+
-			"run %s", m.Source, update)
+		return fmt.Sprintf("Nova closes it at the next start of nova-compute on %s. Only if that host is gone "+
+			"for good, run %s", m.Source, update)
 	}
 	return "Make sure that only " + m.Server.Host + " has a guest of it. Then run " + update
 }

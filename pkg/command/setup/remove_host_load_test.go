@@ -70,7 +70,8 @@ func TestARemovalNamesAllThatIsInItsWay(t *testing.T) {
 	arrival := nova.Migration{Live: true, Source: "n2", Dest: "n1", Status: nova.StatusRunning}
 	evacuation := nova.Migration{Evacuation: true, Source: "n2", Dest: "n1", Status: nova.StatusPreMigrating}
 	confirmation := nova.Migration{Source: "n1", Dest: "n2", Status: nova.StatusConfirming}
-	resizedHere := move(nova.Migration{Source: "n2", Dest: "n1", Status: nova.StatusFinished}, server("n1", "resized", ""))
+	inbound := nova.Migration{Source: "n2", Dest: "n1", Status: nova.StatusFinished}
+	resizedHere := move(inbound, server("n1", "resized", ""))
 	resizedHere.Instances = []nova.Server{resizedHere.Moves[0].Server}
 
 	var text strings.Builder

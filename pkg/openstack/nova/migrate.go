@@ -68,8 +68,9 @@ func (m Migration) UnderWay() bool {
 }
 
 // MayErrAfterRollback reports whether Nova may put an instance in error after it has rolled a live migration back,
-// although the guest runs on. Nova 32.2 to 34 raise libvirt's error again then (bug 2174972; nova/virt/libvirt/driver.py,
-// _live_migration). The API tells those from neither Nova 31 nor a release with the fix.
+// although the guest runs on. Nova 32.2 to 34 raise libvirt's error again then (bug 2174972;
+// nova/virt/libvirt/driver.py, _live_migration). Its microversion does not set those releases apart from Nova 31, nor
+// from one with the fix.
 func (c *Client) MayErrAfterRollback(ctx context.Context) (bool, error) {
 	_, a, err := c.ready(ctx, "ask for Nova's version")
 	return err == nil && a.highest >= flamingoVersion, err

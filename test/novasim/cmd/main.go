@@ -60,7 +60,7 @@ func app() *cli.App {
 			&cli.BoolFlag{Name: "start-wrapper", Usage: "hold nova-compute back while its host is forced down, as TripleO does"},
 			&cli.BoolFlag{Name: "forces-up-unchecked", Usage: "clear forced_down before nova-compute has started, as before Xena"},
 			&cli.BoolFlag{Name: "errs-after-rollback",
-				Usage: "put an instance in error after its live migration was aborted or has failed, as Nova 32.2 to 34 do"},
+				Usage: "put an instance in error after the rollback of its live migration, as Nova 32.2 to 34 do"},
 			&cli.DurationFlag{Name: "token-lifetime", Value: time.Hour, Usage: "how long a token is valid"},
 			&cli.DurationFlag{Name: "latency", Usage: "how long every request takes"},
 			&cli.StringFlag{Name: "max-microversion", Value: "2.93", Usage: "the highest that Nova speaks"},
