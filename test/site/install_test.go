@@ -66,7 +66,7 @@ func setUp(s *site) {
 	s.run("ctl1", printConfiguration+" | diff /root/before-setup -")
 
 	s.follow(s.manual.quickStart)
-	s.follow(s.manual.verify)
+	s.run("ctl1", hasACLs+"; nova-evac check | grep -E '^warning +gate '") // no host has it yet
 	s.expectNothingToSetUp()
 }
 
