@@ -23,12 +23,16 @@ const (
 )
 
 // TestGuestsOutliveLostWrites has Nova's database lose a write of each rebuild, after its guest has started. Three
-// instances have a leftover guest then, and one arrives in error. All have to heal without an alert.
+// instances have a leftover guest then, and one arrives in error. All have to heal without an alert, and to answer ping
+// through the ports that the removals have left in Open vSwitch.
 func TestGuestsOutliveLostWrites(t *testing.T) {
 	const host = "compute-1"
 	c := startRecommendedLab(t, lab.Options{Guests: lab.Ceph, OVN: true})
 	guests := c.bootGuests(host, "image", "image-deaf", "volume", "arrives")
 	image, deaf, volume, arrives := guests[0], guests[1], guests[2], guests[3]
+	if slices.ContainsFunc(guests, func(g guest) bool { return g.Address == "" }) {
+		c.Fatalf("a guest has no address, so requireRunningAfter would not ping it: %+v", guests)
+	}
 	c.loseWriteAfterSpawn(volume, 0)
 	// A volume is attached slowly. Its guest can go first only if it is a leftover when the others are.
 	c.loseWriteAfterSpawn(image, 10*time.Second)

@@ -94,6 +94,16 @@ keep_taps_up() {
     done
 }
 
+# The kernel's datapath drops a tap that is deleted, and opens the next one of that name. The
+# userspace datapath goes on reading the old one. That shows where a port outlasts its tap, as after
+# the removal of a leftover guest. A new number has Open vSwitch drop the tap, and keep the port.
+drop_deleted_taps() {
+    ip -oneline monitor link | while read -r event index name _; do
+        [[ $event != Deleted || $name != tap* ]] ||
+            ovs-vsctl --if-exists set interface "${name%:}" ofport_request=$((1000 + ${index%:})) || :
+    done
+}
+
 # Open vSwitch runs in user space, and needs nothing of the kernel but tun. It shares the node's
 # eth0 through a packet socket, so the node keeps its address there.
 join() {
@@ -109,6 +119,7 @@ join() {
         -- --may-exist add-br br-lab -- set bridge br-lab datapath_type=netdev \
         -- --may-exist add-port br-lab eth0
     keep_taps_up &
+    drop_deleted_taps &
     ovs-vswitchd --detach --pidfile --log-file
     [ ! -e /etc/lab-no-ovn-controller ] || return 0     # a test has disabled it
     ovn-controller --detach --pidfile --log-file
