@@ -33,8 +33,12 @@ func (conn connections) computeHosts(ctx context.Context) (hosts []hostmonitor.H
 // monitors returns the instance monitors of the cluster's compute hosts, except those that are down. There are none
 // without instance_monitor, or without a cluster.
 func (conn connections) monitors(ctx context.Context) (shareddisks.Monitors, error) {
-	if !conn.cfg.Supervisor.InstanceMonitor || conn.power == nil {
+	if conn.records == nil { // setup works on a CIB in a file
 		return shareddisks.Monitors{}, nil
+	}
+	known, err := shareddisks.Load(ctx, conn.records)
+	if err != nil || !conn.cfg.Supervisor.InstanceMonitor || conn.power == nil {
+		return shareddisks.Monitors{Known: known}, err
 	}
 	all, hostsErr := conn.computeHosts(ctx)
 	view, viewErr := conn.members.View(ctx)
@@ -55,7 +59,7 @@ func (conn connections) monitors(ctx context.Context) (shareddisks.Monitors, err
 	ask := func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
 		return asker.askDisks(ctx, hosts[host], q)
 	}
-	return shareddisks.Monitors{ByHost: byHost, AskDisks: ask}, nil
+	return shareddisks.Monitors{ByHost: byHost, AskDisks: ask, Known: known}, nil
 }
 
 // whyNotMovable returns the value of supervisor.Options.WhyNotMovable.

@@ -149,7 +149,7 @@ func (conn connections) cloudFacts(ctx context.Context, f *rehearsal.Facts) (cav
 		return nil, err
 	}
 	start := time.Now()
-	var cloud forecast.Cloud
+	cloud := forecast.Cloud{KnownSharing: monitors.Known}
 	if cloud.Services.Value, err = client.Services(ctx); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (s *clusterSetup) findDiskTroubles(
 	if err != nil {
 		return nil, err
 	}
-	r := localdisks.Request{Services: services, Reports: monitors.Reports(ctx), Hosts: services,
+	r := localdisks.Request{Services: services, Reports: monitors.Reports(ctx), Known: monitors.Known, Hosts: services,
 		Unsettled: map[string]bool{}, IsFinal: true}
 	if r.Reports == nil && s.after.cfg.Supervisor.InstanceMonitor { // the CIB is in a file
 		r.Reports = shareddisks.Reports{}

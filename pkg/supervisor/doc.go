@@ -19,8 +19,8 @@
 //	markers         every 30 s                                       restores lost records, removes outlived markers
 //	releases        every 2 minutes for a released host              shows the release in the marker, for a gate
 //
-// The others are described in their packages: gates, queues, reserve, hostmonitor, parking, guests, verifier and
-// hostnetwork. Supervisor.wire chooses them. A shell, a records file, a survey and a rehearsal each name the Duties
+// The others are described in their packages: gates, queues, reserve, hostmonitor, parking, guests, sharing, verifier
+// and hostnetwork. Supervisor.wire chooses them. A shell, a records file, a survey and a rehearsal each name the Duties
 // that they leave out. The main loop never queries Nova, so that a hanging API delays no takeover. In the watch, the
 // first supervisor by name acts, and each other one has its turn half a minute after its predecessor.
 //

@@ -6,11 +6,48 @@ import (
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/sharing"
 )
 
 // This file passes on the marks that the instance monitors report, and deletes those of hosts that are gone.
+
+func (s *Supervisor) newSharingKeeper() *sharing.Keeper {
+	return &sharing.Keeper{
+		Store: s.Records, Changes: s.Changes, Nova: s.Nova, Ask: s.diskAsker(), EnsureQuorum: s.facts.EnsureQuorum,
+		Site: func() sharing.Site {
+			services, _ := s.listing.get()
+			return sharing.Site{Reports: s.guestFindings().Marks, Services: services, Records: s.facts.CachedRecords()}
+		},
+		Now: s.Now, Log: s.Log,
+	}
+}
+
+// keepSharing runs the sharing.Keeper from the monitors' first reports on.
+func (s *Supervisor) keepSharing(ctx context.Context) {
+	s.awaitMonitors(ctx)
+	s.sharing.Run(ctx)
+}
+
+// knownGroup is the value of evacuate.Disks.KnownGroup.
+func (s *Supervisor) knownGroup(ctx context.Context, host string) ([]string, error) {
+	known, err := s.sharing.Read(ctx)
+	return known.Of(host), err
+}
+
+// newDiskFinder returns the value of hostmonitor.Options.FindDisks.
+func (s *Supervisor) newDiskFinder() func(context.Context, localdisks.Request) (localdisks.Findings, error) {
+	finder := &localdisks.Finder{Nova: s.Nova, Policy: s.Policy, Now: s.Now}
+	return func(ctx context.Context, r localdisks.Request) (localdisks.Findings, error) {
+		known, readErr := s.sharing.Known(ctx)
+		r.Known = known
+		found, err := finder.Find(ctx, r)
+		found.IsComplete = found.IsComplete && readErr == nil
+		return found, errors.Join(readErr, err)
+	}
+}
 
 // reportedMarks is the value of hostmonitor.Options.Marks.
 func (s *Supervisor) reportedMarks(

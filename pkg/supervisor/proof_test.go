@@ -282,7 +282,10 @@ func TestASilentDestinationCallsAnOperatorAfterTwoMinutes(t *testing.T) {
 
 func TestADiskThatWasGivenUpHoldsNoHost(t *testing.T) {
 	for name, giveUp := range map[string]func(w *world){
-		"by local_disks": func(w *world) { w.rules = rules.Set{LocalDisks: rules.Evacuate} },
+		"by local_disks": func(w *world) {
+			w.rules = rules.Set{LocalDisks: rules.Evacuate}
+			w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Storage: "its own"}))
+		},
 		"by an operator": func(w *world) {
 			w.rules, w.delay = rules.Set{LocalDisks: rules.Leave}, 20*time.Second
 			time.AfterFunc(2*time.Minute+5*time.Second, func() { w.giveUpDisks() })

@@ -89,7 +89,7 @@ func reportedStorage(reports map[string]instancemonitor.Marks, host string) reco
 
 // disksOf returns the means to ask for the disks of r's host, for an observer of its evacuation.
 func (s *Supervisor) disksOf(r record.Record) evacuate.Disks {
-	return evacuate.Disks{Ask: s.diskAsker(), LastMark: func() (time.Time, bool) {
+	return evacuate.Disks{Ask: s.diskAsker(), KnownGroup: s.knownGroup, LastMark: func() (time.Time, bool) {
 		known := s.storageOf(r)
 		return known.LastMark, known.HasMarked()
 	}}
@@ -122,9 +122,10 @@ func (s *Supervisor) completeStorages(ctx context.Context, records []record.Stor
 func (e *evacuator) disks() evacuate.Disks {
 	ask := e.s.diskAsker()
 	if ask == nil {
-		return evacuate.Disks{}
+		return evacuate.Disks{KnownGroup: e.s.knownGroup}
 	}
 	return evacuate.Disks{
+		KnownGroup: e.s.knownGroup,
 		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
 		) (instancemonitor.DiskAnswer, error) {
 			answer, err := ask(ctx, host, q)

@@ -222,6 +222,8 @@ func (w *world) isolate(n *node) {
 	n.isolatedSince, n.isolatedCIB, n.unclean = time.Now(), &store.Memory{}, true
 	n.isolatedCIB.Restore(w.records.Copy())
 	n.isolatedCIB.RestoreVerifications(w.records.CopyVerifications())
+	sharing, _ := w.records.SharingValue(context.Background())
+	_ = n.isolatedCIB.ReplaceSharing(context.Background(), "", sharing)
 	windows, _ := w.records.Disarmed(context.Background())
 	for _, d := range windows {
 		_ = n.isolatedCIB.Disarm(context.Background(), d)

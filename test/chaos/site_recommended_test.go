@@ -35,7 +35,7 @@ func (s *site) note(what string) { s.locked(func() { s.faults[what]++ }) }
 // recommend gives a supervisor the default settings, the broker, the forecast and the monitors.
 func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Settings = defaultSettings()
-	o.Policy.Rules.LocalDisks = rules.Leave
+	p.s.chooseLocalDisks(o)
 	o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
 	o.Broker, o.Forecast = p, p.forecast
 	p.monitorWith(o)
@@ -57,6 +57,7 @@ func (s *site) sharingHosts() []*siteHost {
 
 // shareStorage puts the disks of those hosts into one directory or one pool. Nothing is declared.
 func (s *site) shareStorage() {
+	s.mixed.evacuatesLocal = s.chance("local_disks=evacuate") < 0.4
 	change := novasim.HostChange{Storage: "shared", StorageKind: instancemonitor.Files}
 	if s.chance("Ceph") < 0.5 {
 		change.StorageKind = instancemonitor.Ceph
@@ -120,7 +121,8 @@ func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.For
 // reachesMonitor reports whether the process reaches a host's monitor over the cluster's network.
 func (p *siteProcess) reachesMonitor(host string) (reaches bool) {
 	p.s.locked(func() { h := p.s.compute(host); reaches = h.daemonRuns() && !h.cut.cluster })
-	return reaches && !p.dead.Load()
+	_, isBlind := p.s.mixed.blind.Load(p.node)
+	return reaches && !isBlind && !p.dead.Load()
 }
 
 func (p *siteProcess) askMonitor(_ context.Context, host hostmonitor.HostState) (instancemonitor.Report, error) {

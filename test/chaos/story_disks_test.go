@@ -20,7 +20,7 @@ import (
 const someHosts = `(compute-\d+(?:\.\.\d+)?)`
 
 // storageCommands describe the site, like layoutCommands.
-var storageCommands = []storyCommand{
+var storageCommands = slices.Concat(sharingSiteCommands, []storyCommand{
 	{someHosts + ` (?:has|have) a shared directory`, false,
 		changeHosts(novasim.HostChange{Storage: "nfs", StorageKind: instancemonitor.Files})},
 	{someHosts + ` (?:has|have) a pool in Ceph`, false,
@@ -35,10 +35,10 @@ var storageCommands = []storyCommand{
 	{someHosts + ` are also in an aggregate for their rack`, false, func(s *stage, hosts string) {
 		s.cloud.SetAggregate(nova.Aggregate{Name: "rack", Hosts: expand(hosts)})
 	}},
-}
+})
 
 // diskCommands are more storyCommands.
-var diskCommands = []storyCommand{
+var diskCommands = slices.Concat(sharingCommands, []storyCommand{
 	{someHosts + ` loses? the mount`, false, changeHosts(novasim.HostChange{Mounted: new(false)})},
 	{someHosts + ` (?:has|have) the mount again`, false, changeHosts(novasim.HostChange{Mounted: new(true)})},
 	{`the storage of ` + someHosts + ` hangs`, false, changeHosts(novasim.HostChange{StorageHangs: new(true)})},
@@ -52,7 +52,7 @@ var diskCommands = []storyCommand{
 
 	{`expect (compute-\d+) to be unprotected`, true, (*stage).expectUnprotected},
 	{`expect (a critical alert) for each wrong disk`, true, (*stage).expectDiskAlerts},
-}
+})
 
 func changeHosts(change novasim.HostChange) func(*stage, string) {
 	return func(s *stage, hosts string) {

@@ -27,6 +27,7 @@ type Collector struct {
 	Records   interface {
 		store.Records
 		store.Disarmings
+		store.Sharings
 	}
 	// InCluster is false if there is only a records file, and no Pacemaker to query.
 	InCluster bool
@@ -83,10 +84,8 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	facts.Cloud = &cloud
 	hypervisors := nova.WithoutIronic(cloud.Services.Value, cloud.Placement.Value.Hypervisors)
 	facts.Queues = new(InspectQueues(ctx, c.Config.TransportURLFiles, hypervisors))
-	if facts.Supervisor.InstanceMonitor && facts.Cluster != nil {
-		facts.queryMonitors(ctx, clients[0])
-	}
-	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr)
+	sharingErr := facts.queryDisks(ctx, clients[0], c.Records)
+	facts.CIBErr = cmp.Or(recordsErr, disarmedErr, clusterErr, sharingErr)
 	return facts, cmp.Or(c.ConfigErr, facts.CIBErr, accounts[0].Err)
 }
 

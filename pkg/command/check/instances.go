@@ -74,6 +74,8 @@ func (ck *checker) checkInstances(f Facts) {
 				inState["error"] = append(inState["error"], name)
 			case reason == evacuate.NotEvacuable, reason == evacuate.NeverRan && i.VMState == "building":
 				inState[i.VMState] = append(inState[i.VMState], name)
+			case reason == evacuate.LocalDisk && i.Running() && facts.Looks.IsKnownShared():
+				wait(localdisks.Unreachable, host, name)
 			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy):
 				wait(localdisks.NotChosen, host, name)
 			case reason != evacuate.NoReason:

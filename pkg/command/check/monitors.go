@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
@@ -84,17 +85,24 @@ func askMonitors(
 	return all, ask
 }
 
-// queryMonitors fills in f.Monitors, and what the monitors say about the disks in f.Cloud.
-func (f *Facts) queryMonitors(ctx context.Context, client *nova.Client) {
-	hosts := map[string]string{}
-	for _, n := range computeNodes(*f).nodes {
-		hosts[n.name] = n.match.Service.Host
+// queryDisks fills in f.Monitors, and what the monitors say and have shown before about the disks in f.Cloud. The error
+// is that of the store.
+func (f *Facts) queryDisks(ctx context.Context, client *nova.Client, notes store.Sharings) (err error) {
+	f.Cloud.KnownSharing, err = shareddisks.Load(ctx, notes)
+	var monitors InstanceMonitors
+	var ask instancemonitor.AskDisks
+	if f.Supervisor.InstanceMonitor && f.Cluster != nil {
+		hosts := map[string]string{}
+		for _, n := range computeNodes(*f).nodes {
+			hosts[n.name] = n.match.Service.Host
+		}
+		monitors, ask = askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(*f), hosts)
+		f.Monitors = &monitors
 	}
-	monitors, ask := askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(*f), hosts)
-	f.Monitors = &monitors
 	if f.Cloud.Reached {
 		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, ask, monitors.Marks)
 	}
+	return err
 }
 
 // monitorFault is a cause for which hosts report no domains.

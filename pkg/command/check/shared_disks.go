@@ -27,7 +27,7 @@ var diskSubjects = map[localdisks.Kind]struct {
 
 // diskSite returns the input of package localdisks. f.Cloud must not be nil.
 func diskSite(f Facts) localdisks.Site {
-	site := localdisks.Site{Services: f.Cloud.Services.Value}
+	site := localdisks.Site{Services: f.Cloud.Services.Value, Known: f.Cloud.KnownSharing}
 	if f.Supervisor.InstanceMonitor {
 		site.Reports = shareddisks.Reports{}
 	}

@@ -68,3 +68,22 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 		})
 	}
 }
+
+func TestDisksThatWereSharedWouldWaitWhileNoMonitorAnswers(t *testing.T) {
+	for _, localDisks := range []string{"", rules.Leave, rules.Evacuate} {
+		f := sound(t, nil)
+		f.Supervisor.Policy.Rules.LocalDisks = localDisks
+		f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
+		f.Cloud.KnownSharing = shareddisks.KnownOf([]string{"compute-1", "compute-2"})
+		f.Cloud.QueryDisks(t.Context(), nil, f.Supervisor.Policy.Rules, nil, nil)
+		var got []string
+		for _, finding := range Findings(f) {
+			if finding.Topic == Disks {
+				got = append(got, brief(finding))
+			}
+		}
+		if want := []string{"warning disks unreachable"}; !slices.Equal(got, want) {
+			t.Errorf("local_disks=%s: got the findings %q, want %q", localDisks, got, want)
+		}
+	}
+}

@@ -82,6 +82,9 @@ func newPlan(f forecast.Facts, host string, predictions []evacuate.Prediction, d
 	policy := f.Supervisor.Policy
 	c := Plan{Host: host, Concurrency: policy.MaxInFlight, Instances: []Instance{},
 		Storage: f.Cloud.Marks.GroupOf(host), Notes: []string{}}
+	if isAlone := len(c.Storage.Hosts) < 2; isAlone && f.Cloud.KnownSharing.Of(host) != nil {
+		c.Notes = append(c.Notes, "Its disks are known to have been shared, so local_disks=evacuate gives up none.")
+	}
 	if f.Cloud.Services.Err == nil {
 		c.Concurrency = min(c.Concurrency, policy.Limit(len(history.Destinations(f.Cloud.Services.Value, host))))
 	}

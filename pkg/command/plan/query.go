@@ -21,7 +21,7 @@ func Query(
 	if h.Recorded && h.Record.Err == nil && h.Record.HoldsGate() { // the record of a host that is back decides nothing
 		f.Supervisor.Policy = f.Supervisor.Policy.For(h.Record.Record)
 	}
-	f.Cloud = &forecast.Cloud{Services: forecast.ResultOf(client.Services(ctx))}
+	f.Cloud = &forecast.Cloud{Services: forecast.ResultOf(client.Services(ctx)), KnownSharing: monitors.Known}
 	if err := f.Cloud.Services.Err; err != nil {
 		return Plan{}, err
 	}

@@ -3,9 +3,29 @@ package rehearsal
 import (
 	"context"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
+
+func wereMonitorsAsked(bySource map[string]rules.Looks) bool {
+	for _, looks := range bySource {
+		if looks.By != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// knownSharing returns the part of the real cluster's note that concerns the sources.
+func knownSharing(bySource map[string]rules.Looks) shareddisks.Known {
+	var groups [][]string
+	for _, looks := range bySource {
+		groups = append(groups, looks.KnownGroup)
+	}
+	return shareddisks.KnownOf(groups...)
+}
 
 // askDisks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.
 func (s *simulation) askDisks(

@@ -106,9 +106,12 @@ func (s *simulation) now() time.Time { return s.Now.Add(time.Since(s.began) - wa
 // newSimulation builds the cloud and the cluster from the facts, and starts the supervisors.
 func newSimulation(f Facts) (*simulation, error) {
 	f.Now = f.Now.Round(0).UTC() // without the monotonic reading, which is of another clock
-	f.InstanceMonitor = len(f.Looks) > 0
+	f.InstanceMonitor = wereMonitorsAsked(f.Looks)
 	s := &simulation{Facts: f, began: time.Now(), processes: map[string]*process{}}
 	s.cloud = newCloud(&s.Facts, s.now)
+	if err := s.records.ReplaceSharing(context.Background(), "", knownSharing(f.Looks).Encode()); err != nil {
+		return nil, err
+	}
 	for _, r := range f.Records {
 		if r.Err == nil {
 			if _, err := s.records.Create(context.Background(), r.Record); err != nil {

@@ -117,7 +117,7 @@ const (
 	NoSkip SkipReason = iota
 	// ByRule: a "leave" rule matches the instance.
 	ByRule
-	// LocalDisk: evacuation would lose a disk that exists only on the host.
+	// LocalDisk: evacuation would lose a disk that no other host finds.
 	LocalDisk
 	// CannotStop: a "stopped" rule matches the instance, but this version of Nova would start it.
 	CannotStop
@@ -136,8 +136,8 @@ type Decision struct {
 	Rule Rule
 	// Stopped is true if a rule requires the instance to be stopped after evacuation, and it is not already stopped.
 	Stopped bool
-	// NotChosen is true if the instance is skipped for its local disk only because nobody has chosen, by the parameter
-	// or by its flavor. The operator may not know that it is unprotected.
+	// NotChosen is true if the instance is skipped for its disk although nobody has chosen that, by the parameter or by
+	// its flavor. The operator may not know that it is unprotected.
 	NotChosen bool
 }
 
@@ -156,7 +156,7 @@ func (r Set) Of(server nova.Server, hostFacts HostFacts) Decision {
 		d.Skip = Amphora
 	case d.Stopped && !hostFacts.CanEvacuateStopped:
 		d.Skip = CannotStop
-	case r.GivesUpDiskOf(server), !mayUseHostDisk(server):
+	case r.MayReplaceDiskOf(server, hostFacts), !mayUseHostDisk(server):
 	case !hostFacts.HasAggregates:
 		return Decision{Missing: Aggregates}
 	case !hostFacts.mayShare(server.ID):
@@ -165,7 +165,7 @@ func (r Set) Of(server nova.Server, hostFacts HostFacts) Decision {
 			return Decision{Missing: missing}
 		}
 		if local {
-			d.Skip, d.NotChosen = LocalDisk, r.localDisksOf(server) == ""
+			d.Skip, d.NotChosen = LocalDisk, !r.leavesDiskOf(server)
 		}
 	}
 	return d

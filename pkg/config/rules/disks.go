@@ -65,6 +65,18 @@ func isSharing(a nova.Aggregate) bool { return strings.EqualFold(a.Metadata[Shar
 // GivesUpDiskOf reports whether an operator accepts that an instance loses its local disk.
 func (r Set) GivesUpDiskOf(s nova.Server) bool { return r.localDisksOf(s) == Evacuate }
 
+// MayReplaceDiskOf reports whether an instance may get a blank disk if no host finds its own. A choice about local
+// disks does not apply to a host whose disks are known to be shared: its peers may merely be unable to answer.
+func (r Set) MayReplaceDiskOf(s nova.Server, h HostFacts) bool {
+	return r.GivesUpDisks || r.GivesUpDiskOf(s) && !h.Looks.IsKnownShared()
+}
+
+// leavesDiskOf reports whether an operator has chosen that an instance waits for its local disk.
+func (r Set) leavesDiskOf(s nova.Server) bool {
+	choice := r.localDisksOf(s)
+	return choice != "" && choice != Evacuate
+}
+
 // localDisksOf returns what the operator has chosen for an instance's local disks: Evacuate, Leave, or "" for no choice.
 func (r Set) localDisksOf(s nova.Server) string {
 	override, isOverridden := s.ExtraSpecs[LocalDisks]

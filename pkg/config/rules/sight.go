@@ -53,7 +53,13 @@ type Looks struct {
 	HasMarked bool
 	// WasFound holds the instances whose disks an earlier answer has had. A host that falls silent gives no disk up.
 	WasFound map[string]bool
+	// KnownGroup has the hosts that were known to share the source's storage before anybody was asked, with the source.
+	// It names no destination: only a yes does.
+	KnownGroup []string
 }
+
+// IsKnownShared reports whether the source's disks were known to be shared before anybody was asked.
+func (l Looks) IsKnownShared() bool { return len(l.KnownGroup) > 0 }
 
 // IsFresh reports whether a host's mark shows that the host has used the storage until its end. last is as in
 // Looks.LastMark. Either may be zero, which shows nothing.

@@ -37,11 +37,12 @@ type Records interface {
 	Subscribe(ctx context.Context, notify func(changed bool))
 }
 
-// Store holds the records, the maintenance windows and the verifications.
+// Store holds the records, the maintenance windows, the verifications and the note of shared disks.
 type Store interface {
 	Records
 	Disarmings
 	Verifications
+	Sharings
 }
 
 // Sentinel errors of a store. Test for them with errors.Is.

@@ -85,6 +85,9 @@ func refusalMessage(plan Plan, s Situation) record.Message {
 func localDiskMessage(i Verdict, inst history.Instance, s Situation, stays record.Message) record.Message {
 	host, name := s.History.Host, displayName(i)
 	reach := s.reach(inst.Server)
+	if s.Facts.Looks.IsKnownShared() {
+		return knownSharedMessage(name, inst, s, stays)
+	}
 	if !s.asksMonitors() {
 		stays.Problem = name + " stays, because an evacuation might lose its local disk."
 		return withWaysOut(stays, host)
@@ -100,6 +103,38 @@ func localDiskMessage(i Verdict, inst history.Instance, s Situation, stays recor
 		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
 	}
 	return withWaysOut(stays, host)
+}
+
+// knownSharedMessage is localDiskMessage for a host whose disks are known to be shared. It quotes the known peers,
+// since the other hosts have nothing to tell.
+func knownSharedMessage(name string, inst history.Instance, s Situation, stays record.Message) record.Message {
+	host, usable := s.History.Host, s.History.Destinations()
+	var asked, absent []string
+	for _, peer := range s.Facts.Looks.KnownGroup {
+		switch {
+		case peer == host:
+		case slices.Contains(usable, peer):
+			asked = append(asked, peer)
+		default:
+			absent = append(absent, peer)
+		}
+	}
+	var said []string
+	if len(asked) > 0 {
+		said = append(said, s.whoSaidWhat(inst.Server, asked))
+	}
+	if len(absent) > 0 {
+		said = append(said, hostname.Few(absent)+": not up and enabled")
+	}
+	stays.Problem = fmt.Sprintf("%s stays, because its host has shared its storage, and no peer can take its disk (%s).",
+		name, cmp.Or(strings.Join(said, "; "), "none is left"))
+	switch {
+	case s.asksMonitors() && len(s.Facts.ReachOf(inst.Server.ID, asked).Hosts[rules.Unknown]) > 0:
+		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
+	case stays.NeedsOperator():
+		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))
+	}
+	return orGiveUpDisks(stays, "wait for the host", host)
 }
 
 const checkMonitors = "Check the storage and the instance monitors of those hosts: nova-evac check"
@@ -131,7 +166,7 @@ func unseenDiskMessage(i Verdict, inst history.Instance, s Situation) record.Mes
 	switch {
 	case !s.asksMonitors():
 		remedy = "Check their mounts, or install the instance monitors: nova-evac check"
-	case !s.Facts.Looks.HasMarked && !s.Facts.SharesDisks():
+	case !s.Facts.Looks.HasMarked && !s.Facts.SharesDisks() && !s.Facts.Looks.IsKnownShared():
 		remedy = "If they share its storage, declare that: " + rules.DeclareShared
 	}
 	if i.Reason == DiskUnseen && s.isDisproved(inst) { // no monitor would notice the repair

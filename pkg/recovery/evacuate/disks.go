@@ -17,7 +17,8 @@ import (
 //  1. A retry is bound to a host that may have its guest or a lost request. It waits if that host says no.
 //  2. If every usable host says yes or is declared, the scheduler chooses, and Nova checks the disk.
 //  3. Otherwise the request names a host that says yes. Nova cannot check the disk then.
-//  4. With no such host, the instance waits for its own.
+//  4. With no such host, the instance waits for its own. local_disks=evacuate gives its disk up instead, unless that
+//     is declared, found by any host, or known to be shared.
 
 const (
 	// maxRefusals is how often Nova may refuse an instance for lack of its disk before no declaration counts for it.
@@ -37,7 +38,8 @@ func (s Situation) keepsDisk(inst history.Instance, p settings.Policy) (keeps bo
 		return false, rules.Nothing
 	}
 	// An earlier owner had a yes from a host that has died since. Or an operator has withdrawn a false declaration.
-	wasSentOnYes := s.asksMonitors() && !p.Rules.GivesUpDiskOf(inst.Server) && s.hasBegunToLeave(inst)
+	mayHaveHadYes := s.asksMonitors() || s.Facts.Looks.IsKnownShared()
+	wasSentOnYes := mayHaveHadYes && !p.Rules.MayReplaceDiskOf(inst.Server, s.Facts) && s.hasBegunToLeave(inst)
 	if wasSentOnYes || s.hasRefusal() {
 		return true, missing
 	}

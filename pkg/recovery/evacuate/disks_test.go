@@ -101,6 +101,18 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 				return answer, err
 			}
 		}
+		known = func(w *world) {
+			w.engine.Disks.KnownGroup = func(context.Context, string) ([]string, error) {
+				return []string{"d1", "d2", dead}, nil
+			}
+		}
+		peersDown = func(w *world) {
+			for _, host := range []string{"d1", "d2"} {
+				w.changeHost(host, novasim.HostChange{Power: "off"})
+				w.must(w.nova.ForceDown(w.Context(), w.service(host), "broken"))
+			}
+		}
+		unasked  = func(w *world) { w.engine.Disks = evacuate.Disks{} }
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
 			w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false }
@@ -143,8 +155,17 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 			isBlank: true},
 		"evacuate: a host finds it without a mark": {steps: []step{evacuates, unmarked}, waits: true,
 			says: "no fresh mark of src"},
-		"given up: one says no": {steps: []step{waived}, requests: "d1 d2"},
-		"given up: all say no":  {steps: []step{waived, local, declared}, requests: "scheduled", isBlank: true},
+		"known: the peers say yes": {steps: []step{evacuates, known}, requests: "d1 d2"},
+		"known: the peers are silent": {steps: []step{evacuates, known, change(silent, "d1", "d2")}, waits: true,
+			says: "has shared its storage, and no peer can take its disk (d1, d2: there is no response)"},
+		"known: the peers are down":     {steps: []step{evacuates, known, peersDown}, says: "d1, d2: not up and enabled"},
+		"known: the peers have lost it": {steps: []step{evacuates, known, local}, says: "d1, d2: does not find it"},
+		"known: the owner hears nobody": {steps: []step{evacuates, known, unmarked, allSilent}, waits: true,
+			says: "there is no response"},
+		"known: nobody is asked": {steps: []step{evacuates, unasked, known}, says: "has shared its storage"},
+		"known: given up":        {steps: []step{waived, known, peersDown}, requests: "scheduled", isBlank: true},
+		"given up: one says no":  {steps: []step{waived}, requests: "d1 d2"},
+		"given up: all say no":   {steps: []step{waived, local, declared}, requests: "scheduled", isBlank: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulatePeers(t, disks(4), func(w *world) {
@@ -171,6 +192,28 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestNoDiskIsGivenUpUntilTheKnownSharingIsRead(t *testing.T) {
+	simulatePeers(t, append(disks(1), novasim.Batch{Host: dead, Name: "volume"}), func(w *world) {
+		w.engine.Policy.Rules.LocalDisks = rules.Evacuate
+		readable := time.Now().Add(5 * time.Minute)
+		w.engine.Disks.KnownGroup = func(context.Context, string) ([]string, error) {
+			if time.Now().Before(readable) {
+				return nil, errors.New("cibadmin timed out")
+			}
+			return nil, nil
+		}
+		w.run(func() {
+			time.Sleep(4 * time.Minute)
+			if n := len(w.cloud.Migrations(dead)); n != 1 {
+				w.Errorf("requests before the read: got %d, want only that of the volume", n)
+			}
+		})
+		if left := w.cloud.Servers(dead); len(left) > 0 {
+			w.Errorf("%d instances are left after the read", len(left))
+		}
+	})
 }
 
 func TestInstancesOnVolumesWaitForNoAnswer(t *testing.T) {

@@ -201,6 +201,7 @@ type Engine struct {
 	looker        *looker
 	looking       context.Context
 	hasNoteFailed bool // the last call of Disks.Note
+	known         knownGroup
 	// sighter is nil unless leftover guests are removed. sighting is the context of its requests, which end with Run.
 	sighter     *sighter
 	sighting    context.Context

@@ -9,8 +9,8 @@ import (
 
 // This file tells an operator which instances wait for their disks, and how to evacuate them.
 
-// WaitsUnchosen reports whether a running instance would wait for its host, only because nobody has chosen what happens to
-// its local disk.
+// WaitsUnchosen reports whether a running instance would wait for its host because of its disk, although nobody has
+// chosen that.
 func WaitsUnchosen(server nova.Server, facts rules.HostFacts, p settings.Policy) bool {
 	return server.Running() && SkipReason(server, facts, p) == LocalDisk && p.Rules.Of(server, facts).NotChosen
 }

@@ -9,8 +9,10 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
@@ -25,6 +27,9 @@ type Disks struct {
 	// record, from which hasMarked is then true, so that every later owner waits for the proof of each arrival. No disk is
 	// moved until it returns nil.
 	Note func(ctx context.Context, kind instancemonitor.StorageKind) error
+	// KnownGroup returns the field of rules.Looks with that name, for Nova's name of the host. It is called if a disk
+	// seems to be local, also if nobody is asked. No disk is then moved until it has succeeded once.
+	KnownGroup func(ctx context.Context, host string) ([]string, error)
 }
 
 const (
@@ -223,11 +228,40 @@ func (e *Engine) awaitFirstLooks(ctx context.Context, servers []nova.Server) {
 	}
 }
 
-// addLooks adds the answers so far to a situation that has its facts.
+// addLooks adds what was known before, and the answers so far, to a situation that has its facts.
 func (e *Engine) addLooks(ctx context.Context, s *Situation) {
-	if e.looker == nil {
+	if e.looker != nil {
+		e.addAnswers(ctx, s)
+	}
+	seemsLocal := func(i history.Instance) bool {
+		isShared, _ := s.Facts.SharesDiskOf(i.Server)
+		return e.mayHaveDisk(i.Server) && !isShared
+	}
+	// While the hosts answer as they should, no request waits for this query.
+	if e.Disks.KnownGroup != nil && !s.AwaitsLooks && slices.ContainsFunc(s.History.Instances, seemsLocal) {
+		e.readKnownGroup(ctx)
+		s.AwaitsLooks = !e.known.isRead
+	}
+	s.Facts.Looks.KnownGroup = e.known.group
+}
+
+// knownGroup is the result of Disks.KnownGroup.
+type knownGroup struct {
+	group    []string
+	isRead   bool
+	failures loop.FailureLog
+}
+
+func (e *Engine) readKnownGroup(ctx context.Context) {
+	if e.known.isRead {
 		return
 	}
+	group, err := e.Disks.KnownGroup(ctx, e.Host)
+	e.known.failures.Observe(err, e.Log, "no disk is moved yet")
+	e.known.group, e.known.isRead = group, err == nil
+}
+
+func (e *Engine) addAnswers(ctx context.Context, s *Situation) {
 	looks, isComplete := e.looker.looks()
 	if e.Disks.LastMark != nil {
 		looks.LastMark, looks.HasMarked = e.Disks.LastMark()

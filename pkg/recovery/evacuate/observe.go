@@ -120,7 +120,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
-	e.Gap, e.Disks = o.Gap, Disks{Ask: o.Disks.Ask, LastMark: o.Disks.LastMark}
+	e.Gap, e.Disks = o.Gap, Disks{Ask: o.Disks.Ask, LastMark: o.Disks.LastMark, KnownGroup: o.Disks.KnownGroup}
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)

@@ -29,8 +29,8 @@ func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.S
 		}
 	}
 	c.Marks = shareddisks.NewView(reports)
-	c.Disks = c.Marks.Ask(ctx, ask, sources)
-	if c.RootOnVolume.Err != nil {
+	c.Disks = c.Marks.Ask(ctx, ask, sources).Knowing(c.KnownSharing, sources)
+	if c.RootOnVolume.Err != nil || len(c.Disks.Looks) == 0 {
 		return
 	}
 	unknown := c.unknownRootDisks(set) // a disk that a host has found raises that question, too

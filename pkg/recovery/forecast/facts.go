@@ -67,6 +67,8 @@ type Cloud struct {
 	// Marks show which hosts share their storage, and Disks which of them have each disk. QueryDisks fills in both.
 	Marks shareddisks.View
 	Disks shareddisks.Answers
+	// KnownSharing is what the marks have shown before. QueryDisks adds it to Disks.
+	KnownSharing shareddisks.Known
 }
 
 // DiscoverHosts is the remedy for a host whose hypervisor Nova does not list. Nova omits those that are mapped to no cell

@@ -20,7 +20,7 @@ func (f *Forecaster) WhyNotMovable(
 	ctx context.Context, monitors shareddisks.Monitors, host string, unhealthy []string,
 ) (string, error) {
 	client, policy := f.client, f.settings.Policy
-	cloud := &Cloud{Services: ResultOf(client.Services(ctx))}
+	cloud := &Cloud{Services: ResultOf(client.Services(ctx)), KnownSharing: monitors.Known}
 	if err := cloud.Services.Err; err != nil {
 		return "", err
 	}

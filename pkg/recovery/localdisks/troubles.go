@@ -68,6 +68,8 @@ type Site struct {
 	Services []nova.Service
 	// Reports is nil if the monitors are not asked.
 	Reports shareddisks.Reports
+	// Known is what the marks have shown before.
+	Known shareddisks.Known
 }
 
 // anyDisk stands for the ID of an instance with a disk in its host's storage.
@@ -146,7 +148,7 @@ func (a assessment) troublesOf(s nova.Service) (troubles []Trouble) {
 
 // whyNoDestination returns Unreachable, NotChosen, or zero if a disk of the host would move, or wait by choice.
 func (a assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) Kind {
-	isShared := facts.SharesDisks() || a.view.HasShared(s.Host, a.Services)
+	isShared := facts.SharesDisks() || a.Known.Of(s.Host) != nil || a.view.HasShared(s.Host, a.Services)
 	switch {
 	case !isShared && a.policy.Rules.LocalDisks == "":
 		return NotChosen

@@ -19,6 +19,8 @@ func TestTroublesOfAHost(t *testing.T) {
 	for name, c := range map[string]struct {
 		// storages are the groups of hosts whose monitors have looked. Those of blind answer with an error.
 		storages, blind, declared, disabled, localDisks string
+		// known are the hosts that have shared their disks before.
+		known string
 		// want is the first trouble of a.
 		want Kind
 	}{
@@ -28,6 +30,9 @@ func TestTroublesOfAHost(t *testing.T) {
 		"all others are disabled":         {storages: "abc", disabled: "bc"},
 		"local":                           {storages: "a b c", want: NotChosen},
 		"local, and chosen":               {storages: "a b c", localDisks: rules.Leave},
+		"all have lost the mount":         {storages: "a b c", known: "ab", localDisks: rules.Evacuate, want: Unreachable},
+		"no monitor answers any more":     {known: "ab", localDisks: rules.Evacuate, want: Unreachable},
+		"only others are known":           {storages: "a bc", known: "bc", localDisks: rules.Evacuate},
 		"no monitors":                     {want: NotChosen},
 		"no monitors, all declared":       {declared: "abc"},
 		"no monitors, some declared":      {declared: "ab", localDisks: rules.Leave, want: Unreachable},
@@ -43,7 +48,7 @@ func TestTroublesOfAHost(t *testing.T) {
 		"it can no longer look":           {storages: "abc", blind: "a", declared: "abc", want: Blinded},
 	} {
 		t.Run(name, func(t *testing.T) {
-			site := Site{Reports: shareddisks.Reports{}}
+			site := Site{Reports: shareddisks.Reports{}, Known: shareddisks.KnownOf(strings.Split(c.known, ""))}
 			for _, host := range []string{"a", "b", "c"} {
 				site.Services = append(site.Services,
 					nova.Service{Host: host, Up: true, Enabled: !strings.Contains(c.disabled, host), Updated: now})

@@ -32,6 +32,8 @@ type Monitors struct {
 	// ByHost is by Nova's name of the host.
 	ByHost   map[string]Monitor
 	AskDisks instancemonitor.AskDisks
+	// Known is what the monitors have shown before. It counts also if nobody is asked.
+	Known Known
 }
 
 // Reports asks each monitor for its marks. It returns nil if ByHost is nil.
@@ -92,6 +94,20 @@ func (a Answers) With(newer Answers) Answers {
 	for _, some := range []Answers{a, newer} {
 		maps.Copy(all.Looks, some.Looks)
 		maps.Copy(all.finders, some.finders)
+	}
+	return all
+}
+
+// Knowing returns the answers with the known groups of the sources.
+func (a Answers) Knowing(known Known, sources []Source) Answers {
+	all := a.With(Answers{})
+	for _, source := range sources {
+		host := source.Service.Host
+		if group := known.Of(host); group != nil {
+			looks := all.Looks[host]
+			looks.KnownGroup = group
+			all.Looks[host] = looks
+		}
 	}
 	return all
 }

@@ -2,10 +2,11 @@
 // writes a mark into its host's storage, and reports the marks that it finds there.
 //
 //	reports -> View -> groups, and hosts that have left one     for status
+//	                -> Known: who shares, kept in the CIB        for the time when nobody can answer
 //	                -> Ask: one host of a group looks for disks  for check, plan, forecasts and drains
 //
 // Package rules decides what follows for an instance. Times are compared only if one host's clock has given both.
-// Only ask.go does I/O.
+// Only ask.go and Load do I/O.
 package shareddisks
 
 import (
@@ -68,6 +69,12 @@ func (all Reports) ShowMonitors() bool {
 	return false
 }
 
+// IsCurrent reports whether a host was asked, and its monitor has succeeded in its last look.
+func (all Reports) IsCurrent(host string) bool {
+	r, wasAsked := all[host]
+	return wasAsked && r.Err == nil
+}
+
 // AreCurrent reports whether there are reports, and each monitor has succeeded in its last look.
 func (all Reports) AreCurrent() bool {
 	for _, r := range all {
@@ -117,45 +124,28 @@ type View struct {
 func NewView(reports Reports) View {
 	v := View{reports: reports, groupOf: map[string]int{}, isSeen: map[string]bool{}}
 	hosts := slices.DeleteFunc(slices.Sorted(maps.Keys(reports)), func(host string) bool { return !v.IsCurrent(host) })
-	leaders := map[string]string{} // a host without an entry leads its group
-	leaderOf := func(host string) string {
-		leader := host
-		for leaders[leader] != "" {
-			leader = leaders[leader]
-		}
-		if leader != host {
-			leaders[host] = leader
-		}
-		return leader
-	}
+	var joined links
 	for _, reader := range hosts {
+		joined.add(reader, reader)
 		for writer, mark := range reports[reader].Marks.Seen {
 			v.isSeen[writer] = v.isSeen[writer] || writer != reader
-			if !v.IsCurrent(writer) || reports[writer].Marks.Written.Sub(mark).Abs() > maxLag {
-				continue
-			}
-			if a, b := leaderOf(reader), leaderOf(writer); a != b {
-				leaders[max(a, b)] = min(a, b)
+			if v.IsCurrent(writer) && reports[writer].Marks.Written.Sub(mark).Abs() <= maxLag {
+				joined.add(reader, writer)
 			}
 		}
 	}
-	for _, host := range hosts {
-		leader := leaderOf(host)
-		if leader == host {
-			storage := reports[host].Marks.Storage
-			v.groupOf[host], v.Groups = len(v.Groups), append(v.Groups, Group{Kind: storage.Kind, Name: storage.Name})
+	for n, group := range joined.groups() {
+		storage := reports[group[0]].Marks.Storage
+		v.Groups = append(v.Groups, Group{Hosts: group, Kind: storage.Kind, Name: storage.Name})
+		for _, host := range group {
+			v.groupOf[host] = n
 		}
-		n := v.groupOf[leader]
-		v.groupOf[host], v.Groups[n].Hosts = n, append(v.Groups[n].Hosts, host)
 	}
 	return v
 }
 
 // IsCurrent reports whether a host's monitor has succeeded in its last look.
-func (v View) IsCurrent(host string) bool {
-	r, wasAsked := v.reports[host]
-	return wasAsked && r.Err == nil
-}
+func (v View) IsCurrent(host string) bool { return v.reports.IsCurrent(host) }
 
 // Silent returns the hosts that were asked, and whose marks are not current, in order. err is the reason of the first.
 func (v View) Silent() (hosts []string, err error) {
