@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
@@ -92,13 +93,15 @@ func (o Commands) disksAtStake(
 	if err != nil {
 		return nil, err
 	}
-	stays := map[string]bool{}
+	isSafe := map[string]bool{}
 	for _, v := range listing.Instances {
-		stays[v.ID] = v.State == record.InstanceSkipped
+		// Such a disk goes only to a host that has it. A waiver ends that as soon as no host says yes.
+		keepsDisk := !r.Waiver.Given && (v.SharedDisk || v.Decision.Skip == rules.LocalDisk)
+		isSafe[v.ID] = v.State == record.InstanceSkipped || keepsDisk
 	}
 	var atStake []nova.Server
 	for n, s := range servers {
-		if disks[n].MayBeReplaced() && !stays[s.ID] {
+		if disks[n].MayBeReplaced() && !isSafe[s.ID] {
 			atStake = append(atStake, s)
 		}
 	}
@@ -111,6 +114,10 @@ func (o Commands) disksOf(r record.Record) evacuate.Disks {
 	lastMark := cmp.Or(r.Storage.LastMark, r.Since)
 	return evacuate.Disks{
 		Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
+		KnownGroup: func(ctx context.Context, host string) ([]string, error) {
+			known, err := shareddisks.Load(ctx, o.Records)
+			return known.Of(host), err
+		},
 	}
 }
 
