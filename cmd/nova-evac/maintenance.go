@@ -35,8 +35,8 @@ func maintenanceCommand() *cli.Command {
 			"With --migrate, it says what will move, disables the hosts, and live-migrates their running instances. " +
 			"The\nhosts stay protected until all are empty. If a guest remains, it names the cause, and no maintenance " +
 			"begins.\nIt stops when its migrations do harm. Remove the cause, and repeat the command. An instance with a " +
-			"local disk\nmoves only with --copy-local-disks. A migration that does not converge, or sends nothing, is " +
-			"aborted. It gets\na second try after the other guests, under Nova's own limits.\n\n" +
+			"local disk\nmoves only with --copy-local-disks. A migration is aborted if it sends nothing, or does not " +
+			"converge while\nother guests wait. It gets a second try after them, under Nova's own limits.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
 			"connected to each host whose pacemaker_remote runs. A fenced host that is off is powered on after its\n" +
 			"evacuation, unless you hold it, or power_on=never is set.",
