@@ -83,7 +83,7 @@ def reservation_summary(site: Any, why_not: str, is_written: bool) -> list[str]:
     if reserves(site["source"]):
         why_not = f"{site['source']['rules'][0]['file']} has the rule, but Nova may not. Run: {RECONFIGURE}"
     where = f"are not reserved on {', '.join(lacking)}" if lacking else "may not be reserved"
-    return [f"WARNING: evacuations {where}, so an administrator's can start instances twice: "
+    return [f"WARNING: evacuations {where}, so 'nova host-evacuate' during a recovery can start instances twice: "
             f"{why_not or 'the playbook could not read the policy there'}."]
 
 
