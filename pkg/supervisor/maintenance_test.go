@@ -117,7 +117,7 @@ func TestAHostReturnsToServiceInItsMaintenance(t *testing.T) {
 				_ = s.operator().Resume(s.Context(), "compute-1") // refused if the evacuation has begun by itself
 				s.requireMovedWithin(2 * time.Minute)
 				time.Sleep(time.Minute)
-				s.must(s.operator().Admit(s.Context(), "compute-1"))
+				s.fakePower.pressButton("compute-1")
 				for range 10 * 60 * 10 {
 					if time.Sleep(100 * time.Millisecond); s.service().Enabled {
 						s.Fatal("it was enabled")

@@ -14,7 +14,7 @@ import (
 func (h *State) planHeld() Step {
 	if !h.mayColdStart() {
 		return h.holdOrRelease(record.HeldByGuard,
-			cmp.Or(WhyDisarmed(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
+			cmp.Or(WhyPostponed(h.Disarmed, h.Record, h.Match.Service.Host), h.Guard))
 	}
 	next := h.ColdStarted(h.keptCount(), record.Join(record.FencedAtColdStart(h.NodeName())), h.Now)
 	return Step{Next: next, Warn: true,
@@ -58,8 +58,8 @@ func Held(r record.Record, by record.Hold, cause record.Message, now time.Time) 
 	return r.Held(by, record.Join(cause), now)
 }
 
-// WhyDisarmed returns a blocker if a maintenance window prevents the evacuation of r's host from starting. host is the
-// name in Nova, or "" if unknown.
+// WhyDisarmed returns a blocker if a window of disarm or maintenance covers r's host. host is the name in Nova,
+// or "" if unknown.
 func WhyDisarmed(disarmed []record.Disarmed, r record.Record, host string) record.Message {
 	if d, covered := hostname.Disarmed(disarmed, r, host); covered {
 		return diedDisarmed(d)

@@ -9,6 +9,15 @@ import (
 
 // This file has what 'nova-evac maintenance' changes in the life cycle of a recorded host, beside its veto.
 
+// WhyPostponed returns a blocker if a window prevents the evacuation of r's host from starting. A maintenance does not
+// if an operator has confirmed that the host is off: that asks for the evacuation, whichever command came first.
+func WhyPostponed(windows []record.Disarmed, r record.Record, host string) record.Message {
+	if r.Found == record.ConfirmedOff {
+		windows = slices.DeleteFunc(slices.Clone(windows), func(d record.Disarmed) bool { return d.Parks })
+	}
+	return WhyDisarmed(windows, r, host)
+}
+
 // awaitingTheEnd are the reasons that only delay a host's return. In a maintenance, nobody expects it to return.
 var awaitingTheEnd = []record.Reason{
 	record.ReasonMaintenance, record.ReasonPowerOn, record.ReasonBooting, record.ReasonUnhealthy,

@@ -22,7 +22,7 @@ func Resumable(b record.Message, host string) record.Message {
 
 // diedDisarmed reports that the host died within an operator's maintenance window.
 func diedDisarmed(d record.Disarmed) blocker {
-	died := fmt.Sprintf("The host failed during maintenance (%s).", record.Foreign(d.Reason))
+	died := fmt.Sprintf("The host was fenced, and is in maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Parks {
 		died = fmt.Sprintf("The host failed while it was disarmed (%s).", record.Foreign(d.Reason))
 	}

@@ -107,7 +107,7 @@ func (res Result) Delay(fenced time.Time) (begins time.Time, why record.Message)
 
 // BlockerFor returns what prevents the evacuation of r's host from starting, if anything. host is the name in Nova.
 func (res Result) BlockerFor(r record.Record, host string) record.Message {
-	return cmp.Or(lifecycle.WhyDisarmed(res.disarmed, r, host), res.guard)
+	return cmp.Or(lifecycle.WhyPostponed(res.disarmed, r, host), res.guard)
 }
 
 // evaluate reads the maintenance windows and evaluates the guard concurrently. Hosts that are down and hosts that
