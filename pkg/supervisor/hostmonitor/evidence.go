@@ -29,6 +29,7 @@ var evidenceRules = []evidenceRule{
 
 	// Guests that are known to be off precede an operator's choices.
 	{host.isAboutToBeRecorded, host.pendingOrLeftToOperator, "its guests were just found off"},
+	{host.hasBootedInMaintenance, always(leftToOperator), "booted in its maintenance"},
 	{host.isBackWithGuestsOff, always(rebooted), "back, with guests that are off"},
 	{host.isAmissWhileDisarmed, always(leftToOperator), "not healthy while disarmed"},
 	{host.isAmissInMaintenanceMode, host.judgeInMaintenanceMode, "not healthy in maintenance mode"},
@@ -88,6 +89,8 @@ func (h host) isAboutToBeRecorded() bool {
 func (h host) isBackWithGuestsOff() bool {
 	return len(h.guests.off) > 0 && (!h.isAbsent() || h.judgeNotUpAfterGrace() == pending)
 }
+
+func (h host) hasBootedInMaintenance() bool { return h.inMaintenance && h.isBackWithGuestsOff() }
 
 func (h host) hasGateThatWaitsInVain() bool {
 	return h.gateWaits && !h.canAnswerGate() && !h.count.provesNoneDown()

@@ -40,6 +40,7 @@ func TestEvidenceRules(t *testing.T) {
 		{[]change{recorded, mayBeOff}, guestsMayBeOff},
 		{[]change{recorded}, recovering},
 		{[]change{guestsOff, func(r *rack) { g := &r.Memory["c1"].guests; g.offFoundAt, g.outage.booted = r.Now, true }}, pending},
+		{[]change{guestsOff, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1", Parks: true}} }}, leftToOperator},
 		{[]change{guestsOff}, rebooted},
 		{[]change{down, func(r *rack) { r.Disarmed = []record.Disarmed{{Host: "c1"}} }}, leftToOperator},
 		{[]change{maintained, down, offline}, lost},

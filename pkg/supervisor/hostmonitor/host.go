@@ -32,6 +32,8 @@ type host struct {
 	now          time.Time
 	// vetoes are the operators' objections that the cluster and Nova show.
 	vetoes permit.Vetoes
+	// inMaintenance is true during 'nova-evac maintenance'. The host is then disarmed too.
+	inMaintenance bool
 	// disarmed is true during a window of disarm, in which an operator lets the host's instances wait. A trial is
 	// only a veto: its hosts are judged, and raise alerts, as if they were armed.
 	disarmed           bool
@@ -111,6 +113,7 @@ func (f Facts) nodes() []host {
 		h.vetoes = permit.OfView(f.View, node) | permit.OfConnection(h.cover.Connection) |
 			permit.Disarmed.If(isDisarmed(f.Disarmed, h.cover.Plug, node, h.nova.Service.Host)) |
 			permit.Disabled.If(h.disabledByOperator())
+		_, h.inMaintenance = hostname.Maintenance(chosen, record.Record{Host: h.cover.Plug, Node: node}, h.nova.Service.Host)
 		h.disarmed = isDisarmed(chosen, h.cover.Plug, node, h.nova.Service.Host)
 		h.disks = f.Disks.Troubles[h.nova.Service.Host]
 		all = append(all, h)
