@@ -157,7 +157,7 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	for _, c := range slices.Concat(storyCommands, repairCommands, diskCommands, rebuildCommands) {
+	for _, c := range slices.Concat(storyCommands, repairCommands, maintenanceCommands, diskCommands, rebuildCommands) {
 		if parts := match(c.pattern); parts != nil {
 			st.commands = append(st.commands, func(s *stage) {
 				if !c.isQuiet {

@@ -103,7 +103,8 @@ func newStorySite(t *testing.T, l layout, off guards) *site {
 		guards: off, verbose: *seed != 0}
 	s := &site{world: w, recommended: true, gated: true, packaged: true, keepsParked: true,
 		spares: true, startedAt: w.began.Add(-24 * time.Hour),
-		running: map[string]*siteProcess{}, nodeLists: emptyNodeLists(), faults: map[string]int{}}
+		running: map[string]*siteProcess{}, nodeLists: emptyNodeLists(), faults: map[string]int{},
+		vetoes: map[siteVeto]time.Time{}}
 	cfg := novasim.Config{Seed: w.seed, Now: w.clock(novaClock), Conductors: conductors, RebuildTime: l.rebuildTime,
 		ScheduleTime: time.Second, SyncDelay: 30 * time.Second, DeadConnectionTime: 3 * time.Minute,
 		Context: t.Context()}

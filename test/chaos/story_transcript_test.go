@@ -43,6 +43,9 @@ type stage struct {
 	lostControllers map[string]cluster.Node
 	reporters       sync.Map // by *siteProcess
 
+	// saved is the configuration that a colleague has saved.
+	saved savedConfiguration
+
 	// moments has a value while a look is due.
 	moments chan struct{}
 
