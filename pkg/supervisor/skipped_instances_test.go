@@ -3,6 +3,7 @@ package supervisor_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -45,6 +46,48 @@ func (w *world) instancesListedBy(node string) []status.Instance {
 		}
 	}
 	return nil
+}
+
+// objectingNova refuses to evacuate some instances, each for its own reason.
+type objectingNova struct {
+	supervisor.Nova
+	reasons map[string]string
+}
+
+func (n objectingNova) Evacuate(ctx context.Context, id, dest string) error {
+	if reason := n.reasons[id]; reason != "" {
+		return &nova.Error{Op: "evacuate", Kind: nova.ErrRefused, Code: 400, Message: reason}
+	}
+	return n.Nova.Evacuate(ctx, id, dest)
+}
+
+func TestEachControllerListsWhyNovaRefusesEachInstance(t *testing.T) {
+	simulateWithPower(t, 0, func(w *world, _ *fakePower) {
+		reasons := map[string]string{}
+		for _, reason := range []string{"It has a vTPM", "It has a share"} {
+			reasons[w.addInstance(novasim.Batch{Host: "compute-1"})] = reason
+		}
+		w.options = func(o *fakes) { o.Nova = objectingNova{o.Nova, reasons} }
+		expectReasons := func(want record.InstanceState) {
+			time.Sleep(2 * time.Second) // until both have read the record
+			for _, node := range []string{"ctl1", "ctl2"} {
+				listed := w.instancesListedBy(node)
+				isWrong := func(i status.Instance) bool {
+					return i.State != want || !strings.Contains(i.Why, reasons[i.ID])
+				}
+				if len(listed) != len(reasons) || slices.ContainsFunc(listed, isWrong) {
+					w.Errorf("%s lists %+v, want each as %s, with its reason of %v", node, listed, want, reasons)
+				}
+			}
+		}
+		w.start("ctl1")
+		w.start("ctl2")
+		w.fence()
+		w.awaitRecord("failed", func(r record.Record) bool { return r.Failed == len(reasons) })
+		expectReasons(record.InstanceFailed)
+		w.awaitRecord("returning", func(r record.Record) bool { return r.Phase == record.Returning })
+		expectReasons(record.InstanceSkipped)
+	})
 }
 
 // Whatever fact makes the owner skip an instance, status gives the same cause, and the record stays finished.

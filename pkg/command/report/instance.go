@@ -109,7 +109,11 @@ func splitAt(log []nova.Action, fenced time.Time) (since, before []nova.Action) 
 
 // refused reports whether the record notes that Nova refused the instance's last request.
 func (b *builder) refused(id string) bool {
-	return b.Fencing.Record != nil && b.Fencing.Record.Status.Refused(id)
+	if b.Fencing.Record == nil {
+		return false
+	}
+	_, isRefused := b.Fencing.Record.RefusalOf(id)
+	return isRefused
 }
 
 // explain returns why an instance was not evacuated, or "" if that is unknown, and the value for Instance.cause. Nova's
@@ -127,6 +131,9 @@ func (b *builder) explain(i Instance, last Attempt, server nova.Server) (why, ca
 		return e.Why, record.Gist(e.Why, e.InstanceName, e.Instance)
 	case b.refused(i.ID):
 		why = "Nova refused the last request to evacuate it"
+		if reason, _ := b.Fencing.Record.RefusalOf(i.ID); reason != "" {
+			why += " (" + record.Foreign(reason) + ")"
+		}
 	}
 	return why, why
 }

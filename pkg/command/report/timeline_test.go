@@ -86,6 +86,15 @@ func TestRefusedRequestIsFailedWithoutAJournal(t *testing.T) {
 	}
 }
 
+func TestRefusedRequestHasNovasReasonWithoutAJournal(t *testing.T) {
+	o := newOutage()
+	o.record.Status = record.AwaitingOwner.WithRefused([]string{"kept"})
+	o.record.Refusals = o.record.WithRefusals(map[string]string{"kept": "It has a vTPM."}).Refusals
+	if text := o.report(t, nil, 0).Text(screen.Terminal{}); !strings.Contains(text, "vTPM") {
+		t.Errorf("the report lacks Nova's reason:\n%s", text)
+	}
+}
+
 func TestFailureHasTheCauseOfNovasFault(t *testing.T) {
 	failed := evacuated(1, "a", "compute-1", 5)
 	failed.Status = nova.StatusFailed

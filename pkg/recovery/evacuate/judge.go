@@ -16,6 +16,7 @@ import (
 func judge(inst history.Instance, s Situation, p settings.Policy) Verdict {
 	i := Verdict{ID: inst.Server.ID, Name: inst.Server.Name, Project: inst.Server.Project, Tier: inst.Tier}
 	a, tried := s.Attempts[i.ID]
+	i.RequestError = a.Err
 	switch {
 	case tried && a.newerThan(s.History.Began):
 		i.State = record.InstanceSent

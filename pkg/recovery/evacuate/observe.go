@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -137,8 +138,10 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 		s.InFlight.Since = s.Now
 	}
 	for _, i := range s.History.Instances {
-		if r.Status.Refused(i.Server.ID) {
-			s.Attempts[i.Server.ID] = Attempt{Finished: true, Refused: true, Err: "see the owner's log"}
+		id := i.Server.ID
+		if reason, isRefused := r.RefusalOf(id); isRefused {
+			reason = cmp.Or(reason, "the supervisors' logs have the reason: search them for "+id)
+			s.Attempts[id] = Attempt{Finished: true, Refused: true, Err: reason}
 		}
 	}
 	return s, nil
@@ -162,9 +165,20 @@ func (o Observation) adjust(i *Verdict) {
 // Refused returns the ids of the instances whose last request Nova has refused.
 func (p Progress) Refused() (ids []string) {
 	for _, i := range p.Instances {
-		if i.Reason == RequestFailed || i.Reason == AlwaysRefused {
+		if i.isRefused() {
 			ids = append(ids, i.ID)
 		}
 	}
 	return ids
+}
+
+// Refusals returns Nova's reasons for those refusals, by instance.
+func (p Progress) Refusals() map[string]string {
+	reasons := map[string]string{}
+	for _, i := range p.Instances {
+		if i.isRefused() {
+			reasons[i.ID] = i.RequestError
+		}
+	}
+	return reasons
 }

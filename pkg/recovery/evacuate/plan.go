@@ -16,6 +16,8 @@ type Verdict struct {
 	Project  string // its ID
 	State    record.InstanceState
 	Reason   Reason
+	// RequestError is Nova's message if the instance's last request has failed.
+	RequestError string
 	// Tier is the instance's tier. BlocksLaterTiers is true if later tiers wait for the instance.
 	Tier             int
 	BlocksLaterTiers bool
@@ -50,6 +52,8 @@ type Verdict struct {
 
 // isReady reports whether the instance lacks only a slot and its turn.
 func (i Verdict) isReady() bool { return i.State == record.InstanceWaiting && i.Reason != DiskInDoubt }
+
+func (i Verdict) isRefused() bool { return i.Reason == RequestFailed || i.Reason == AlwaysRefused }
 
 // isOnlyHealing reports whether its leftover guest is all that there is to say about a failed instance.
 func (i Verdict) isOnlyHealing() bool {

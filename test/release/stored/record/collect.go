@@ -54,7 +54,7 @@ var (
 	// varying matches what differs between two runs: names, IDs, times and counts.
 	varying = regexp.MustCompile(`[\w:.@/-]*\d[\w:.@/-]*`)
 	// opaque are the keys whose values may be random letters.
-	opaque = []string{"id", "claim", "purged", "text_crc", "refused", "broker"}
+	opaque = []string{"id", "claim", "purged", "text_crc", "refused", "refusals", "broker"}
 )
 
 // traits returns what tells the form of a line from others: its keys, their values without what varies, and the start
