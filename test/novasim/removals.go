@@ -219,7 +219,7 @@ func (v hypervisor) Undefine(ctx context.Context, id string) error {
 		r.Ended = c.now
 		c.deleteCopy(i, v.h)
 		if v.h.hasBlockDeviceOf(i) {
-			c.breach(StaleDevice, i, "", "the monitor of %s removes its guest, and leaves its volumes' devices", v.h.name)
+			c.breach(StaleDevice, i, "", "the monitor of %s leaves the devices of its volumes", v.h.name)
 		}
 	})
 }

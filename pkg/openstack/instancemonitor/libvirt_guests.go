@@ -46,7 +46,8 @@ func inspect(daemon *libvirt.Libvirt, domain libvirt.Domain) (Inspection, error)
 		return Inspection{}, fmt.Errorf("read its definition: %w", err)
 	}
 	return Inspection{
-		Created: creationTime(definition), State: State(state), IsBusy: isBusy, HasBlockDevice: hasBlockDevice(definition),
+		Created: creationTime(definition), State: State(state), IsBusy: isBusy,
+		HasBlockDevice: hasBlockDevice(definition),
 	}, nil
 }
 

@@ -61,7 +61,9 @@ func mayBeOverload(inst history.Instance, s Situation) bool {
 // isOfBrokenHost reports whether a rebuild has failed quickly, on a host where none has succeeded. Broken hosts are
 // empty, so the scheduler prefers them, and their failures alternate like those of a shared service. But a service
 // that is overloaded fails a rebuild only after a wait.
-func (f failure) isOfBrokenHost(h history.History) bool { return !f.isTimeout() && !h.HasMovedTo(f.dest) }
+func (f failure) isOfBrokenHost(h history.History) bool {
+	return !f.isTimeout() && !h.HasMovedTo(f.dest)
+}
 
 // countRebuilds counts the rebuilds that load the cloud's services: they have begun, and are not overdue.
 func countRebuilds(h history.History) (n int) {
