@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -44,6 +45,18 @@ func TestConfirmationOverrulesOnlyAMaintenance(t *testing.T) {
 	} {
 		if got := !WhyPostponed(c.windows, record.Record{Host: "c1", Found: c.found}, "").IsZero(); got != c.want {
 			t.Errorf("%s: postponed: got %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// The technician switches a machine without the gate off, and ends its maintenance at once.
+func TestPowerOnRequestOutlastsTheLastHeartbeats(t *testing.T) {
+	booted, _ := record.NewlyFenced("c1", "", record.Stamp{At: t0}).Finished(t0).WithPowerSeen(record.PowerOn, t0)
+	for _, isOnline := range []bool{false, true} {
+		h := State{Record: booted.AskingForPowerOn(), Now: t0, ComputeAlive: true}
+		h.View.Nodes = map[string]cluster.Node{"c1": {Remote: true, Online: isOnline}}
+		if got := h.wait(manualAdmit("c1")).Next.IsPowerOnAsked(); got == isOnline {
+			t.Errorf("online: %v: the request is kept: %v", isOnline, got)
 		}
 	}
 }

@@ -97,6 +97,9 @@ func (h *State) wait(cause blocker) Step {
 		if isHeld(h.Record) { // it is not in service yet, and may be switched off again
 			next.Hold = h.Hold
 		}
+		if h.IsPowerOnAsked() && !h.isLive() { // heartbeats count for a minute after the machine was switched off
+			next = next.AskingForPowerOn()
+		}
 	case h.showsPurgeRequest() && !asksForPurge && !isExcused && h.Owner == "" && h.Request == "":
 		return Step{} // the operator can do that meanwhile
 	}
