@@ -233,12 +233,15 @@ func (e *Engine) addLooks(ctx context.Context, s *Situation) {
 	if e.looker != nil {
 		e.addAnswers(ctx, s)
 	}
+	if e.Disks.KnownGroup == nil { // a prediction has brought its own
+		return
+	}
 	seemsLocal := func(i history.Instance) bool {
 		isShared, _ := s.Facts.SharesDiskOf(i.Server)
 		return e.mayHaveDisk(i.Server) && !isShared
 	}
 	// While the hosts answer as they should, no request waits for this query.
-	if e.Disks.KnownGroup != nil && !s.AwaitsLooks && slices.ContainsFunc(s.History.Instances, seemsLocal) {
+	if !s.AwaitsLooks && slices.ContainsFunc(s.History.Instances, seemsLocal) {
 		e.readKnownGroup(ctx)
 		s.AwaitsLooks = !e.known.isRead
 	}
