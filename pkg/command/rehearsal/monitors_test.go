@@ -23,3 +23,15 @@ func TestARehearsalMovesTheDisksThatMonitorsHaveFound(t *testing.T) {
 		}
 	}
 }
+
+func TestARehearsalGivesUpNoDiskThatIsKnownToBeShared(t *testing.T) {
+	for want, known := range [][]string{{"compute-1", "compute-3"}, nil} {
+		f := cloudOf(1)
+		f.Instances["compute-1"][0].FromImage = true
+		f.Policy.Rules.LocalDisks = rules.Evacuate
+		f.Looks = map[string]rules.Looks{"compute-1": {KnownGroup: known}}
+		if r := rehearse(t, f)[0]; r.Counts.Back != want {
+			t.Errorf("with the known group %v: got %+v, want %d back", known, r.Instances, want)
+		}
+	}
+}
