@@ -22,6 +22,10 @@ func Resumable(b record.Message, host string) record.Message {
 
 // diedDisarmed reports that the host died within an operator's maintenance window.
 func diedDisarmed(d record.Disarmed) blocker {
+	if d.IsTrial() {
+		return blocker{Reason: record.ReasonMaintenance, Problem: "The host failed during the trial.",
+			Next: "nova-evac would evacuate it now, and waits for 'nova-evac arm'."}
+	}
 	died := fmt.Sprintf("The host was fenced, and is in maintenance (%s).", record.Foreign(d.Reason))
 	if !d.Parks {
 		died = fmt.Sprintf("The host failed while it was disarmed (%s).", record.Foreign(d.Reason))

@@ -19,6 +19,7 @@ func TestMessages(t *testing.T) {
 	var c wording.Catalog
 	c.Add("diedDisarmed", Resumable(diedDisarmed(window), "compute-1"))
 	c.Add("diedDisarmed", Resumable(diedDisarmed(record.Disarmed{Reason: "new PSU"}), "compute-1"))
+	c.Add("diedDisarmed", Resumable(diedDisarmed(record.NewTrial(window.Until, "ctl1")), "compute-1"))
 	c.Add("SameHost", SameHost("compute-1", "compute-1.example.org"))
 	c.Add("manualPowerOn", manualPowerOn("compute-1", "compute-1"))
 	c.Add("purgePending", purgePending("compute-1"))
