@@ -18,6 +18,18 @@ func (s *site) windows() []record.Disarmed {
 	return windows
 }
 
+// mayDisarm has some hosts disarmed as they fall silent, for up to a time. Most of mayObject's windows begin too late.
+func (s *site) mayDisarm(about string, h *siteHost, longest time.Duration) {
+	window, isPossible := vetoOf(disarming, h.name), false
+	s.locked(func() { isPossible = !s.clusterDown && !s.has(disarming, h.name) && !h.hasOperator })
+	if s.chance("disarmed "+about) >= 0.25 || !isPossible || s.setVeto(window, true) != nil {
+		return
+	}
+	s.locked(func() { s.faults["a host falls silent while it is disarmed"]++ })
+	s.pause("disarmed "+about, time.Minute, time.Minute+longest)
+	_ = s.setVeto(window, false)
+}
+
 // checkCutWhileDisarmed judges an agent's decision to cut a host's power. The caller has locked the site.
 func (s *site) checkCutWhileDisarmed(h *siteHost, records []record.Stored) {
 	isDisarmed := s.has(disarming, h.name) && time.Since(s.vetoes[vetoOf(disarming, h.name)]) > powerOnRace

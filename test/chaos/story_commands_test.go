@@ -157,7 +157,8 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	for _, c := range slices.Concat(storyCommands, repairCommands, maintenanceCommands, diskCommands, rebuildCommands) {
+	all := slices.Concat(storyCommands, repairCommands, maintenanceCommands, disarmCommands, diskCommands, rebuildCommands)
+	for _, c := range all {
 		if parts := match(c.pattern); parts != nil {
 			st.commands = append(st.commands, func(s *stage) {
 				if !c.isQuiet {

@@ -177,7 +177,9 @@ func (s *stage) reporterOf(p *siteProcess) reporter {
 // snapshot returns what status shows on a controller. The model's fence agents publish no grace periods.
 func (s *stage) snapshot(p *siteProcess) status.Snapshot {
 	census := cmp.Or(s.reporterOf(p).observer.Census(), &status.Census{Starting: true})
-	return status.Build(status.Sources{Known: p.supervisor.Status(), KnownHasRecords: true, Census: census})
+	return status.Build(status.Sources{
+		Known: p.supervisor.Status(), KnownHasRecords: true, Census: census, Disarmed: s.windows(),
+	})
 }
 
 // ---- the sources of entries
