@@ -27,23 +27,34 @@ type storageLab struct {
 	pager *pager
 }
 
-// pager keeps the notifications that would page somebody.
+// pager keeps the notifications that would page somebody, and the warnings.
 type pager struct {
-	mu    sync.Mutex
-	pages []event.Notification
+	mu              sync.Mutex
+	pages, warnings []event.Notification
 }
 
 // ServeHTTP drops repetitions and the parts of a group, as the manual tells a receiver to.
 func (p *pager) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	var n event.Notification
-	if json.NewDecoder(r.Body).Decode(&n) != nil || n.Name != event.NeedsOperator || n.PartOf != "" {
+	if json.NewDecoder(r.Body).Decode(&n) != nil || n.PartOf != "" {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !slices.ContainsFunc(p.pages, func(seen event.Notification) bool { return seen.ID == n.ID }) {
+	isRepeated := slices.ContainsFunc(p.pages, func(seen event.Notification) bool { return seen.ID == n.ID })
+	switch {
+	case n.Name == event.Unprotected:
+		p.warnings = append(p.warnings, n)
+	case n.Name == event.NeedsOperator && !isRepeated:
 		p.pages = append(p.pages, n)
 	}
+}
+
+// wasWarned reports whether a warning has had a text.
+func (p *pager) wasWarned(text string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.ContainsFunc(p.warnings, func(n event.Notification) bool { return strings.Contains(n.Reason, text) })
 }
 
 // since returns the pages that were raised after a moment.
