@@ -25,7 +25,7 @@ var stories = []struct {
 	{"evacuation", evacuation}, {"takeover", takeover}, {"storm", storm}, {"requests", requests},
 	{"refusals", refusals}, {"reasons", disabledHosts}, {"cib", recordsInCIB}, {"setup", setup},
 	{"return", returnWithGuest}, {"reserve", reserve}, {"outage", outage}, {"broker", purge},
-	{"again", fencedAgain}, {"morning", morning},
+	{"again", fencedAgain}, {"morning", morning}, {"declared", declaredOff},
 }
 
 // evacuation holds a host, evacuates and verifies its instances, and returns it to service.
@@ -70,6 +70,18 @@ func takeover(s *site) {
 	s.power("off", host, "nodename=node-1")
 	s.await(records, "gen=2 .*owner=")
 	s.keepJournal("ctl2")
+}
+
+// declaredOff has an operator declare a host off, without the hook.
+func declaredOff(s *site) {
+	const statement = "--i-have-powered-it-off"
+	if !s.offers("host", statement) {
+		return
+	}
+	s.add(novasim.Batch{Host: host})
+	s.change(host, novasim.HostChange{Power: "off"})
+	s.start("host", statement, host)
+	s.await(records, host+" phase=evacuated")
 }
 
 // storm fences too many hosts, and one that Nova does not know.
