@@ -12,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
@@ -250,9 +249,9 @@ func (e *Engine) addLooks(ctx context.Context, s *Situation) {
 
 // knownGroup is the result of Disks.KnownGroup.
 type knownGroup struct {
-	group    []string
-	isRead   bool
-	failures loop.FailureLog
+	group     []string
+	isRead    bool
+	hasFailed bool
 }
 
 func (e *Engine) readKnownGroup(ctx context.Context) {
@@ -260,8 +259,10 @@ func (e *Engine) readKnownGroup(ctx context.Context) {
 		return
 	}
 	group, err := e.Disks.KnownGroup(ctx, e.Host)
-	e.known.failures.Observe(err, e.Log, "no disk is moved yet")
-	e.known.group, e.known.isRead = group, err == nil
+	if err != nil && !e.known.hasFailed {
+		e.Log.Warnf("no disk is moved yet: %v; retrying", err)
+	}
+	e.known = knownGroup{group: group, isRead: err == nil, hasFailed: err != nil}
 }
 
 func (e *Engine) addAnswers(ctx context.Context, s *Situation) {
