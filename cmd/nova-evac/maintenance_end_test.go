@@ -53,6 +53,7 @@ func TestEndOfADrainEnablesNoHostInMaintenance(t *testing.T) {
 func TestMaintenanceOfARemovedHostCanBeEnded(t *testing.T) {
 	m := maintenance.Command{
 		Disarmings: &store.Memory{}, Nova: novasim.Direct{Cloud: novasim.New(novasim.Config{Hosts: []string{"other"}})},
+		Records:  &store.Memory{},
 		Now:      time.Now,
 		View:     func(context.Context) (cluster.View, error) { return cluster.View{}, nil },
 		Coverage: func(context.Context) (cluster.Coverage, error) { return cluster.Coverage{}, nil },

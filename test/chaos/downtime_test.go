@@ -181,7 +181,7 @@ func TestReportedDowntimesEncloseTheTrueOnes(t *testing.T) {
 		{"a host fails twice", small + fromImages +
 			"compute-1 loses its power; wait 10m; compute-1 loses its power; wait 7m",
 			2 * time.Minute},
-		{"instances are evacuated twice", small +
+		{"instances are evacuated twice", small + "an operator wants each host back that has lost its power; " +
 			"compute-1 loses its power; wait 10m; compute-2 loses its power; wait 7m",
 			time.Minute},
 		{"a host is fenced again while it boots", small + fromImages + "compute-1 loses its power; wait 1m; " +

@@ -143,6 +143,7 @@ func TestADrainIsNoVeto(t *testing.T) {
 				t.Fatal(err)
 			}
 			s.pause("drain", time.Minute, 2*time.Minute)
+			s.askForPowerOns("")
 			s.crashUnnoticed("drain", h)
 			time.Sleep(quietTime)
 			if down := len(s.downInstances()); (down > 0) != isVeto {

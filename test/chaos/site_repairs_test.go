@@ -54,7 +54,7 @@ var repairCommands = []storyCommand{
 
 // askForPowerOns is for the stories about a host's return. From now on, each record of a host that was already off gets
 // the request of 'maintenance --end', which overrules nothing else.
-func (s *stage) askForPowerOns(string) {
+func (s *site) askForPowerOns(string) {
 	s.boots.Go(func() {
 		for !s.ended.Load() {
 			time.Sleep(time.Second + 97*time.Nanosecond)
