@@ -60,12 +60,12 @@ const verdictFormat = "%s %d %t %d %d"
 
 // String encodes v as a value of VerdictAttribute.
 func (v Verdict) String() string {
+	outcome, exact := v.Outcome, ""
 	// A supervisor of 0.9.0 reads one word after the times, and takes an outcome that it does not know for a power cut.
-	if v.Outcome == SparedDisarmed {
-		v.Outcome = SparedSilent
-		return fmt.Sprint(v, " ", SparedSilent, " ", SparedDisarmed)
+	if outcome == SparedDisarmed {
+		outcome, exact = SparedSilent, fmt.Sprint(" ", SparedSilent, " ", SparedDisarmed)
 	}
-	return fmt.Sprintf(verdictFormat, v.Outcome, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix())
+	return fmt.Sprintf(verdictFormat, outcome, v.Power, v.Repeated, v.Since.Unix(), v.At.Unix()) + exact
 }
 
 // ParseVerdicts decodes the values of VerdictAttribute, and returns them by node. It omits malformed ones.
