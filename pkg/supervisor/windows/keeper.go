@@ -12,6 +12,7 @@ package windows
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 
@@ -39,15 +40,16 @@ type Keeper struct {
 	Options
 
 	mu sync.Mutex
-	// latest has the latest note that was seen, by the ID of its record.
-	latest map[string]record.MaintenanceNote
+	// latest has the latest note that was seen, by the ID of its record and a name of its host. An ID alone would not
+	// do: hosts that are recorded at one instant have the same.
+	latest map[string]map[string]record.MaintenanceNote
 	// services is the last list of Nova's services, if a marker in it has a note.
 	services []nova.Service
 }
 
 // NewKeeper returns a Keeper that has seen no note.
 func NewKeeper(o Options) *Keeper {
-	return &Keeper{Options: o, latest: map[string]record.MaintenanceNote{}}
+	return &Keeper{Options: o, latest: map[string]map[string]record.MaintenanceNote{}}
 }
 
 // OnRecords remembers the notes of records that were just read. It does not block.
@@ -55,7 +57,7 @@ func (k *Keeper) OnRecords(records []record.Stored) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, r := range records {
-		k.remember(r.ID, r.Maintenance)
+		k.remember(r.ID, r.Host, r.Maintenance)
 	}
 }
 
@@ -66,16 +68,30 @@ func (k *Keeper) OnServices(services []nova.Service) {
 	k.services = nil
 	for _, service := range services {
 		if marker, isFenced := service.FencingMarker(); isFenced && marker.Maintenance.Serial > 0 {
-			k.remember(marker.ID, marker.Maintenance)
+			k.remember(marker.ID, service.Host, marker.Maintenance)
 			k.services = services
 		}
 	}
 }
 
-func (k *Keeper) remember(id string, note record.MaintenanceNote) {
-	if id != "" && note.Serial > 0 {
-		k.latest[id] = note.Later(k.latest[id])
+func (k *Keeper) remember(id, host string, note record.MaintenanceNote) {
+	if id == "" || note.Serial == 0 {
+		return
 	}
+	if k.latest[id] == nil {
+		k.latest[id] = map[string]record.MaintenanceNote{}
+	}
+	k.latest[id][host] = note.Later(k.latest[id][host])
+}
+
+// recall returns the latest note that was seen with an ID, under any spelling of a host's name.
+func (k *Keeper) recall(id, host string) (latest record.MaintenanceNote) {
+	for _, name := range slices.Sorted(maps.Keys(k.latest[id])) {
+		if hostname.Matches(name, host) {
+			latest = latest.Later(k.latest[id][name])
+		}
+	}
+	return latest
 }
 
 // known returns the latest note that was seen of r's outage. If the cluster has fenced the host again before its lost
@@ -83,11 +99,13 @@ func (k *Keeper) remember(id string, note record.MaintenanceNote) {
 func (k *Keeper) known(r record.Record) record.MaintenanceNote {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	own := k.recall(r.ID, r.Host)
 	if k.services == nil {
-		return k.latest[r.ID]
+		return own
 	}
-	marker, _ := k.Directory(k.services).Of(r).Service.FencingMarker()
-	return k.latest[r.ID].Later(k.latest[marker.ID])
+	service := k.Directory(k.services).Of(r).Service
+	marker, _ := service.FencingMarker()
+	return own.Later(k.recall(marker.ID, service.Host))
 }
 
 func copiesOf(r record.Record, known record.MaintenanceNote, windows []record.Disarmed) copies {

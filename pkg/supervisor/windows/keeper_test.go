@@ -64,6 +64,22 @@ func reasonOfWindow(t *testing.T, cib *store.Memory) string {
 	return ""
 }
 
+func TestKeeperGivesNoHostTheMaintenanceOfOneThatWasRecordedWithIt(t *testing.T) {
+	other := evacuated(inFirst)
+	other.Host = "compute-2"
+	otherService := serviceOf(other)
+	otherService.ID, otherService.Host = "2", other.Host
+	k, cib := newKeeper(t, evacuated(none), record.Disarmed{})
+	k.OnRecords([]record.Stored{{Record: other}})
+	k.OnServices([]nova.Service{serviceOf(evacuated(none)), otherService})
+	if err := k.Reconcile(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if got := reasonOfWindow(t, cib); got != "" {
+		t.Errorf("%s has got the maintenance %q", host, got)
+	}
+}
+
 func TestKeeperTellsALostMaintenanceFromAnEndedOne(t *testing.T) {
 	var noWindow record.Disarmed
 	for _, c := range []struct {
