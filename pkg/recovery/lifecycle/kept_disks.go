@@ -45,7 +45,7 @@ func waitForDisks(r record.Record, n int) blocker {
 		Action:  evacuate.WaysOut(r.Host, r.Storage.HasMarked()),
 	}
 	if r.Power != record.PowerOff { // only another fencing proves that no guest runs there
-		b.Action = record.Steps("Check its console, and wait if it is booting.", b.Action,
+		b.Action = record.Steps("Check its console, and wait if it is booting.", ifSwitchedOff(r.Host), b.Action,
 			"After either, to evacuate it: nova-evac host --fence "+r.Host)
 	}
 	return b

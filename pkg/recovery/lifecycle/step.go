@@ -135,7 +135,7 @@ func (h *State) instancesDown() blocker {
 	case h.isChoiceOverdue(), isBootOverdue && h.judgedInstances().KeepDisks > 0:
 		return waitForDisks(h.Record, h.judgedInstances().KeepDisks)
 	case isBootOverdue:
-		return down.Requiring("Check the console of " + h.Host + ", which does not respond.")
+		return down.Requiring(record.Steps("Check the console of "+h.Host+", which does not respond.", ifSwitchedOff(h.Host)))
 	}
 	return down
 }
