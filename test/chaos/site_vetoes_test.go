@@ -74,6 +74,9 @@ func (s *site) endVeto(v siteVeto) {
 	if v.kind == disarming && s.has(v.kind, v.host) {
 		s.compute(v.host).armedAt = time.Now()
 	}
+	if v.kind == maintenanceMode && s.has(v.kind, v.host) {
+		s.monitoredAt = time.Now()
+	}
 	delete(s.vetoes, v)
 }
 
