@@ -12,9 +12,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 )
 
-// placeholders fills in what the reader of a runbook or an alert does.
+// placeholders fills in what the reader of a runbook or an alert does. It also shortens a wait that would run out here.
 var placeholders = strings.NewReplacer("HOST…", "compute-1 compute-2", "HOST", "compute-1",
-	"{{ $labels.host }}", "compute-1", `"`, "'")
+	"{{ $labels.host }}", "compute-1", `"`, "'", "--wait-protected 5m", "--wait-protected 1s")
 
 // commandsIn returns the commands of nova-evac in the code spans and the indented lines of a text.
 func commandsIn(text string) (commands []string) {
