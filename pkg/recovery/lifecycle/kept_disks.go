@@ -41,11 +41,11 @@ func waitForDisks(r record.Record, n int) blocker {
 	b := blocker{
 		Reason:  record.ReasonInstancesSkipped,
 		Problem: fmt.Sprintf("%s for %s.", screen.Plural(n, "instance waits", "instances wait"), r.Host),
-		Next:    "nova-evac evacuates no disk that may be local.",
+		Next:    "No disk that may be local is evacuated.",
 		Action:  evacuate.WaysOut(r.Host, r.Storage.HasMarked()),
 	}
 	if r.Power != record.PowerOff { // only another fencing proves that no guest runs there
-		b.Action = record.Steps("Check its console, and wait if it is booting.", ifSwitchedOff(r.Host), b.Action,
+		b.Action = record.Steps("Wait if it is booting. "+ifSwitchedOff(r.Host), b.Action,
 			"After either, to evacuate it: nova-evac host --fence "+r.Host)
 	}
 	return b

@@ -108,9 +108,7 @@ func leftAlone(r record.Record, veto permit.Vetoes) blocker {
 }
 
 // ifSwitchedOff is the advice for a host that has had its one power-on, and does not respond.
-func ifSwitchedOff(host string) string {
-	return "If it is off, to power it on again: nova-evac admit " + host
-}
+func ifSwitchedOff(host string) string { return "If it is off: nova-evac admit " + host }
 
 // vetoed returns the reason and the urgency of a wait for a veto's end. It pages if instances are down, unless an
 // operator has chosen that.
