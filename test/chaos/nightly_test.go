@@ -121,6 +121,7 @@ func TestWhichFailuresFailANight(t *testing.T) {
 		{lostDisk, true, 9, 1, true},
 		{splitBrain, true, 9, 1, true},
 		{lostPower, true, 9, 1, true},
+		{wrongPowerOn, true, 9, 1, true},
 		{endedGuest, true, 9, 1, true},
 		{downUnsaid, true, 2, 1, true},
 		{downUnsaid, true, 3, 1, false},

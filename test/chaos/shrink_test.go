@@ -61,7 +61,7 @@ type failure struct {
 
 // worst returns the class of the violation that costs most, or "" if there is none.
 func (f failure) worst() class {
-	for _, c := range []class{lostDisk, splitBrain, endedGuest, lostPower, downUnsaid, brokenRule} {
+	for _, c := range []class{lostDisk, splitBrain, endedGuest, lostPower, wrongPowerOn, downUnsaid, brokenRule} {
 		if slices.ContainsFunc(f.violations, func(v violation) bool { return v.class == c }) {
 			return c
 		}
