@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -61,14 +62,14 @@ func runInstanceMonitor(c *cli.Context) error {
 	logger, flush := daemon.NewLogger(c.App.ErrWriter, c.Bool("verbose"))
 	defer flush()
 	logger.Infof("the instance monitor listens at %s", listener.Addr())
-	libvirt := instancemonitor.Libvirt{Socket: c.String("socket")}
+	libvirt := monitor.Libvirt{Socket: c.String("socket")}
 	log := logrus.NewEntry(logger)
-	storage := instancemonitor.NewStorageWatch(log)
+	storage := monitor.NewStorageWatch(log)
 	go storage.Run(c.Context) // a storage that hangs must not delay the exit
-	remover := instancemonitor.NewRemover(c.Context, instancemonitor.RemoverOptions{Hypervisor: libvirt,
+	remover := monitor.NewRemover(c.Context, monitor.RemoverOptions{Hypervisor: libvirt,
 		Host: func() string { return storage.Marks().Host }, KeepsGuests: c.Bool("keep-leftover-guests"),
 		Now: time.Now, Log: log})
-	server := instancemonitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
+	server := monitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
 		Answer: storage.Answer, Guests: remover.Answer, Log: log}
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)

@@ -3,6 +3,7 @@
 //	on a controller      Pacemaker --> resource --> daemon, which runs a supervisor
 //	                     the fencer --> fence, the last device of a fencing level
 //	on a compute host    systemd --> gate, before nova-compute; depart, when pacemaker_remote stops
+//	                     systemd --> monitor, which answers the supervisors
 //
 // The hook is the fence agent that records a fenced host. It must succeed whatever Nova's state, so it records the host
 // under its plug, which package hostname resolves later. A failure to set forced_down never fails its action off,

@@ -17,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
+	agent "github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -64,7 +65,7 @@ func (c *monitoredCloud) InstanceIDsOn(_ context.Context, host string) ([]string
 }
 
 // addHost starts a monitor, which ends with ctx.
-func (c *monitoredCloud) addHost(ctx context.Context, server instancemonitor.Server, running *sync.WaitGroup) error {
+func (c *monitoredCloud) addHost(ctx context.Context, server agent.Server, running *sync.WaitGroup) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -102,7 +103,7 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 		cloud.seen, cloud.markedAt = map[string]time.Time{}, time.Now().Truncate(time.Second)
 	}
 	for range hosts {
-		if err := cloud.addHost(ctx, instancemonitor.Server{KeyFile: key, Log: log}, &running); err != nil {
+		if err := cloud.addHost(ctx, agent.Server{KeyFile: key, Log: log}, &running); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
@@ -73,7 +74,7 @@ type host struct {
 	refusal instancemonitor.Refusal
 	marks   instancemonitor.Marks // what its monitor reports
 	// remover is nil until the monitor's present process has had a GuestRequest.
-	remover     *instancemonitor.Remover
+	remover     *monitor.Remover
 	stopRemover func()
 }
 

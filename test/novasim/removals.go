@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
@@ -89,7 +90,7 @@ func (c *Cloud) AskGuests(r instancemonitor.GuestRequest) (map[string]instancemo
 	return remover.Answer(context.Background(), r)
 }
 
-func (c *Cloud) removerOf(name string) (*instancemonitor.Remover, error) {
+func (c *Cloud) removerOf(name string) (*monitor.Remover, error) {
 	defer c.look()()
 	h := c.host(name)
 	switch {
@@ -104,7 +105,7 @@ func (c *Cloud) removerOf(name string) (*instancemonitor.Remover, error) {
 	ctx, h.stopRemover = context.WithCancel(c.cfg.Context)
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
-	h.remover = instancemonitor.NewRemover(ctx, instancemonitor.RemoverOptions{
+	h.remover = monitor.NewRemover(ctx, monitor.RemoverOptions{
 		Hypervisor: hypervisor{h}, Host: func() string { return name }, Now: c.cfg.Now, Log: logrus.NewEntry(logger),
 		KeepsGuests: h.refusal == instancemonitor.KeepsGuests,
 	})
@@ -152,18 +153,18 @@ func (v hypervisor) find(ctx context.Context, id string) (*instance, error) {
 	case v.h.noLibvirt:
 		return nil, errNoLibvirt
 	case !v.h.disks[id] && !v.h.guests[id]:
-		return nil, instancemonitor.ErrNoDomain
+		return nil, monitor.ErrNoDomain
 	}
 	return v.h.cloud.byID[id], nil
 }
 
-func (v hypervisor) Inspect(ctx context.Context, id string) (instancemonitor.Inspection, error) {
+func (v hypervisor) Inspect(ctx context.Context, id string) (monitor.Inspection, error) {
 	defer v.h.cloud.look()()
 	i, err := v.find(ctx, id)
 	if err != nil {
-		return instancemonitor.Inspection{}, err
+		return monitor.Inspection{}, err
 	}
-	return instancemonitor.Inspection{
+	return monitor.Inspection{
 		Created: v.h.defined[id], State: v.h.cloud.domain(i, v.h).State, HasBlockDevice: v.h.hasBlockDeviceOf(i),
 	}, nil
 }

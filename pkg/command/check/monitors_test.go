@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -117,7 +118,7 @@ func serveMonitor(t *testing.T, keyFile string, query func(context.Context) erro
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := instancemonitor.Server{KeyFile: keyFile, Log: logrus.NewEntry(logrus.New()),
+	server := monitor.Server{KeyFile: keyFile, Log: logrus.NewEntry(logrus.New()),
 		Domains: func(ctx context.Context) ([]instancemonitor.Domain, error) { return nil, query(ctx) }}
 	var running sync.WaitGroup
 	running.Go(func() {

@@ -16,7 +16,7 @@ type Client struct {
 	// KeyFile has Pacemaker's key. It is read for each request, so a new key needs no restart.
 	KeyFile string
 
-	keys keyCache
+	keys KeyCache
 }
 
 // The errors of a Client, besides ErrOtherKey, ErrTooOld and ErrTooOldForGuests. No error names an address, so that
@@ -41,11 +41,11 @@ func (c *Client) Ask(ctx context.Context, address string) (report Report, err er
 // AskDisks puts a question to the monitor at an address, within the limits of Ask. An error means that nothing is
 // known. The caller must compare the answer's Host with the host that it has meant to ask.
 func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (answer DiskAnswer, err error) {
-	if err := q.check(); err != nil {
+	if err := q.Check(); err != nil {
 		return DiskAnswer{}, err
 	}
-	err = c.exchange(ctx, address, []string{disksProtocol}, func(conn *tls.Conn) (err error) {
-		if conn.ConnectionState().NegotiatedProtocol != disksProtocol {
+	err = c.exchange(ctx, address, []string{DisksProtocol}, func(conn *tls.Conn) (err error) {
+		if conn.ConnectionState().NegotiatedProtocol != DisksProtocol {
 			return ErrTooOld
 		}
 		if err := json.NewEncoder(conn).Encode(q); err != nil {
@@ -60,11 +60,11 @@ func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (
 // AskGuests sends a request to the monitor at an address, within the limits of Ask. The results are those of the type
 // AskGuests. The monitor of another host than the request's fails.
 func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) (guests map[string]Guest, err error) {
-	if err := r.check(); err != nil {
+	if err := r.Check(); err != nil {
 		return nil, err
 	}
-	err = c.exchange(ctx, address, []string{guestsProtocol}, func(conn *tls.Conn) (err error) {
-		if conn.ConnectionState().NegotiatedProtocol != guestsProtocol {
+	err = c.exchange(ctx, address, []string{GuestsProtocol}, func(conn *tls.Conn) (err error) {
+		if conn.ConnectionState().NegotiatedProtocol != GuestsProtocol {
 			return ErrTooOldForGuests
 		}
 		if err := json.NewEncoder(conn).Encode(r); err != nil {
@@ -78,14 +78,14 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 
 // exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake.
 func (c *Client) exchange(ctx context.Context, address string, protocols []string, talk func(*tls.Conn) error) error {
-	config, err := c.keys.load(c.KeyFile)
+	config, err := c.keys.Load(c.KeyFile)
 	if err != nil {
 		return err
 	}
 	config.NextProtos = protocols
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
 	defer cancel()
-	plain, err := (&net.Dialer{Timeout: handshakeTimeout}).DialContext(ctx, "tcp", address)
+	plain, err := (&net.Dialer{Timeout: HandshakeTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return withoutAddress(ctx, err)
 	}

@@ -34,20 +34,20 @@ var ErrOtherKey = errors.New("it has another key")
 // KeyFile returns the path of Pacemaker's key, according to this process's environment.
 func KeyFile() string { return cmp.Or(os.Getenv(KeyFileVariable), DefaultKeyFile) }
 
-// LoadKey returns the TLS configuration with which a Server and a Client prove to each other that they have the key in
+// LoadKey returns the TLS configuration with which a monitor and a Client prove to each other that they have the key in
 // a file. The key itself is never sent, and cannot be recovered from the derived one.
-func LoadKey(path string) (*tls.Config, error) { return new(keyCache).load(path) }
+func LoadKey(path string) (*tls.Config, error) { return new(KeyCache).Load(path) }
 
-// keyCache saves deriving the same configuration for each connection. It is safe for concurrent use.
-type keyCache struct{ last atomic.Pointer[derivedKey] }
+// KeyCache saves deriving the same configuration for each connection. It is safe for concurrent use.
+type KeyCache struct{ last atomic.Pointer[derivedKey] }
 
 type derivedKey struct {
 	secret []byte
 	config *tls.Config
 }
 
-// load is LoadKey. It reads the file each time, and the caller may change the result.
-func (c *keyCache) load(path string) (*tls.Config, error) {
+// Load is LoadKey. It reads the file each time, and the caller may change the result.
+func (c *KeyCache) Load(path string) (*tls.Config, error) {
 	secret, err := readKey(path)
 	if err != nil {
 		return nil, fmt.Errorf("read Pacemaker's key: %w", err)

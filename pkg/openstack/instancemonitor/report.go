@@ -1,11 +1,6 @@
 // Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains and for the disks
-// that it finds, and have it remove a leftover guest. A Server runs on the host, and a Client asks it. The monitor runs
-// no tool of Pacemaker, since those can crash or hang the controller that holds the host's connection.
-//
-//	Client.Ask       -> Server -> Libvirt.Domains, StorageWatch.Marks
-//	Client.AskGuests -> Server -> Remover.Answer      -> removal.run, the only one that changes a domain
-//	Client.AskDisks  -> Server -> StorageWatch.Answer -> compute.look -> look.py, in nova-compute's place
-//	every minute:                 StorageWatch.Run    -> compute.look -> look.py writes the mark; mountNoter
+// that it finds, and have it remove a leftover guest. It has the protocol and the Client. The server that runs on the
+// host is in pkg/agent/monitor.
 //
 // A mark is a host's name with a time, in the directory or the pool that has the disks of the host's instances.
 package instancemonitor

@@ -16,17 +16,30 @@ import (
 // This file reads what another process has sent. IDs and names end up in paths, in requests to Nova and in commands for
 // operators, so nothing passes unchecked.
 
+// Port is the TCP port of every instance monitor, the one after pacemaker_remote's.
+const Port = "3122"
+
+// The limits of a connection, which both ends keep.
+const (
+	// HandshakeTimeout is how long a client without the key can occupy a monitor.
+	HandshakeTimeout = 2 * time.Second
+	// LibvirtTimeout is how long libvirt may take to list or inspect its domains.
+	LibvirtTimeout = 5 * time.Second
+	// ExchangeTimeout limits a whole connection, at both ends.
+	ExchangeTimeout = HandshakeTimeout + LibvirtTimeout + time.Second
+)
+
 // The TLS application protocols. Without one, the monitor sends a Report. A monitor of 0.8.0 agrees to none.
 const (
-	// disksProtocol begins with a DiskQuestion, and ends with a diskReply.
-	disksProtocol = "nova-evac-disks/1"
-	// guestsProtocol begins with a GuestRequest, and ends with a guestReply.
-	guestsProtocol = "nova-evac-guests/1"
+	// DisksProtocol begins with a DiskQuestion, and ends with a DiskReply.
+	DisksProtocol = "nova-evac-disks/1"
+	// GuestsProtocol begins with a GuestRequest, and ends with a GuestReply.
+	GuestsProtocol = "nova-evac-guests/1"
 )
 
 const (
-	// maxMessageSize is enough for more than ten thousand domains, instances or marks.
-	maxMessageSize = 1 << 20
+	// MaxMessageSize is enough for more than ten thousand domains, instances or marks.
+	MaxMessageSize = 1 << 20
 	// maxTextLength is how many characters of a host's error, or of its storage's name, are kept.
 	maxTextLength = 200
 )
@@ -37,16 +50,17 @@ var (
 	hostName = regexp.MustCompile(`^\w[\w.:@-]*$`)
 )
 
-func isHostName(name string) bool { return len(name) <= maxTextLength && hostName.MatchString(name) }
+// IsHostName reports whether a host of that name can have a mark.
+func IsHostName(name string) bool { return len(name) <= maxTextLength && hostName.MatchString(name) }
 
-// diskReply is a DiskAnswer, or why there is none.
-type diskReply struct {
+// DiskReply is a DiskAnswer, or why there is none.
+type DiskReply struct {
 	DiskAnswer
 	Error string `json:"error,omitempty"`
 }
 
-// guestReply is the answer to a GuestRequest, or why there is none.
-type guestReply struct {
+// GuestReply is the answer to a GuestRequest, or why there is none.
+type GuestReply struct {
 	Host   string           `json:"host,omitempty"`
 	Guests map[string]Guest `json:"guests,omitempty"`
 	Error  string           `json:"error,omitempty"`
@@ -61,21 +75,21 @@ func CheckHost(meant, actual string) error {
 	case meant:
 		return nil
 	}
-	return fmt.Errorf("the monitor of %s answers at its address", printable(actual))
+	return fmt.Errorf("the monitor of %s answers at its address", Printable(actual))
 }
 
-// decode reads one message. what names it in an error.
-func decode(from io.Reader, what string, message any) error {
-	limited := &io.LimitedReader{R: from, N: maxMessageSize}
+// Decode reads one message. what names it in an error.
+func Decode(from io.Reader, what string, message any) error {
+	limited := &io.LimitedReader{R: from, N: MaxMessageSize}
 	err := json.NewDecoder(limited).Decode(message)
 	if err != nil && limited.N == 0 {
-		return fmt.Errorf("%s is larger than %d bytes", what, maxMessageSize)
+		return fmt.Errorf("%s is larger than %d bytes", what, MaxMessageSize)
 	}
 	return err
 }
 
-// printable returns a text that is fit for one line of a message.
-func printable(text string) string {
+// Printable returns a text that is fit for one line of a message.
+func Printable(text string) string {
 	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return '?'
@@ -86,13 +100,13 @@ func printable(text string) string {
 
 func readReport(from io.Reader) (Report, error) {
 	var r Report
-	if err := decode(from, "its report", &r); err != nil {
+	if err := Decode(from, "its report", &r); err != nil {
 		return Report{}, err
 	}
 	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return !uuid.MatchString(d.ID) }) {
 		return Report{}, errors.New("its report has an ID that is no UUID")
 	}
-	r.LibvirtError = printable(r.LibvirtError)
+	r.LibvirtError = Printable(r.LibvirtError)
 	if r.Marks != nil {
 		*r.Marks = r.Marks.checked()
 	}
@@ -101,37 +115,39 @@ func readReport(from io.Reader) (Report, error) {
 
 // checked returns the marks that can be used. A fault in them is their Error, so that it does not cost the domains.
 func (m Marks) checked() Marks {
-	m.Error = printable(m.Error)
+	m.Error = Printable(m.Error)
 	if m.Storage == (Storage{}) && m.Error != "" { // no attempt has succeeded
 		return Marks{Error: m.Error}
 	}
 	var err error
-	if m.Storage, err = m.Storage.checked(); err != nil {
+	if m.Storage, err = m.Storage.Checked(); err != nil {
 		return Marks{Error: err.Error()}
 	}
-	maps.DeleteFunc(m.Seen, func(host string, at time.Time) bool { return !isHostName(host) || at.IsZero() })
+	maps.DeleteFunc(m.Seen, func(host string, at time.Time) bool { return !IsHostName(host) || at.IsZero() })
 	return m
 }
 
-func (s Storage) checked() (Storage, error) {
-	if !isHostName(s.Host) {
-		return Storage{}, fmt.Errorf("nova-compute calls itself %q, which is no host name", printable(s.Host))
+// Checked returns the storage with a printable name, and fails if its host or its kind cannot be used.
+func (s Storage) Checked() (Storage, error) {
+	if !IsHostName(s.Host) {
+		return Storage{}, fmt.Errorf("nova-compute calls itself %q, which is no host name", Printable(s.Host))
 	}
 	if !slices.Contains([]StorageKind{Files, Ceph, LVM}, s.Kind) {
-		return Storage{}, fmt.Errorf("its storage is of the unknown kind %q", printable(string(s.Kind)))
+		return Storage{}, fmt.Errorf("its storage is of the unknown kind %q", Printable(string(s.Kind)))
 	}
-	s.Name = printable(s.Name)
+	s.Name = Printable(s.Name)
 	return s, nil
 }
 
-func (q DiskQuestion) check() error {
+// Check fails unless each name and ID of the question is fit for a path.
+func (q DiskQuestion) Check() error {
 	hosts := q.Retired
 	if q.Source != "" || len(q.Instances) > 0 {
 		hosts = append([]string{q.Source}, hosts...)
 	}
 	for _, host := range hosts {
-		if !isHostName(host) {
-			return fmt.Errorf("the question has %q, which is no host name", printable(host))
+		if !IsHostName(host) {
+			return fmt.Errorf("the question has %q, which is no host name", Printable(host))
 		}
 	}
 	if slices.ContainsFunc(q.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
@@ -141,14 +157,14 @@ func (q DiskQuestion) check() error {
 }
 
 func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
-	var reply diskReply
-	if err := decode(from, "its answer", &reply); err != nil {
+	var reply DiskReply
+	if err := Decode(from, "its answer", &reply); err != nil {
 		return DiskAnswer{}, err
 	}
 	if reply.Error != "" {
-		return DiskAnswer{}, errors.New(printable(reply.Error))
+		return DiskAnswer{}, errors.New(Printable(reply.Error))
 	}
-	storage, err := reply.Storage.checked()
+	storage, err := reply.Storage.Checked()
 	if err != nil {
 		return DiskAnswer{}, err
 	}
@@ -159,9 +175,10 @@ func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
 	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found, Unknown: reply.Unknown}, nil
 }
 
-func (r GuestRequest) check() error {
-	if !isHostName(r.Host) {
-		return fmt.Errorf("the request has %q, which is no host name", printable(r.Host))
+// Check fails if the request has a malformed name or ID, or a removal that names no single guest.
+func (r GuestRequest) Check() error {
+	if !IsHostName(r.Host) {
+		return fmt.Errorf("the request has %q, which is no host name", Printable(r.Host))
 	}
 	if slices.ContainsFunc(r.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
 		return errors.New("the request has an ID that is no UUID")
@@ -179,12 +196,12 @@ func (r GuestRequest) check() error {
 }
 
 func readGuests(from io.Reader, r GuestRequest) (map[string]Guest, error) {
-	var reply guestReply
-	if err := decode(from, "its answer", &reply); err != nil {
+	var reply GuestReply
+	if err := Decode(from, "its answer", &reply); err != nil {
 		return nil, err
 	}
 	if reply.Error != "" {
-		return nil, errors.New(printable(reply.Error))
+		return nil, errors.New(Printable(reply.Error))
 	}
 	if err := CheckHost(r.Host, reply.Host); err != nil {
 		return nil, err
@@ -197,7 +214,7 @@ func readGuests(from io.Reader, r GuestRequest) (map[string]Guest, error) {
 		if guest.Created.IsZero() && guest.Refusal == "" {
 			return nil, errors.New("its answer has a guest with neither a time nor a refusal")
 		}
-		guest.Refusal = Refusal(printable(string(guest.Refusal)))
+		guest.Refusal = Refusal(Printable(string(guest.Refusal)))
 		reply.Guests[id] = guest
 	}
 	return reply.Guests, nil

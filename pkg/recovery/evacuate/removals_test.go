@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -77,7 +78,7 @@ func simulateLostResults(t *testing.T, batches []novasim.Batch, test func(h *hea
 			},
 		}
 		test(h)
-		time.Sleep(instancemonitor.RemovalTimeout) // a removal outlasts its client
+		time.Sleep(monitor.RemovalTimeout) // a removal outlasts its client
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
@@ -18,7 +19,7 @@ import (
 // shutdownTime is how long a guest takes to obey its power button.
 const shutdownTime = 2 * time.Second
 
-// hypervisor implements instancemonitor.Hypervisor. Only a nova-compute that runs can change a domain.
+// hypervisor implements monitor.Hypervisor. Only a nova-compute that runs can change a domain.
 type hypervisor struct {
 	statePath string
 	log       *logrus.Entry
@@ -56,16 +57,16 @@ func (h hypervisor) Domains(context.Context) (domains []instancemonitor.Domain, 
 	return domains, err
 }
 
-func (h hypervisor) Inspect(_ context.Context, id string) (instancemonitor.Inspection, error) {
+func (h hypervisor) Inspect(_ context.Context, id string) (monitor.Inspection, error) {
 	all, err := h.read()
 	if err != nil {
-		return instancemonitor.Inspection{}, err
+		return monitor.Inspection{}, err
 	}
 	d, exists := all[id]
 	if !exists {
-		return instancemonitor.Inspection{}, instancemonitor.ErrNoDomain
+		return monitor.Inspection{}, monitor.ErrNoDomain
 	}
-	return instancemonitor.Inspection{Created: time.Unix(int64(d.Started), 0).UTC(), State: d.state()}, nil
+	return monitor.Inspection{Created: time.Unix(int64(d.Started), 0).UTC(), State: d.state()}, nil
 }
 
 func (hypervisor) CheckAccess(context.Context) error { return nil }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
@@ -30,9 +31,9 @@ func main() {
 	ctx, keyFile, statePath := context.Background(), os.Args[1], os.Args[2]
 	host := filepath.Base(statePath)
 	guests, disks := hypervisor{statePath, log}, pool{hosts: filepath.Dir(statePath), host: host}
-	remover := instancemonitor.NewRemover(ctx, instancemonitor.RemoverOptions{
+	remover := monitor.NewRemover(ctx, monitor.RemoverOptions{
 		Hypervisor: guests, Host: func() string { return host }, Now: time.Now, Log: log})
-	server := instancemonitor.Server{KeyFile: keyFile, Domains: guests.Domains, Marks: disks.marks,
+	server := monitor.Server{KeyFile: keyFile, Domains: guests.Domains, Marks: disks.marks,
 		Answer: disks.answer, Guests: remover.Answer, Log: log}
 	go func() { log.Fatal(disks.writeMarks()) }()
 	log.Fatal(server.Serve(ctx, listener))

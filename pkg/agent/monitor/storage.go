@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
@@ -35,7 +36,7 @@ type StorageWatch struct {
 	wake chan struct{}
 
 	mu    sync.Mutex
-	marks Marks
+	marks protocol.Marks
 	// writingSince is zero between two attempts.
 	writingSince time.Time
 	retired      map[string]bool
@@ -43,8 +44,8 @@ type StorageWatch struct {
 
 // pendingQuestion waits for a look that begins after it has arrived.
 type pendingQuestion struct {
-	DiskQuestion
-	reply chan<- diskReply
+	protocol.DiskQuestion
+	reply chan<- protocol.DiskReply
 }
 
 // NewStorageWatch returns a watch of this machine's nova-compute. It does nothing before Run.
@@ -57,7 +58,8 @@ func NewStorageWatch(log *logrus.Entry) *StorageWatch {
 func newStorageWatch(look func(context.Context, time.Duration, lookRequest) (view, error), noteMount func(view) error,
 	log *logrus.Entry) *StorageWatch {
 	return &StorageWatch{look: look, noteMount: noteMount, log: log, questions: make(chan pendingQuestion),
-		wake: make(chan struct{}, 1), marks: Marks{Error: "its monitor has just started"}, retired: map[string]bool{}}
+		wake: make(chan struct{}, 1), marks: protocol.Marks{Error: "its monitor has just started"},
+		retired: map[string]bool{}}
 }
 
 // Run works until ctx ends. It returns when its children have ended, which may be never if the storage hangs.
@@ -69,7 +71,7 @@ func (w *StorageWatch) Run(ctx context.Context) {
 }
 
 // Marks is the value of Server.Marks.
-func (w *StorageWatch) Marks() Marks {
+func (w *StorageWatch) Marks() protocol.Marks {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	marks := w.marks
@@ -80,27 +82,27 @@ func (w *StorageWatch) Marks() Marks {
 }
 
 // Answer is the value of Server.Answer.
-func (w *StorageWatch) Answer(ctx context.Context, q DiskQuestion) (DiskAnswer, error) {
-	if err := q.check(); err != nil {
-		return DiskAnswer{}, err
+func (w *StorageWatch) Answer(ctx context.Context, q protocol.DiskQuestion) (protocol.DiskAnswer, error) {
+	if err := q.Check(); err != nil {
+		return protocol.DiskAnswer{}, err
 	}
 	w.retire(q.Retired)
 	ctx, cancel := context.WithTimeout(ctx, questionTimeout)
 	defer cancel()
-	replies := make(chan diskReply, 1)
+	replies := make(chan protocol.DiskReply, 1)
 	select {
 	case w.questions <- pendingQuestion{q, replies}:
 	case <-ctx.Done():
-		return DiskAnswer{}, errTimeout
+		return protocol.DiskAnswer{}, errTimeout
 	}
 	select {
 	case reply := <-replies:
 		if reply.Error != "" {
-			return DiskAnswer{}, errors.New(reply.Error)
+			return protocol.DiskAnswer{}, errors.New(reply.Error)
 		}
 		return reply.DiskAnswer, nil
 	case <-ctx.Done():
-		return DiskAnswer{}, errTimeout
+		return protocol.DiskAnswer{}, errTimeout
 	}
 }
 
@@ -137,15 +139,15 @@ func (w *StorageWatch) answerAll(ctx context.Context, questions []pendingQuestio
 	v, err := w.look(ctx, lookTimeout, lookRequest{Instances: slices.Compact(instances)})
 	for _, q := range questions {
 		if err != nil {
-			q.reply <- diskReply{Error: err.Error()}
+			q.reply <- protocol.DiskReply{Error: err.Error()}
 			continue
 		}
-		q.reply <- diskReply{DiskAnswer: v.answer(q.DiskQuestion)}
+		q.reply <- protocol.DiskReply{DiskAnswer: v.answer(q.DiskQuestion)}
 	}
 }
 
-func (v view) answer(q DiskQuestion) DiskAnswer {
-	answer := DiskAnswer{Storage: v.Storage, Mark: v.marks[q.Source]}
+func (v view) answer(q protocol.DiskQuestion) protocol.DiskAnswer {
+	answer := protocol.DiskAnswer{Storage: v.Storage, Mark: v.marks[q.Source]}
 	for _, id := range q.Instances {
 		switch {
 		case v.isFound[id]:
@@ -176,7 +178,7 @@ func (w *StorageWatch) writeMarks(ctx context.Context) {
 	for ctx.Err() == nil {
 		pause := markRetryInterval
 		if v, isWritten := w.writeMark(ctx); isWritten {
-			pause = MarkInterval
+			pause = protocol.MarkInterval
 			if err := w.noteMount(v); err != nil && err.Error() != lastNoteError {
 				lastNoteError = err.Error()
 				w.log.Warn(err)
@@ -202,10 +204,10 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 	w.mu.Unlock()
 
 	v, err := w.look(ctx, markTimeout, request)
-	marks := Marks{Storage: v.Storage, Written: v.marks[v.Host], Seen: v.marks}
+	marks := protocol.Marks{Storage: v.Storage, Written: v.marks[v.Host], Seen: v.marks}
 	if err != nil {
 		marks = before
-		marks.Error = printable(err.Error())
+		marks.Error = protocol.Printable(err.Error())
 	}
 	w.mu.Lock()
 	w.marks, w.writingSince = marks, time.Time{}
@@ -217,7 +219,15 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 	case err != nil:
 		w.log.Warnf("mark the instances' storage: %s", marks.Error)
 	default:
-		w.log.Infof("nova-compute of %s keeps its disks in %s (%s)", v.Host, printable(v.Name), v.Kind)
+		w.log.Infof("nova-compute of %s keeps its disks in %s (%s)", v.Host, protocol.Printable(v.Name), v.Kind)
 	}
 	return v, err == nil
+}
+
+func setOf(values []string) map[string]bool {
+	set := make(map[string]bool, len(values))
+	for _, value := range values {
+		set[value] = true
+	}
+	return set
 }

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/mounts"
 )
 
@@ -28,7 +29,7 @@ const startupTime = time.Minute
 
 // settings is the output of settings.py.
 type settings struct {
-	Storage
+	protocol.Storage
 	IsLibvirt bool   `json:"is_libvirt"`
 	CephUser  string `json:"ceph_user"`
 	CephConf  string `json:"ceph_conf"`
@@ -37,7 +38,7 @@ type settings struct {
 	ChangedAt   int64  `json:"changed_at"`
 }
 
-// lookRequest is the input of look.py. Its IDs and names have passed DiskQuestion.check.
+// lookRequest is the input of look.py. Its IDs and names have passed DiskQuestion.Check.
 type lookRequest struct {
 	Settings  settings `json:"settings"`
 	Instances []string `json:"instances"`
@@ -57,7 +58,7 @@ type lookResult struct {
 
 // view is what nova-compute would see now.
 type view struct {
-	Storage
+	protocol.Storage
 	marks              map[string]time.Time
 	isFound, isUnknown map[string]bool
 
@@ -91,16 +92,17 @@ func (c *compute) look(ctx context.Context, limit time.Duration, request lookReq
 		return view{}, err
 	}
 	var result lookResult
-	if s.Kind != LVM { // Nova makes a new volume at each evacuation, even in a volume group that several hosts have
+	// Nova makes a new volume at each evacuation, even in a volume group that several hosts have.
+	if s.Kind != protocol.LVM {
 		request.Settings = s
 		if err := p.run(ctx, lookScript, limit, request, &result); err != nil {
-			return view{}, fmt.Errorf("look at %s: %w", printable(s.Name), err)
+			return view{}, fmt.Errorf("look at %s: %w", protocol.Printable(s.Name), err)
 		}
 	}
 	v := view{Storage: s.Storage, marks: map[string]time.Time{}, isFound: setOf(result.Found),
 		isUnknown: setOf(result.Unknown), directory: result.Directory, mounts: p.mounts, started: p.id.started()}
 	for host, seconds := range result.Marks {
-		if isHostName(host) {
+		if protocol.IsHostName(host) {
 			v.marks[host] = time.Unix(seconds, 0).UTC()
 		}
 	}
@@ -164,8 +166,8 @@ func (c *compute) settingsOf(ctx context.Context, limit time.Duration, p process
 func (s settings) check(readBy time.Time) error {
 	if time.Unix(s.ChangedAt, 0).After(readBy) {
 		return fmt.Errorf("%s has changed since nova-compute started, so its storage is unknown until it restarts",
-			printable(s.ChangedFile))
+			protocol.Printable(s.ChangedFile))
 	}
-	_, err := s.Storage.checked()
+	_, err := s.Storage.Checked()
 	return err
 }

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"cmp"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file has the steps of a removal that a Remover has accepted.
@@ -18,7 +20,7 @@ import (
 
 const (
 	// RemovalTimeout is how long after its acceptance a removal has ended or failed.
-	RemovalTimeout = 2 * ShutdownTimeout
+	RemovalTimeout = 2 * protocol.ShutdownTimeout
 	// pressInterval is how often the power button is pressed. A guest that boots misses it.
 	pressInterval = 5 * time.Second
 	// stepInterval is how soon a guest that has shut down is noticed. Its users wait meanwhile.
@@ -71,18 +73,18 @@ func (r *removal) step(ctx context.Context) (isGone bool, err error) {
 		r.log.Warn("the guest has been replaced by another, which stays")
 		return true, nil
 	case domain.IsBusy:
-		return false, errors.New(Busy.Explain())
-	case domain.State == ShutOff:
+		return false, errors.New(protocol.Busy.Explain())
+	case domain.State == protocol.ShutOff:
 		if err := r.hypervisor.Undefine(brief, r.id); err != nil {
 			return false, fmt.Errorf("undefine its domain: %w", err)
 		}
 		r.log.Info("removed the guest, and kept its disks")
 		return true, nil
-	case time.Since(r.began) >= ShutdownTimeout:
+	case time.Since(r.began) >= protocol.ShutdownTimeout:
 		if err := r.hypervisor.Destroy(ctx, r.id); err != nil { // libvirt waits for QEMU to end
 			return false, fmt.Errorf("destroy its domain: %w", err)
 		}
-		r.log.Warnf("destroyed the guest, which has ignored its power button for %v", ShutdownTimeout)
+		r.log.Warnf("destroyed the guest, which has ignored its power button for %v", protocol.ShutdownTimeout)
 	case time.Since(r.lastPress) >= pressInterval:
 		r.lastPress = time.Now()
 		if err := r.hypervisor.PressPowerButton(brief, r.id); err != nil {

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 	logtest "github.com/sirupsen/logrus/hooks/test"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // fakeGuest is a domain of a fakeHost.
@@ -49,7 +51,7 @@ func onHost(t *testing.T, test func(*testing.T, *fakeHost)) {
 	synctest.Test(t, func(t *testing.T) {
 		h := &fakeHost{t: t, began: time.Now(), guests: map[string]*fakeGuest{}}
 		for _, id := range []string{leftover, neighbour} {
-			h.guests[id] = &fakeGuest{Created: h.created(), State: Running, obeysPress: 1}
+			h.guests[id] = &fakeGuest{Created: h.created(), State: protocol.Running, obeysPress: 1}
 		}
 		h.start(func(*RemoverOptions) {})
 		test(t, h)
@@ -74,11 +76,11 @@ func (h *fakeHost) change(change func(*fakeGuest)) {
 	change(h.guests[leftover])
 }
 
-func (h *fakeHost) Domains(context.Context) (domains []Domain, _ error) {
+func (h *fakeHost) Domains(context.Context) (domains []protocol.Domain, _ error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for id, g := range h.guests {
-		domains = append(domains, Domain{ID: id, State: g.State})
+		domains = append(domains, protocol.Domain{ID: id, State: g.State})
 	}
 	return domains, h.err
 }
@@ -128,14 +130,14 @@ func (h *fakeHost) PressPowerButton(_ context.Context, id string) error {
 	return h.use("press", id, func(g *fakeGuest) error {
 		g.presses++
 		if g.presses == g.obeysPress {
-			time.AfterFunc(shutdownTime, func() { h.change(func(*fakeGuest) { g.State = ShutOff }) })
+			time.AfterFunc(shutdownTime, func() { h.change(func(*fakeGuest) { g.State = protocol.ShutOff }) })
 		}
 		return nil
 	})
 }
 
 func (h *fakeHost) Destroy(_ context.Context, id string) error {
-	return h.use("destroy", id, func(g *fakeGuest) error { g.State = ShutOff; return nil })
+	return h.use("destroy", id, func(g *fakeGuest) error { g.State = protocol.ShutOff; return nil })
 }
 
 func (h *fakeHost) Undefine(_ context.Context, id string) error {
@@ -147,13 +149,13 @@ func (h *fakeHost) Undefine(_ context.Context, id string) error {
 	})
 }
 
-func removalOf(created time.Time) GuestRequest {
-	return GuestRequest{Host: "compute-2", Instances: []string{leftover},
+func removalOf(created time.Time) protocol.GuestRequest {
+	return protocol.GuestRequest{Host: "compute-2", Instances: []string{leftover},
 		Remove: map[string]time.Time{leftover: created}}
 }
 
 // send returns the leftover guest from the answer to a request whose client dies afterwards. It is zero if it is gone.
-func (h *fakeHost) send(r GuestRequest) Guest {
+func (h *fakeHost) send(r protocol.GuestRequest) protocol.Guest {
 	h.t.Helper()
 	ctx, cancel := context.WithCancel(h.t.Context())
 	defer cancel()
@@ -162,10 +164,10 @@ func (h *fakeHost) send(r GuestRequest) Guest {
 	return guests[leftover]
 }
 
-func (h *fakeHost) remove() Guest { return h.send(removalOf(h.created())) }
+func (h *fakeHost) remove() protocol.Guest { return h.send(removalOf(h.created())) }
 
-func (h *fakeHost) ask() Guest {
-	return h.send(GuestRequest{Host: "compute-2", Instances: []string{leftover}})
+func (h *fakeHost) ask() protocol.Guest {
+	return h.send(protocol.GuestRequest{Host: "compute-2", Instances: []string{leftover}})
 }
 
 // expectChanges waits until any removal has ended, and compares what was done to the guest.
@@ -188,7 +190,7 @@ func (h *fakeHost) expectLog(want string) {
 	}
 }
 
-func expectGuest(t *testing.T, got, want Guest) {
+func expectGuest(t *testing.T, got, want protocol.Guest) {
 	t.Helper()
 	if got != want {
 		t.Errorf("guest: got %+v, want %+v", got, want)
@@ -197,9 +199,9 @@ func expectGuest(t *testing.T, got, want Guest) {
 
 func TestAGuestThatObeysIsUndefinedWithinHalfASecond(t *testing.T) {
 	onHost(t, func(t *testing.T, h *fakeHost) {
-		expectGuest(t, h.remove(), Guest{Created: h.created(), State: Running, IsBeingRemoved: true})
+		expectGuest(t, h.remove(), protocol.Guest{Created: h.created(), State: protocol.Running, IsBeingRemoved: true})
 		h.expectChanges("0s press", "3.5s undefine")
-		expectGuest(t, h.ask(), Guest{})
+		expectGuest(t, h.ask(), protocol.Guest{})
 		h.expectLog("removing a leftover guest")
 		h.expectLog("removed the guest")
 	})
@@ -215,11 +217,12 @@ func TestAGuestThatBootsGetsItsPowerButtonAgain(t *testing.T) {
 
 func TestAGuestThatIgnoresItsPowerButtonIsDestroyedAfterAMinute(t *testing.T) {
 	onHost(t, func(t *testing.T, h *fakeHost) {
-		created := h.began.Add(time.Second - MaxGuestAge) // it comes of age meanwhile, which must not leave it off
+		// It comes of age meanwhile, which must not leave it off.
+		created := h.began.Add(time.Second - protocol.MaxGuestAge)
 		h.change(func(g *fakeGuest) { g.obeysPress, g.Created = 0, created })
 		h.send(removalOf(created))
 		time.Sleep(2 * time.Second)
-		expectGuest(t, h.ask(), Guest{Created: created, State: Running, IsBeingRemoved: true})
+		expectGuest(t, h.ask(), protocol.Guest{Created: created, State: protocol.Running, IsBeingRemoved: true})
 		var want []string
 		for at := time.Duration(0); at < time.Minute; at += 5 * time.Second {
 			want = append(want, fmt.Sprint(at, " press"))
@@ -232,9 +235,9 @@ func TestARepeatedRequestStartsNoSecondRemoval(t *testing.T) {
 	onHost(t, func(t *testing.T, h *fakeHost) {
 		h.remove()
 		time.Sleep(1200 * time.Millisecond)
-		expectGuest(t, h.remove(), Guest{Created: h.created(), State: Running, IsBeingRemoved: true})
+		expectGuest(t, h.remove(), protocol.Guest{Created: h.created(), State: protocol.Running, IsBeingRemoved: true})
 		h.expectChanges("0s press", "3.5s undefine")
-		expectGuest(t, h.remove(), Guest{})
+		expectGuest(t, h.remove(), protocol.Guest{})
 		h.expectLog("has no domain here")
 	})
 }
@@ -245,21 +248,22 @@ func TestWhichGuestsAreKept(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		arrange func(*fakeHost, *fakeGuest)
-		want    Refusal
+		want    protocol.Refusal
 	}{
-		"an old one":              {aged(MaxGuestAge), TooOld},
-		"one from the future":     {aged(-maxClockStep - time.Second), TooOld},
-		"one that is not Nova's":  {func(_ *fakeHost, g *fakeGuest) { g.Created = time.Time{} }, TooOld},
-		"one that migrates":       {func(_ *fakeHost, g *fakeGuest) { g.IsBusy = true }, Busy},
-		"one that hangs":          {func(_ *fakeHost, g *fakeGuest) { g.hangs = true }, Busy},
-		"without access":          {func(h *fakeHost, _ *fakeGuest) { h.accessErr = errors.New("denied") }, NoAccess},
-		"one with a block device": {func(_ *fakeHost, g *fakeGuest) { g.HasBlockDevice = true }, BlockDevice},
+		"an old one":             {aged(protocol.MaxGuestAge), protocol.TooOld},
+		"one from the future":    {aged(-maxClockStep - time.Second), protocol.TooOld},
+		"one that is not Nova's": {func(_ *fakeHost, g *fakeGuest) { g.Created = time.Time{} }, protocol.TooOld},
+		"one that migrates":      {func(_ *fakeHost, g *fakeGuest) { g.IsBusy = true }, protocol.Busy},
+		"one that hangs":         {func(_ *fakeHost, g *fakeGuest) { g.hangs = true }, protocol.Busy},
+		"without access": {func(h *fakeHost, _ *fakeGuest) { h.accessErr = errors.New("denied") },
+			protocol.NoAccess},
+		"one with a block device": {func(_ *fakeHost, g *fakeGuest) { g.HasBlockDevice = true }, protocol.BlockDevice},
 		"an old one with a block device": {func(h *fakeHost, g *fakeGuest) {
-			g.Created, g.HasBlockDevice = h.began.Add(-MaxGuestAge), true
-		}, BlockDevice},
+			g.Created, g.HasBlockDevice = h.began.Add(-protocol.MaxGuestAge), true
+		}, protocol.BlockDevice},
 		"with the flag": {func(h *fakeHost, _ *fakeGuest) {
 			h.start(func(o *RemoverOptions) { o.KeepsGuests = true })
-		}, KeepsGuests},
+		}, protocol.KeepsGuests},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onHost(t, func(t *testing.T, h *fakeHost) {
@@ -270,8 +274,8 @@ func TestWhichGuestsAreKept(t *testing.T) {
 						created = g.Created
 					}
 				})
-				for _, got := range []Guest{h.send(removalOf(created)), h.ask()} {
-					if got.Refusal != c.want || got.IsBeingRemoved || got.State != Running {
+				for _, got := range []protocol.Guest{h.send(removalOf(created)), h.ask()} {
+					if got.Refusal != c.want || got.IsBeingRemoved || got.State != protocol.Running {
 						t.Errorf("got %+v, want the refusal %q", got, c.want)
 					}
 				}
@@ -284,7 +288,8 @@ func TestWhichGuestsAreKept(t *testing.T) {
 
 func TestALateRemovalSparesTheNextGuest(t *testing.T) {
 	onHost(t, func(t *testing.T, h *fakeHost) {
-		expectGuest(t, h.send(removalOf(h.created().Add(-time.Second))), Guest{Created: h.created(), State: Running})
+		expectGuest(t, h.send(removalOf(h.created().Add(-time.Second))),
+			protocol.Guest{Created: h.created(), State: protocol.Running})
 		h.expectChanges()
 		h.expectLog("its instance has another")
 	})
@@ -305,11 +310,11 @@ func TestAMisdirectedRequestIsRefusedWhole(t *testing.T) {
 func TestARemovalStopsWhenItsGuestChanges(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*fakeGuest)
-		want   Refusal
+		want   protocol.Refusal
 	}{
 		"it is replaced":          {func(g *fakeGuest) { g.Created = g.Created.Add(time.Second) }, ""},
-		"by one that is shut off": {func(g *fakeGuest) { g.Created, g.State = time.Now(), ShutOff }, ""},
-		"it begins to migrate":    {func(g *fakeGuest) { g.IsBusy = true }, RemovalFailed},
+		"by one that is shut off": {func(g *fakeGuest) { g.Created, g.State = time.Now(), protocol.ShutOff }, ""},
+		"it begins to migrate":    {func(g *fakeGuest) { g.IsBusy = true }, protocol.RemovalFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onHost(t, func(t *testing.T, h *fakeHost) {
@@ -348,11 +353,12 @@ func TestAFailedRemovalIsReportedAndNotRepeated(t *testing.T) {
 		h.remove()
 		time.Sleep(RemovalTimeout + time.Second)
 		h.change(func(*fakeGuest) { h.writes = nil })
-		expectGuest(t, h.remove(), Guest{Created: h.created(), State: ShutOff, Refusal: RemovalFailed})
+		expectGuest(t, h.remove(), protocol.Guest{Created: h.created(), State: protocol.ShutOff,
+			Refusal: protocol.RemovalFailed})
 		h.expectChanges()
 		h.expectLog("undefine its domain: it has a managed save image")
 		h.change(func(g *fakeGuest) { g.Created = h.began })
-		expectGuest(t, h.ask(), Guest{Created: h.began, State: ShutOff})
+		expectGuest(t, h.ask(), protocol.Guest{Created: h.began, State: protocol.ShutOff})
 	})
 }
 
@@ -361,14 +367,14 @@ func TestEachRemovalChecksItsAccessAgain(t *testing.T) {
 		h.accessErr = errors.New("denied")
 		h.remove()
 		h.accessErr = nil
-		expectGuest(t, h.remove(), Guest{Created: h.created(), State: Running, IsBeingRemoved: true})
+		expectGuest(t, h.remove(), protocol.Guest{Created: h.created(), State: protocol.Running, IsBeingRemoved: true})
 		h.expectChanges("0s press", "3.5s undefine")
 	})
 }
 
 func TestTheWritableSocketIsOnlyOpenedForARemoval(t *testing.T) {
 	onHost(t, func(t *testing.T, h *fakeHost) {
-		expectGuest(t, h.ask(), Guest{Created: h.created(), State: Running})
+		expectGuest(t, h.ask(), protocol.Guest{Created: h.created(), State: protocol.Running})
 		h.start(func(o *RemoverOptions) { o.KeepsGuests = true })
 		h.remove()
 		if len(h.writes) > 0 {
@@ -385,7 +391,7 @@ func TestTheNextMonitorFinishesARemoval(t *testing.T) {
 		time.Sleep(8800 * time.Millisecond)
 		h.expectLog("abandoned the removal")
 		h.start(func(*RemoverOptions) {})
-		expectGuest(t, h.ask(), Guest{Created: h.created(), State: ShutOff})
+		expectGuest(t, h.ask(), protocol.Guest{Created: h.created(), State: protocol.ShutOff})
 		h.remove()
 		h.expectChanges("0s press", "10s undefine")
 	})
@@ -401,7 +407,7 @@ func TestAGuestThatHangsDoesNotHideTheOthers(t *testing.T) {
 		if len(guests) != 2 {
 			t.Errorf("got %+v, want two guests", guests)
 		}
-		expectGuest(t, guests[neighbour], Guest{State: Running, Refusal: Busy})
+		expectGuest(t, guests[neighbour], protocol.Guest{State: protocol.Running, Refusal: protocol.Busy})
 		h.expectChanges("5s press", "8.5s undefine")
 	})
 }
@@ -411,6 +417,6 @@ func TestARemovalThatEndsDuringAnAnswerIsStillUnderWayInIt(t *testing.T) {
 		h.remove()
 		time.Sleep(3200 * time.Millisecond)
 		h.change(func(*fakeGuest) { h.afterInspection = func() { time.Sleep(time.Second) } })
-		expectGuest(t, h.ask(), Guest{Created: h.created(), State: ShutOff, IsBeingRemoved: true})
+		expectGuest(t, h.ask(), protocol.Guest{Created: h.created(), State: protocol.ShutOff, IsBeingRemoved: true})
 	})
 }

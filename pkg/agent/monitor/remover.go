@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file decides on the host which guest may be removed.
@@ -26,7 +28,7 @@ const (
 // concurrently. Those that take an instance's ID return ErrNoDomain if it has none.
 type Hypervisor interface {
 	// Domains and Inspect only read.
-	Domains(ctx context.Context) ([]Domain, error)
+	Domains(ctx context.Context) ([]protocol.Domain, error)
 	Inspect(ctx context.Context, id string) (Inspection, error)
 	// CheckAccess changes nothing, and fails if the next three would not be allowed.
 	CheckAccess(ctx context.Context) error
@@ -45,7 +47,7 @@ var ErrNoDomain = errors.New("there is no such domain")
 type Inspection struct {
 	// Created is as in Guest. It is zero if the domain is not Nova's.
 	Created time.Time
-	State   State
+	State   protocol.State
 	// IsBusy is true if the domain migrates or has another job, or if that is unknown because its QEMU hangs.
 	IsBusy bool
 	// HasBlockDevice is true if one of the domain's disks is a block device of the host.
@@ -79,7 +81,7 @@ type Remover struct {
 type attempt struct {
 	created time.Time
 	// failure is NoAccess or RemovalFailed, or empty while it is under way.
-	failure Refusal
+	failure protocol.Refusal
 }
 
 func (a attempt) isUnderWay() bool { return !a.created.IsZero() && a.failure == "" }
@@ -91,19 +93,19 @@ func NewRemover(ctx context.Context, options RemoverOptions) *Remover {
 }
 
 // Answer is an AskGuests for this host, and the value of Server.Guests. It returns within five seconds.
-func (r *Remover) Answer(ctx context.Context, request GuestRequest) (map[string]Guest, error) {
+func (r *Remover) Answer(ctx context.Context, request protocol.GuestRequest) (map[string]protocol.Guest, error) {
 	guests, err := r.answer(ctx, request)
 	if err != nil && len(request.Remove) > 0 {
-		r.options.Log.Warnf("refused a request to remove guests of %q: %v", printable(request.Host), err)
+		r.options.Log.Warnf("refused a request to remove guests of %q: %v", protocol.Printable(request.Host), err)
 	}
 	return guests, err
 }
 
-func (r *Remover) answer(ctx context.Context, request GuestRequest) (map[string]Guest, error) {
-	if err := request.check(); err != nil {
+func (r *Remover) answer(ctx context.Context, request protocol.GuestRequest) (map[string]protocol.Guest, error) {
+	if err := request.Check(); err != nil {
 		return nil, err
 	}
-	if err := CheckHost(request.Host, r.options.Host()); err != nil {
+	if err := protocol.CheckHost(request.Host, r.options.Host()); err != nil {
 		return nil, err
 	}
 	ctx, cancel := withLibvirtTimeout(ctx)
@@ -124,7 +126,7 @@ func (r *Remover) answer(ctx context.Context, request GuestRequest) (map[string]
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	guests := make(map[string]Guest, len(inspections))
+	guests := make(map[string]protocol.Guest, len(inspections))
 	for id, inspection := range inspections {
 		last, isKnown := r.attempts[id]
 		if !isKnown {
@@ -153,7 +155,8 @@ func (r *Remover) currentAttempts() map[string]attempt {
 
 // inspectAll inspects those of the domains that are asked for. One that cannot be inspected is busy, and of unknown
 // age: it must neither pass for absent, nor cost the answer about the others.
-func (r *Remover) inspectAll(ctx context.Context, domains []Domain, isAsked map[string]bool) map[string]Inspection {
+func (r *Remover) inspectAll(ctx context.Context, domains []protocol.Domain,
+	isAsked map[string]bool) map[string]Inspection {
 	var mu sync.Mutex
 	inspections := map[string]Inspection{}
 	var group errgroup.Group
@@ -182,42 +185,42 @@ func (r *Remover) inspectAll(ctx context.Context, domains []Domain, isAsked map[
 }
 
 // describe returns a domain's Guest, given the last attempt for its instance. The first case that applies decides.
-func (r *Remover) describe(domain Inspection, last attempt) Guest {
-	guest := Guest{Created: domain.Created, State: domain.State}
+func (r *Remover) describe(domain Inspection, last attempt) protocol.Guest {
+	guest := protocol.Guest{Created: domain.Created, State: domain.State}
 	isUnread := domain.IsBusy && domain.Created.IsZero()
 	isOfThisGuest := isUnread || last.created.Equal(domain.Created)
 	switch {
 	case isOfThisGuest && last.isUnderWay():
 		guest.Created, guest.IsBeingRemoved = last.created, true
 	case domain.HasBlockDevice: // before the other refusals, because it also concerns a removal by hand
-		guest.Refusal = BlockDevice
+		guest.Refusal = protocol.BlockDevice
 	case r.options.KeepsGuests:
-		guest.Refusal = KeepsGuests
+		guest.Refusal = protocol.KeepsGuests
 	case isUnread:
-		guest.Refusal = Busy
+		guest.Refusal = protocol.Busy
 	case !r.isYoung(domain.Created):
-		guest.Refusal = TooOld
-	case isOfThisGuest && last.failure == RemovalFailed:
-		guest.Refusal = RemovalFailed
+		guest.Refusal = protocol.TooOld
+	case isOfThisGuest && last.failure == protocol.RemovalFailed:
+		guest.Refusal = protocol.RemovalFailed
 	case domain.IsBusy:
-		guest.Refusal = Busy
-	case isOfThisGuest && last.failure == NoAccess:
-		guest.Refusal = NoAccess
+		guest.Refusal = protocol.Busy
+	case isOfThisGuest && last.failure == protocol.NoAccess:
+		guest.Refusal = protocol.NoAccess
 	}
 	return guest
 }
 
 func (r *Remover) isYoung(created time.Time) bool {
 	age := r.options.Now().Sub(created)
-	return age >= -maxClockStep && age < MaxGuestAge
+	return age >= -maxClockStep && age < protocol.MaxGuestAge
 }
 
 // begin starts the removal of the guest that was created at a time, unless that is refused, and returns what the
 // instance's guest is then. accessErr is the result of this request's CheckAccess. The caller holds the lock.
-func (r *Remover) begin(id string, created time.Time, guest Guest, accessErr error) Guest {
+func (r *Remover) begin(id string, created time.Time, guest protocol.Guest, accessErr error) protocol.Guest {
 	log := r.logOf(id, created)
 	switch {
-	case guest.Refusal != "" && guest.Refusal != NoAccess:
+	case guest.Refusal != "" && guest.Refusal != protocol.NoAccess:
 		log.Warnf("refused to remove a guest: %s", guest.Refusal.Explain())
 	case !guest.Created.Equal(created):
 		log.Warnf("refused to remove a guest: its instance has another, created at %s",
@@ -225,9 +228,9 @@ func (r *Remover) begin(id string, created time.Time, guest Guest, accessErr err
 	case guest.IsBeingRemoved:
 		log.Debug("the guest is already being removed")
 	case accessErr != nil:
-		log.Warnf("refused to remove a guest: %s: %v", NoAccess.Explain(), accessErr)
-		r.attempts[id] = attempt{created, NoAccess}
-		guest.Refusal = NoAccess
+		log.Warnf("refused to remove a guest: %s: %v", protocol.NoAccess.Explain(), accessErr)
+		r.attempts[id] = attempt{created, protocol.NoAccess}
+		guest.Refusal = protocol.NoAccess
 	default:
 		log.Warn("removing a leftover guest, at the request of an evacuation")
 		r.attempts[id] = attempt{created: created}
@@ -259,6 +262,6 @@ func (r *Remover) remove(id string, created time.Time) {
 	case err == nil:
 		delete(r.attempts, id)
 	default:
-		r.attempts[id] = attempt{created, RemovalFailed}
+		r.attempts[id] = attempt{created, protocol.RemovalFailed}
 	}
 }

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"errors"
@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // ample is a limit that no test means to reach.
@@ -102,13 +104,14 @@ func (m machine) expectError(want string) {
 }
 
 func TestHostsFindTheDisksAndMarksOfTheStorageThatTheyShare(t *testing.T) {
-	for kind, storage := range map[StorageKind]struct {
+	for kind, storage := range map[protocol.StorageKind]struct {
 		conf, disk string
 		damaged    []string
 	}{
-		Files: {"state_path = %s", "instances/%s/%s",
+		protocol.Files: {"state_path = %s", "instances/%s/%s",
 			[]string{"instances/.nova-evac-marks/compute-8@soon", "instances/.nova-evac-marks/a b@5"}},
-		Ceph: {"[libvirt]\nimages_type = rbd\nimages_rbd_pool = vms\nrbd_user = nova\nimages_rbd_ceph_conf = %s",
+		protocol.Ceph: {
+			"[libvirt]\nimages_type = rbd\nimages_rbd_pool = vms\nrbd_user = nova\nimages_rbd_ceph_conf = %s",
 			"vms/rbd_directory/name_%s_%s", []string{"vms/nova-evac.marks/compute-0"}},
 	} {
 		t.Run(string(kind), func(t *testing.T) {
@@ -129,9 +132,10 @@ func TestHostsFindTheDisksAndMarksOfTheStorageThatTheyShare(t *testing.T) {
 			source.mustLook(lookRequest{Write: 2000})
 			source.mustLook(lookRequest{Write: 1000}) // its clock was set back
 
-			q := DiskQuestion{Source: "compute-1", Instances: append(all, instance(7))}
+			q := protocol.DiskQuestion{Source: "compute-1", Instances: append(all, instance(7))}
 			got := peer.mustLook(lookRequest{Instances: q.Instances, Write: 3000})
-			want := DiskAnswer{Storage: Storage{"compute-2", kind, got.Name}, Mark: time.Unix(1000, 0).UTC(),
+			want := protocol.DiskAnswer{Storage: protocol.Storage{Host: "compute-2", Kind: kind, Name: got.Name},
+				Mark:  time.Unix(1000, 0).UTC(),
 				Found: all[:3]}
 			if !reflect.DeepEqual(got.answer(q), want) || len(got.marks) != 2 {
 				t.Errorf("the peer: got %+v with the marks %v, want %+v", got.answer(q), got.marks, want)
@@ -149,7 +153,7 @@ func TestHostsFindTheDisksAndMarksOfTheStorageThatTheyShare(t *testing.T) {
 }
 
 func TestADirectoryThatCannotBeReadIsNeitherYesNorNo(t *testing.T) {
-	m, q := newMachine(t), DiskQuestion{Instances: []string{instance(1), instance(2)}}
+	m, q := newMachine(t), protocol.DiskQuestion{Instances: []string{instance(1), instance(2)}}
 	write(t, m.dir+"/"+instance(1)+"/disk", "")
 	must(t, os.Symlink(instance(2), m.dir+"/"+instance(2))) // unlike a mode, a loop also stops root
 	m.startCompute("compute-1", "instances_path = "+m.dir)
@@ -164,7 +168,8 @@ func TestLVMIsNeverShared(t *testing.T) {
 	write(t, m.dir+"/"+instance(1)+"/disk", "")
 	m.startCompute("compute-1", "instances_path = "+m.dir+"\n[libvirt]\nimages_type = lvm\nimages_volume_group = vg")
 	got := m.mustLook(lookRequest{Instances: []string{instance(1)}, Write: 1000})
-	if got.Storage != (Storage{"compute-1", LVM, "vg"}) || len(got.isFound)+len(got.marks) > 0 {
+	if got.Storage != (protocol.Storage{Host: "compute-1", Kind: protocol.LVM, Name: "vg"}) ||
+		len(got.isFound)+len(got.marks) > 0 {
 		t.Errorf("got %+v, the disks %v and the marks %v", got.Storage, got.isFound, got.marks)
 	}
 }

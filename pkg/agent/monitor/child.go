@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"bytes"
@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file runs a Python script in nova-compute's place: with its interpreter, user, groups, environment and root
@@ -55,7 +57,7 @@ func (p process) run(ctx context.Context, script string, limit time.Duration, in
 	complaint := strings.TrimSpace(stderr.kept.String())
 	switch {
 	case err == nil:
-		return decode(&stdout.kept, "the result of the look", output)
+		return protocol.Decode(&stdout.kept, "the result of the look", output)
 	case ctx.Err() != nil || isEndedByAlarm(err):
 		return errTimeout
 	case complaint != "":
@@ -100,6 +102,6 @@ func isEndedByAlarm(err error) bool {
 type boundedBuffer struct{ kept bytes.Buffer }
 
 func (b *boundedBuffer) Write(text []byte) (int, error) {
-	b.kept.Write(text[:min(len(text), maxMessageSize-b.kept.Len())])
+	b.kept.Write(text[:min(len(text), protocol.MaxMessageSize-b.kept.Len())])
 	return len(text), nil
 }

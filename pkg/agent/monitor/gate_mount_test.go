@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"fmt"
@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/mounts"
 )
 
@@ -40,8 +41,9 @@ func newGateHost(t *testing.T, table string) *gateHost {
 func (h *gateHost) see(table string, peer, started int64) {
 	own := h.lastMarks["compute-1"].Add(time.Minute)
 	marks := map[string]time.Time{"compute-1": own, "compute-2": time.Unix(peer, 0)}
-	must(h.t, h.observe(view{Storage: Storage{"compute-1", Files, instancesPath}, directory: instancesPath,
-		marks: marks, mounts: mounts.ParseTable(rootMount + table), started: time.Unix(started, 0)}))
+	must(h.t, h.observe(view{Storage: protocol.Storage{Host: "compute-1", Kind: protocol.Files, Name: instancesPath},
+		directory: instancesPath,
+		marks:     marks, mounts: mounts.ParseTable(rootMount + table), started: time.Unix(started, 0)}))
 }
 
 func (h *gateHost) expect(when, want string) {

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -9,13 +9,11 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/sirupsen/logrus"
-)
 
-// Port is the TCP port of every instance monitor, the one after pacemaker_remote's.
-const Port = "3122"
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+)
 
 const (
 	// maxConnections is how many clients are served at once. Others wait in the kernel's backlog.
@@ -23,12 +21,6 @@ const (
 	// maxQuestions is how many questions wait at once. They have places of their own, so that a storage that hangs
 	// keeps no report waiting.
 	maxQuestions = 512
-	// handshakeTimeout is how long a client without the key can occupy one of those places.
-	handshakeTimeout = 2 * time.Second
-	// libvirtTimeout is how long libvirt may take to list or inspect its domains.
-	libvirtTimeout = 5 * time.Second
-	// exchangeTimeout limits a whole connection, at both ends.
-	exchangeTimeout = handshakeTimeout + libvirtTimeout + time.Second
 )
 
 // Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion or
@@ -37,13 +29,13 @@ type Server struct {
 	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
 	KeyFile string
 	// Domains lists the host's domains, and returns when its context ends.
-	Domains func(context.Context) ([]Domain, error)
+	Domains func(context.Context) ([]protocol.Domain, error)
 	// Marks returns that part of a report at once. Answer returns within six seconds, and checks the question itself.
 	// Without these two, the server is like that of 0.8.0.
-	Marks  func() Marks
-	Answer func(context.Context, DiskQuestion) (DiskAnswer, error)
+	Marks  func() protocol.Marks
+	Answer func(context.Context, protocol.DiskQuestion) (protocol.DiskAnswer, error)
 	// Guests is Remover.Answer, which checks the request itself. Without it, the server takes none, like that of 0.8.0.
-	Guests AskGuests
+	Guests protocol.AskGuests
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 }
@@ -56,7 +48,7 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
 	places, questions := make(chan struct{}, maxConnections), make(chan struct{}, maxQuestions)
-	var keys keyCache
+	var keys protocol.KeyCache
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
@@ -71,10 +63,10 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 			defer leave()
 			err := s.exchange(ctx, conn, &keys, func(ctx context.Context, conn *tls.Conn) any {
 				switch conn.ConnectionState().NegotiatedProtocol {
-				case disksProtocol:
+				case protocol.DisksProtocol:
 					leave()
 					return s.replyWithDisks(ctx, conn, questions)
-				case guestsProtocol:
+				case protocol.GuestsProtocol:
 					return s.replyWithGuests(ctx, conn)
 				}
 				return s.report(ctx)
@@ -87,9 +79,9 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 // exchange sends one message to a client that proves the key, and closes the connection.
-func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
+func (s Server) exchange(ctx context.Context, plain net.Conn, keys *protocol.KeyCache,
 	message func(context.Context, *tls.Conn) any) error {
-	config, err := keys.load(s.KeyFile)
+	config, err := keys.Load(s.KeyFile)
 	if err != nil {
 		s.Log.Warn(err) // the client sees only a closed connection
 		return plain.Close()
@@ -100,10 +92,10 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
 		return config, nil
 	}})
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, protocol.ExchangeTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
-	handshake, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	handshake, cancel := context.WithTimeout(ctx, protocol.HandshakeTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err
@@ -111,58 +103,59 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *keyCache,
 	return json.NewEncoder(conn).Encode(message(ctx, conn))
 }
 
-func (s Server) lacks(protocol string) bool {
-	switch protocol {
-	case disksProtocol:
+func (s Server) lacks(name string) bool {
+	switch name {
+	case protocol.DisksProtocol:
 		return s.Answer == nil
-	case guestsProtocol:
+	case protocol.GuestsProtocol:
 		return s.Guests == nil
 	}
 	return true
 }
 
-func (s Server) replyWithGuests(ctx context.Context, from io.Reader) guestReply {
-	var r GuestRequest
-	if err := decode(from, "the request", &r); err != nil {
-		return guestReply{Error: err.Error()}
+func (s Server) replyWithGuests(ctx context.Context, from io.Reader) protocol.GuestReply {
+	var r protocol.GuestRequest
+	if err := protocol.Decode(from, "the request", &r); err != nil {
+		return protocol.GuestReply{Error: err.Error()}
 	}
 	guests, err := s.Guests(ctx, r)
 	if err != nil {
-		return guestReply{Error: err.Error()}
+		return protocol.GuestReply{Error: err.Error()}
 	}
-	return guestReply{Host: r.Host, Guests: guests}
+	return protocol.GuestReply{Host: r.Host, Guests: guests}
 }
 
-func (s Server) replyWithDisks(ctx context.Context, from io.Reader, places chan struct{}) diskReply {
+func (s Server) replyWithDisks(ctx context.Context, from io.Reader, places chan struct{}) protocol.DiskReply {
 	select {
 	case places <- struct{}{}:
 		defer func() { <-places }()
 	default:
-		return diskReply{Error: "its monitor has too many questions"}
+		return protocol.DiskReply{Error: "its monitor has too many questions"}
 	}
-	var q DiskQuestion
-	if err := decode(from, "the question", &q); err != nil {
-		return diskReply{Error: err.Error()}
+	var q protocol.DiskQuestion
+	if err := protocol.Decode(from, "the question", &q); err != nil {
+		return protocol.DiskReply{Error: err.Error()}
 	}
 	answer, err := s.Answer(ctx, q)
 	if err != nil {
-		return diskReply{Error: err.Error()}
+		return protocol.DiskReply{Error: err.Error()}
 	}
-	return diskReply{DiskAnswer: answer}
+	return protocol.DiskReply{DiskAnswer: answer}
 }
 
 func withLibvirtTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, libvirtTimeout, fmt.Errorf("no answer within %v", libvirtTimeout))
+	return context.WithTimeoutCause(ctx, protocol.LibvirtTimeout,
+		fmt.Errorf("no answer within %v", protocol.LibvirtTimeout))
 }
 
-func (s Server) report(ctx context.Context) Report {
+func (s Server) report(ctx context.Context) protocol.Report {
 	ctx, cancel := withLibvirtTimeout(ctx)
 	defer cancel()
 	domains, err := s.Domains(ctx)
-	report := Report{Domains: domains}
+	report := protocol.Report{Domains: domains}
 	if err != nil {
 		s.Log.Debugf("query libvirt: %v", err)
-		report = Report{LibvirtError: err.Error()}
+		report = protocol.Report{LibvirtError: err.Error()}
 	}
 	if s.Marks != nil {
 		report.Marks = new(s.Marks())

@@ -1,7 +1,6 @@
-package instancemonitor
+package monitor
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,9 +14,12 @@ import (
 	"testing"
 
 	"github.com/sirupsen/logrus"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
-var crashed = Domain{ID: "0a1b2c3d-0000-4000-8000-00000000000f", State: ShutOff, Reason: ShutOffByCrash}
+var crashed = protocol.Domain{ID: "0a1b2c3d-0000-4000-8000-00000000000f", State: protocol.ShutOff,
+	Reason: protocol.ShutOffByCrash}
 
 func keyFile(t testing.TB, content string) string {
 	path := filepath.Join(t.TempDir(), "authkey")
@@ -30,11 +32,11 @@ func keyFile(t testing.TB, content string) string {
 func clusterKey(t testing.TB) string { return keyFile(t, strings.Repeat("\xff\xfek", 100)) }
 
 // serve runs a server with the cluster's key until the test ends, and returns its address.
-func serve(t *testing.T, domains func(context.Context) ([]Domain, error)) string {
+func serve(t *testing.T, domains func(context.Context) ([]protocol.Domain, error)) string {
 	return serveWithKey(t, clusterKey(t), domains)
 }
 
-func serveWithKey(t *testing.T, key string, domains func(context.Context) ([]Domain, error)) string {
+func serveWithKey(t *testing.T, key string, domains func(context.Context) ([]protocol.Domain, error)) string {
 	return run(t, Server{KeyFile: key, Domains: domains})
 }
 
@@ -56,16 +58,17 @@ func run(t testing.TB, server Server) string {
 
 func TestAClientWithTheKeyGetsTheReport(t *testing.T) {
 	for name, c := range map[string]struct {
-		domains []Domain
+		domains []protocol.Domain
 		err     error
-		want    Report
+		want    protocol.Report
 	}{
-		"a domain":      {domains: []Domain{crashed}, want: Report{Domains: []Domain{crashed}}},
+		"a domain": {domains: []protocol.Domain{crashed},
+			want: protocol.Report{Domains: []protocol.Domain{crashed}}},
 		"none":          {},
-		"libvirt fails": {err: errors.New("no socket"), want: Report{LibvirtError: "no socket"}},
+		"libvirt fails": {err: errors.New("no socket"), want: protocol.Report{LibvirtError: "no socket"}},
 	} {
-		address := serve(t, func(context.Context) ([]Domain, error) { return c.domains, c.err })
-		got, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address)
+		address := serve(t, func(context.Context) ([]protocol.Domain, error) { return c.domains, c.err })
+		got, err := (&protocol.Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address)
 		if err != nil || !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
@@ -74,15 +77,20 @@ func TestAClientWithTheKeyGetsTheReport(t *testing.T) {
 
 func TestAClientWithoutTheKeyLearnsNothing(t *testing.T) {
 	var queries atomic.Int32
-	address := serve(t, func(context.Context) ([]Domain, error) { queries.Add(1); return []Domain{crashed}, nil })
+	address := serve(t, func(context.Context) ([]protocol.Domain, error) {
+		queries.Add(1)
+		return []protocol.Domain{crashed}, nil
+	})
 	otherKey := keyFile(t, strings.Repeat("x", 64))
-	if _, err := (&Client{KeyFile: otherKey}).Ask(t.Context(), address); !errors.Is(err, ErrOtherKey) {
+	if _, err := (&protocol.Client{KeyFile: otherKey}).Ask(t.Context(), address); !errors.Is(err,
+		protocol.ErrOtherKey) {
 		t.Errorf("a client of another cluster: %v", err)
 	}
-	other, _ := LoadKey(otherKey)
-	ours, _ := LoadKey(clusterKey(t))
+	other, _ := protocol.LoadKey(otherKey)
+	ours, _ := protocol.LoadKey(clusterKey(t))
 	// Anybody can get the certificate from the server.
-	copied := tls.Certificate{Certificate: ours.Certificates[0].Certificate, PrivateKey: other.Certificates[0].PrivateKey}
+	copied := tls.Certificate{Certificate: ours.Certificates[0].Certificate,
+		PrivateKey: other.Certificates[0].PrivateKey}
 	for name, certificates := range map[string][]tls.Certificate{
 		"no certificate": nil, "another key": other.Certificates, "the certificate without its key": {copied},
 	} {
@@ -102,7 +110,7 @@ func TestAClientWithoutTheKeyLearnsNothing(t *testing.T) {
 
 func TestIdleConnectionsDoNotLockTheSupervisorsOut(t *testing.T) {
 	t.Parallel()
-	address := serve(t, func(context.Context) ([]Domain, error) { return nil, nil })
+	address := serve(t, func(context.Context) ([]protocol.Domain, error) { return nil, nil })
 	for range maxConnections {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
@@ -110,7 +118,7 @@ func TestIdleConnectionsDoNotLockTheSupervisorsOut(t *testing.T) {
 		}
 		defer conn.Close()
 	}
-	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address); err != nil {
+	if _, err := (&protocol.Client{KeyFile: clusterKey(t)}).Ask(t.Context(), address); err != nil {
 		t.Error(err)
 	}
 }
@@ -124,66 +132,15 @@ func TestAFrozenLibvirtIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
-	got, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), serve(t, libvirt.Domains))
+	got, err := (&protocol.Client{KeyFile: clusterKey(t)}).Ask(t.Context(), serve(t, libvirt.Domains))
 	if err != nil || got.LibvirtError != "no answer within 5s" {
 		t.Errorf("got %+v, %v", got, err)
 	}
 }
 
-func TestAMonitorThatDoesNotRunIsRefused(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	// The local end of a connection keeps its port from others, and does not listen.
-	conn, err := net.Dial("tcp", listener.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer listener.Close()
-	defer conn.Close()
-	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), conn.LocalAddr().String()); err != ErrRefused {
-		t.Error(err)
-	}
-}
-
-func TestWhichReportsAreAccepted(t *testing.T) {
-	for text, want := range map[string]string{
-		`{"domains":[{"id":"` + crashed.ID + `","state":1,"of_a_later_version":1}]}`: "",
-		`{"domains":[{"id":"../os-services","state":1}]}`:                            "no UUID",
-		`{"domains":[{"id":"` + crashed.ID + `\n","state":1}]}`:                      "no UUID",
-		`{"domains":[{"id":"` + crashed.ID + `"`:                                     "unexpected EOF",
-		``:                                                                           "EOF",
-		`{"libvirt_error":"` + strings.Repeat("x", maxMessageSize) + `"}`:            "larger than",
-	} {
-		_, err := readReport(strings.NewReader(text))
-		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%.60s: got %v, want %q", text, err, want)
-		}
-	}
-	long, err := readReport(strings.NewReader(`{"libvirt_error":"` + strings.Repeat("x", 5000) + `"}`))
-	if err != nil || len(long.LibvirtError) != maxTextLength {
-		t.Errorf("a long error has %d characters: %v", len(long.LibvirtError), err)
-	}
-}
-
-func TestWhichKeysAreRefused(t *testing.T) {
-	for path, want := range map[string]string{
-		keyFile(t, ""):         "must have between",
-		keyFile(t, "secret\n"): "must have between",
-		keyFile(t, string(bytes.Repeat([]byte{0}, maxKeySize+1))): "must have between",
-		t.TempDir():                         "not a regular file",
-		filepath.Join(t.TempDir(), "other"): "no such file",
-	} {
-		if _, err := LoadKey(path); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("got %v, want %q", err, want)
-		}
-	}
-}
-
 func TestAKeyThatIsInstalledLaterIsRead(t *testing.T) {
-	address := serve(t, func(context.Context) ([]Domain, error) { return nil, nil })
-	client := &Client{KeyFile: filepath.Join(t.TempDir(), "authkey")}
+	address := serve(t, func(context.Context) ([]protocol.Domain, error) { return nil, nil })
+	client := &protocol.Client{KeyFile: filepath.Join(t.TempDir(), "authkey")}
 	if _, err := client.Ask(t.Context(), address); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("without the file: %v", err)
 	}
@@ -196,8 +153,8 @@ func TestAKeyThatIsInstalledLaterIsRead(t *testing.T) {
 }
 
 func TestAReplacedKeyNeedsNoRestart(t *testing.T) {
-	serverKey, client := clusterKey(t), Client{KeyFile: clusterKey(t)}
-	address := serveWithKey(t, serverKey, func(context.Context) ([]Domain, error) { return nil, nil })
+	serverKey, client := clusterKey(t), protocol.Client{KeyFile: clusterKey(t)}
+	address := serveWithKey(t, serverKey, func(context.Context) ([]protocol.Domain, error) { return nil, nil })
 	newKey := strings.Repeat("n", 64)
 	if _, err := client.Ask(t.Context(), address); err != nil {
 		t.Fatal(err)

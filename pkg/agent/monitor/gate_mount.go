@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"fmt"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/mounts"
 )
 
@@ -27,7 +28,7 @@ type mountNoter struct {
 
 // observe takes the result of each successful attempt to write the mark.
 func (n *mountNoter) observe(v view) error {
-	if v.Kind != Files {
+	if v.Kind != protocol.Files {
 		return nil
 	}
 	mount, isKnown := v.mounts.Holding(v.directory)

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -12,6 +12,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 const lookTime = 300 * time.Millisecond
@@ -57,8 +59,9 @@ func (s *fakeStorage) look(ctx context.Context, _ time.Duration, r lookRequest) 
 		<-ctx.Done()
 	}
 	time.Sleep(lookTime)
-	return view{Storage: Storage{"compute-1", Files, "/srv"}, isFound: setOf(r.Instances),
-		marks: map[string]time.Time{"compute-1": time.Unix(r.Write, 0)}}, err
+	return view{Storage: protocol.Storage{Host: "compute-1", Kind: protocol.Files, Name: "/srv"},
+		isFound: setOf(r.Instances),
+		marks:   map[string]time.Time{"compute-1": time.Unix(r.Write, 0)}}, err
 }
 
 // askForRack puts the questions of three supervisors about 40 hosts, and returns the first error.
@@ -67,8 +70,8 @@ func (s *fakeStorage) askForRack(t *testing.T) error {
 	var questions sync.WaitGroup
 	for n := range errs {
 		questions.Go(func() {
-			q := DiskQuestion{Source: fmt.Sprint("compute-", n/3), Instances: []string{instance(n / 3)}}
-			var answer DiskAnswer
+			q := protocol.DiskQuestion{Source: fmt.Sprint("compute-", n/3), Instances: []string{instance(n / 3)}}
+			var answer protocol.DiskAnswer
 			answer, errs[n] = s.Answer(t.Context(), q)
 			if errs[n] == nil && !slices.Equal(answer.Found, q.Instances) {
 				t.Errorf("found: got %v, want %v", answer.Found, q.Instances)
@@ -83,7 +86,7 @@ func TestARacksQuestionsAreAnsweredWhileTheMarkHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, began := watchFakeStorage(t, func(r lookRequest) bool { return r.Write != 0 }), time.Now()
 		var supervisors sync.WaitGroup
-		supervisors.Go(func() { _, _ = s.Answer(t.Context(), DiskQuestion{}) })
+		supervisors.Go(func() { _, _ = s.Answer(t.Context(), protocol.DiskQuestion{}) })
 		synctest.Wait() // the others arrive during that look
 		if err := s.askForRack(t); err != nil || time.Since(began) != 2*lookTime {
 			t.Errorf("got %v after %v, want answers from the second look", err, time.Since(began))
@@ -124,7 +127,7 @@ func TestTheMarkIsWrittenEveryMinuteAndSoonAfterAFailure(t *testing.T) {
 		expect(61*time.Second, "", time.Minute)
 		s.locked(func() { s.err = errors.New("nova-compute does not run") })
 		expect(125*time.Second, "nova-compute does not run", time.Minute)
-		_, err := s.Answer(t.Context(), DiskQuestion{})
+		_, err := s.Answer(t.Context(), protocol.DiskQuestion{})
 		expectError(t, err, "does not run")
 		s.locked(func() { s.err = nil })
 		expect(135*time.Second, "", 130*time.Second)
@@ -135,9 +138,9 @@ func TestARetiredHostsMarkIsDeletedAtOnceAndOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := watchFakeStorage(t, never)
 		time.Sleep(time.Second)
-		_, err := s.Answer(t.Context(), DiskQuestion{Retired: []string{"compute-9"}})
+		_, err := s.Answer(t.Context(), protocol.DiskQuestion{Retired: []string{"compute-9"}})
 		must(t, err)
-		time.Sleep(MarkInterval + time.Second)
+		time.Sleep(protocol.MarkInterval + time.Second)
 		var got []string
 		s.locked(func() {
 			for _, w := range s.writes {
@@ -153,7 +156,7 @@ func TestARetiredHostsMarkIsDeletedAtOnceAndOnce(t *testing.T) {
 func TestAMalformedQuestionReachesNoChild(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := watchFakeStorage(t, never)
-		for _, q := range []DiskQuestion{
+		for _, q := range []protocol.DiskQuestion{
 			{Source: "../compute-2"}, {Source: "compute-2\n"}, {Instances: []string{instance(1)}},
 			{Source: "compute-2", Instances: []string{"../" + instance(1)}}, {Retired: []string{""}},
 		} {

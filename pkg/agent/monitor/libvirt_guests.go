@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/digitalocean/go-libvirt"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file has libvirt's calls for a single domain.
@@ -46,7 +48,7 @@ func inspect(daemon *libvirt.Libvirt, domain libvirt.Domain) (Inspection, error)
 		return Inspection{}, fmt.Errorf("read its definition: %w", err)
 	}
 	return Inspection{
-		Created: creationTime(definition), State: State(state), IsBusy: isBusy,
+		Created: creationTime(definition), State: protocol.State(state), IsBusy: isBusy,
 		HasBlockDevice: hasBlockDevice(definition),
 	}, nil
 }
@@ -147,7 +149,7 @@ func (l Libvirt) Undefine(ctx context.Context, id string) error {
 func callDomain(ctx context.Context, socket, id string, use func(*libvirt.Libvirt, libvirt.Domain) error) error {
 	bytes, err := hex.DecodeString(strings.ReplaceAll(id, "-", ""))
 	if err != nil || len(bytes) != len(libvirt.UUID{}) {
-		return fmt.Errorf("%q is no UUID", printable(id))
+		return fmt.Errorf("%q is no UUID", protocol.Printable(id))
 	}
 	err = call(ctx, socket, func(daemon *libvirt.Libvirt) error {
 		domain, err := daemon.DomainLookupByUUID(libvirt.UUID(bytes))

@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -7,44 +7,47 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 var defined = time.Date(2027, 1, 5, 14, 0, 7, 0, time.UTC)
 
 func TestAMonitorTakesRequestsForGuests(t *testing.T) {
-	want := map[string]Guest{leftover: {Created: defined, State: Running, IsBeingRemoved: true}}
+	want := map[string]protocol.Guest{leftover: {Created: defined, State: protocol.Running, IsBeingRemoved: true}}
 	address := run(t, Server{KeyFile: clusterKey(t), Domains: noDomains,
-		Guests: func(_ context.Context, r GuestRequest) (map[string]Guest, error) {
+		Guests: func(_ context.Context, r protocol.GuestRequest) (map[string]protocol.Guest, error) {
 			if !reflect.DeepEqual(r, removalOf(defined)) {
 				return nil, errors.New("it\x1b fails")
 			}
 			return want, nil
 		}})
-	client := &Client{KeyFile: clusterKey(t)}
+	client := &protocol.Client{KeyFile: clusterKey(t)}
 	got, err := client.AskGuests(t.Context(), address, removalOf(defined))
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	_, err = client.AskGuests(t.Context(), address, GuestRequest{Host: "compute-3"})
+	_, err = client.AskGuests(t.Context(), address, protocol.GuestRequest{Host: "compute-3"})
 	expectError(t, err, "it? fails")
-	_, err = (&Client{KeyFile: keyFile(t, strings.Repeat("x", 64))}).AskGuests(t.Context(), address, removalOf(defined))
-	if !errors.Is(err, ErrOtherKey) {
+	_, err = (&protocol.Client{KeyFile: keyFile(t, strings.Repeat("x", 64))}).AskGuests(t.Context(), address,
+		removalOf(defined))
+	if !errors.Is(err, protocol.ErrOtherKey) {
 		t.Errorf("a client of another cluster: %v", err)
 	}
-	if _, err := client.AskDisks(t.Context(), address, DiskQuestion{}); err != ErrTooOld {
-		t.Errorf("a protocol that the monitor lacks: got %v, want %v", err, ErrTooOld)
+	if _, err := client.AskDisks(t.Context(), address, protocol.DiskQuestion{}); err != protocol.ErrTooOld {
+		t.Errorf("a protocol that the monitor lacks: got %v, want %v", err, protocol.ErrTooOld)
 	}
 }
 
 func TestAMonitorThatTakesNoRequestForGuestsIsTooOld(t *testing.T) {
-	_, err := (&Client{KeyFile: clusterKey(t)}).AskGuests(t.Context(), serve(t, noDomains), removalOf(defined))
-	if err != ErrTooOldForGuests {
-		t.Errorf("got %v, want %v", err, ErrTooOldForGuests)
+	_, err := (&protocol.Client{KeyFile: clusterKey(t)}).AskGuests(t.Context(), serve(t, noDomains), removalOf(defined))
+	if err != protocol.ErrTooOldForGuests {
+		t.Errorf("got %v, want %v", err, protocol.ErrTooOldForGuests)
 	}
 }
 
 func TestWhichRequestsForGuestsAreRefused(t *testing.T) {
-	for want, request := range map[string]GuestRequest{
+	for want, request := range map[string]protocol.GuestRequest{
 		"no host name":            {},
 		"no UUID":                 {Host: "compute-2", Instances: []string{"instance-00000001"}},
 		"does not ask for":        {Host: "compute-2", Remove: removalOf(defined).Remove},
@@ -55,26 +58,6 @@ func TestWhichRequestsForGuestsAreRefused(t *testing.T) {
 			expectError(t, err, want)
 		})
 	}
-}
-
-func TestWhichAnswersAboutGuestsAreAccepted(t *testing.T) {
-	const created = `{"created":"2027-01-05T14:00:07Z","later":1}`
-	answer := func(id, guest string) string { return `{"host":"compute-2","guests":{"` + id + `":` + guest + `}}` }
-	for text, want := range map[string]string{
-		answer(leftover, created):               "",
-		answer(leftover, `{"refusal":"later"}`): "",
-		answer(leftover, `{"state":1}`):         "neither a time nor a refusal",
-		answer(neighbour, created):              "request lacks",
-		`{"host":"compute-2"}`:                  "",
-		`{"host":"compute\n3"}`:                 "the monitor of compute?3 answers",
-		`{}`:                                    "does not know",
-	} {
-		_, err := readGuests(strings.NewReader(text), removalOf(defined))
-		expectError(t, err, want)
-	}
-	guests, err := readGuests(strings.NewReader(answer(leftover, `{"refusal":"a\nb"}`)), removalOf(defined))
-	must(t, err)
-	expectGuest(t, guests[leftover], Guest{Refusal: "a?b"})
 }
 
 func TestOnlyNovasMetadataDatesAGuest(t *testing.T) {

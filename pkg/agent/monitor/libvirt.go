@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/digitalocean/go-libvirt"
 	"github.com/digitalocean/go-libvirt/socket/dialers"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // readOnlySockets are those of libvirtd, and of the daemon that replaces it where libvirt is split into modules.
@@ -57,7 +59,7 @@ func call(ctx context.Context, socket string, use func(*libvirt.Libvirt) error) 
 }
 
 // Domains lists all domains, running or not. If ctx ends first, the error is its cause.
-func (l Libvirt) Domains(ctx context.Context) (domains []Domain, err error) {
+func (l Libvirt) Domains(ctx context.Context) (domains []protocol.Domain, err error) {
 	err = call(ctx, l.socket(), func(daemon *libvirt.Libvirt) (err error) {
 		domains, err = listDomains(daemon)
 		return err
@@ -65,14 +67,14 @@ func (l Libvirt) Domains(ctx context.Context) (domains []Domain, err error) {
 	return domains, err
 }
 
-func listDomains(daemon *libvirt.Libvirt) ([]Domain, error) {
+func listDomains(daemon *libvirt.Libvirt) ([]protocol.Domain, error) {
 	// Without the flag, one domain whose QEMU hangs would block the whole list.
 	records, err := daemon.ConnectGetAllDomainStats(nil, uint32(libvirt.DomainStatsState),
 		uint32(libvirt.ConnectGetAllDomainsStatsNowait))
 	if err != nil {
 		return nil, fmt.Errorf("list the domains: %w", err)
 	}
-	domains := make([]Domain, 0, len(records))
+	domains := make([]protocol.Domain, 0, len(records))
 	for _, r := range records {
 		state, hasState := intField(r, libvirt.DomainStatsStateState)
 		reason, hasReason := intField(r, libvirt.DomainStatsStateReason)
@@ -81,7 +83,7 @@ func listDomains(daemon *libvirt.Libvirt) ([]Domain, error) {
 		}
 		u := r.Dom.UUID
 		id := fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-		domains = append(domains, Domain{ID: id, State: State(state), Reason: reason})
+		domains = append(domains, protocol.Domain{ID: id, State: protocol.State(state), Reason: reason})
 	}
 	return domains, nil
 }

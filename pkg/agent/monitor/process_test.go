@@ -1,4 +1,4 @@
-package instancemonitor
+package monitor
 
 import (
 	"fmt"
