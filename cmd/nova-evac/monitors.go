@@ -6,8 +6,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -32,21 +32,21 @@ func (conn connections) computeHosts(ctx context.Context) (hosts []hostmonitor.H
 
 // monitors returns the instance monitors of the cluster's compute hosts, except those that are down. There are none
 // without instance_monitor, or without a cluster.
-func (conn connections) monitors(ctx context.Context) (shareddisks.Monitors, error) {
+func (conn connections) monitors(ctx context.Context) (disks.Monitors, error) {
 	if conn.records == nil { // setup works on a CIB in a file
-		return shareddisks.Monitors{}, nil
+		return disks.Monitors{}, nil
 	}
-	known, err := shareddisks.Load(ctx, conn.records)
+	known, err := disks.Load(ctx, conn.records)
 	if err != nil || !conn.cfg.Supervisor.InstanceMonitor || conn.power == nil {
-		return shareddisks.Monitors{Known: known}, err
+		return disks.Monitors{Known: known}, err
 	}
 	all, hostsErr := conn.computeHosts(ctx)
 	view, viewErr := conn.members.View(ctx)
 	if err := errors.Join(hostsErr, viewErr); err != nil {
-		return shareddisks.Monitors{}, err
+		return disks.Monitors{}, err
 	}
 	asker := conn.monitorAsker()
-	hosts, byHost := map[string]hostmonitor.HostState{}, map[string]shareddisks.Monitor{}
+	hosts, byHost := map[string]hostmonitor.HostState{}, map[string]disks.Monitor{}
 	for _, h := range all {
 		if !h.Service.Up && !view.Nodes[h.Node].Live() {
 			continue
@@ -59,7 +59,7 @@ func (conn connections) monitors(ctx context.Context) (shareddisks.Monitors, err
 	ask := func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
 		return asker.askDisks(ctx, hosts[host], q)
 	}
-	return shareddisks.Monitors{ByHost: byHost, AskDisks: ask, Known: known}, nil
+	return disks.Monitors{ByHost: byHost, AskDisks: ask, Known: known}, nil
 }
 
 // whyNotMovable returns the value of supervisor.Options.WhyNotMovable.

@@ -7,9 +7,9 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // noteDisks ends a run with the hosts whose disks would keep instances from being evacuated.
@@ -17,7 +17,7 @@ func (s *clusterSetup) noteDisks(services []nova.Service) {
 	ctx, cancel := context.WithTimeout(s.ctx, operator.DiskQueryTimeout)
 	defer cancel()
 	troubles, err := s.findDiskTroubles(ctx, services)
-	for _, group := range localdisks.Grouped(troubles) {
+	for _, group := range disks.Grouped(troubles) {
 		warning := group.Warning()
 		lines := append([]string{warning.Description()}, record.Lines(warning.Action)...)
 		s.note("NOT PROTECTED. %s", strings.Join(lines, "\n  "))
@@ -29,20 +29,20 @@ func (s *clusterSetup) noteDisks(services []nova.Service) {
 
 func (s *clusterSetup) findDiskTroubles(
 	ctx context.Context, services []nova.Service,
-) (map[string]localdisks.Trouble, error) {
+) (map[string]disks.Trouble, error) {
 	monitors, err := s.after.monitors(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r := localdisks.Request{Services: services, Reports: monitors.Reports(ctx), Known: monitors.Known, Hosts: services,
+	r := finder.Request{Services: services, Reports: monitors.Reports(ctx), Known: monitors.Known, Hosts: services,
 		Unsettled: map[string]bool{}, IsFinal: true}
 	if r.Reports == nil && s.after.cfg.Supervisor.InstanceMonitor { // the CIB is in a file
-		r.Reports = shareddisks.Reports{}
+		r.Reports = disks.Reports{}
 	}
 	for _, service := range services {
 		r.Unsettled[service.Host] = !service.Up
 	}
-	finder := localdisks.Finder{Nova: s.after.nova, Policy: s.after.cfg.Supervisor.Policy, Now: time.Now}
-	found, err := finder.Find(ctx, r)
+	troubles := finder.Finder{Nova: s.after.nova, Policy: s.after.cfg.Supervisor.Policy, Now: time.Now}
+	found, err := troubles.Find(ctx, r)
 	return found.Troubles, err
 }

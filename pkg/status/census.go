@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Census accounts for the compute hosts of the cluster that have no entry of their own.
@@ -24,7 +24,7 @@ type Census struct {
 	// DiskWarnings are the other hosts that are protected but for their disks.
 	DiskWarnings []string `json:"disk_warnings,omitempty"`
 	// Storages are the groups of hosts that share their disks, as the instance monitors find them now.
-	Storages []shareddisks.Group `json:"storages,omitempty"`
+	Storages []disks.Group `json:"storages,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
 	// after it has announced a reboot.
 	Pending []string `json:"pending,omitempty"`

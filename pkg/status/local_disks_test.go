@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 func TestAMissingChoiceHidesNoFaultOfTheHost(t *testing.T) {
@@ -20,7 +20,7 @@ func TestAMissingChoiceHidesNoFaultOfTheHost(t *testing.T) {
 }
 
 func TestStoragesShowWhoSharesDisks(t *testing.T) {
-	census := &Census{Hosts: 4, Names: []string{"c1", "c2", "c10", "d"}, Storages: []shareddisks.Group{
+	census := &Census{Hosts: 4, Names: []string{"c1", "c2", "c10", "d"}, Storages: []disks.Group{
 		{Hosts: []string{"c1", "c10", "c2"}, Kind: instancemonitor.Ceph, Name: "vms"}, {Hosts: []string{"d"}}}}
 	want := []string{"Disks shared in the Ceph pool vms: c1, c2, c10.", "Disks that no other host finds: d."}
 	if got := Storages(Viewer{Census: census}); got != strings.Join(want, "\n")+"\n" {

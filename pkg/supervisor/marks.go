@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/sharing"
 )
@@ -38,12 +38,12 @@ func (s *Supervisor) knownGroup(ctx context.Context, host string) ([]string, err
 }
 
 // newDiskFinder returns the value of hostmonitor.Options.FindDisks.
-func (s *Supervisor) newDiskFinder() func(context.Context, localdisks.Request) (localdisks.Findings, error) {
-	finder := &localdisks.Finder{Nova: s.Nova, Policy: s.Policy, Now: s.Now}
-	return func(ctx context.Context, r localdisks.Request) (localdisks.Findings, error) {
+func (s *Supervisor) newDiskFinder() func(context.Context, finder.Request) (finder.Findings, error) {
+	troubles := &finder.Finder{Nova: s.Nova, Policy: s.Policy, Now: s.Now}
+	return func(ctx context.Context, r finder.Request) (finder.Findings, error) {
 		known, readErr := s.sharing.Known(ctx)
 		r.Known = known
-		found, err := finder.Find(ctx, r)
+		found, err := troubles.Find(ctx, r)
 		found.IsComplete = found.IsComplete && readErr == nil
 		return found, errors.Join(readErr, err)
 	}
@@ -52,12 +52,12 @@ func (s *Supervisor) newDiskFinder() func(context.Context, localdisks.Request) (
 // reportedMarks is the value of hostmonitor.Options.Marks.
 func (s *Supervisor) reportedMarks(
 	ctx context.Context, hosts []hostmonitor.HostState, isSurvey bool,
-) shareddisks.Reports {
+) disks.Reports {
 	if !isSurvey {
 		s.awaitMonitors(ctx)
 		return s.guestFindings().Marks
 	}
-	monitors := shareddisks.Monitors{ByHost: map[string]shareddisks.Monitor{}}
+	monitors := disks.Monitors{ByHost: map[string]disks.Monitor{}}
 	for _, h := range hosts {
 		if h.Connected && h.Service.Host != "" {
 			monitors.ByHost[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) {
@@ -81,7 +81,7 @@ func (s *Supervisor) deleteRetired(ctx context.Context, abandoned map[string][]s
 	}
 	var errs []error
 	for host, writers := range abandoned {
-		retired := shareddisks.Retired(writers, services, records)
+		retired := disks.Retired(writers, services, records)
 		if len(retired) == 0 {
 			continue
 		}

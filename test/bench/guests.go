@@ -21,8 +21,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
@@ -145,7 +145,7 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 
 // declaredPool is a Nova in which one aggregate declares all hosts. Any request about an instance panics.
 type declaredPool struct {
-	localdisks.Nova
+	finder.Nova
 	hosts []string
 }
 
@@ -158,19 +158,19 @@ func (p declaredPool) Aggregates(context.Context) ([]nova.Aggregate, error) {
 
 // judgeMarks adds what a supervisor makes of the marks to the cost of a round. It counts one judgement for each round.
 func judgeMarks(
-	ctx context.Context, hosts []hostmonitor.HostState, marks shareddisks.Reports, round time.Duration,
+	ctx context.Context, hosts []hostmonitor.HostState, marks disks.Reports, round time.Duration,
 ) error {
 	var pool declaredPool
-	request := localdisks.Request{Reports: marks, IsFinal: true}
+	request := finder.Request{Reports: marks, IsFinal: true}
 	for _, h := range hosts {
 		pool.hosts = append(pool.hosts, h.Node)
 		request.Services = append(request.Services, nova.Service{Host: h.Node, Up: true, Enabled: true})
 	}
 	request.Hosts = request.Services
-	finder := localdisks.Finder{Nova: pool, Now: time.Now}
-	var found localdisks.Findings
+	troubles := finder.Finder{Nova: pool, Now: time.Now}
+	var found finder.Findings
 	var err error
-	judgement := cpuPerCall(func() { found, err = finder.Find(ctx, request) })
+	judgement := cpuPerCall(func() { found, err = troubles.Find(ctx, request) })
 	if err != nil || len(found.Groups) != 1 || len(found.Troubles) > 0 {
 		return fmt.Errorf("the marks of one pool show %+v, with the error %v", found, err)
 	}

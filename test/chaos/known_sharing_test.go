@@ -10,7 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -75,7 +75,7 @@ func (r siteRecords) SharingValue(ctx context.Context) (string, error) {
 		return "", err
 	}
 	if r.p.s.guards.noSharingNote {
-		return shareddisks.Known{}.Encode(), nil
+		return disks.Known{}.Encode(), nil
 	}
 	return r.Store.SharingValue(ctx)
 }
@@ -89,7 +89,7 @@ func (r siteRecords) ReplaceSharing(ctx context.Context, old, value string) erro
 	if err := r.p.inCluster("sharing", (*site).transition); err != nil {
 		return err
 	}
-	dropped := shareddisks.ParseKnown(old).Without(shareddisks.ParseKnown(value).Hosts()).Hosts()
+	dropped := disks.ParseKnown(old).Without(disks.ParseKnown(value).Hosts()).Hosts()
 	hasInstances := func(host string) bool { return len(r.p.s.cloud.Servers(host)) > 0 }
 	if old == value || slices.ContainsFunc(dropped, hasInstances) {
 		r.p.s.violate("%s replaces the note of shared disks %q by %q", r.p.node, old, value)

@@ -10,7 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
@@ -91,7 +91,7 @@ func (c *cluster) awaitNotedSharing(hosts ...string) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint("the note of ", hosts), func(context.Context) error {
 		value, err := c.execOnAnyController("crm_attribute", "--query", "--quiet", "--name", store.SharingName)
-		if err == nil && !slices.Equal(shareddisks.ParseKnown(value).Hosts(), hosts) {
+		if err == nil && !slices.Equal(disks.ParseKnown(value).Hosts(), hosts) {
 			err = fmt.Errorf("it is %s", value)
 		}
 		return err

@@ -11,10 +11,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // checkRules reports the rules that probably do not match what their author means.
@@ -59,7 +58,7 @@ func (ck *checker) checkInstances(f Facts) {
 	undecided := false                        // an instance's destination depends on aggregates that could not be read
 	obstructed, demandOf := byObstacle{}, c.Demands()
 	waiting, diskHostsOf := waitingDisks{}, f.ForForecast().DiskHostsOf()
-	wait := func(kind localdisks.Kind, host, name string) {
+	wait := func(kind disks.TroubleKind, host, name string) {
 		waiting[kind], waitingHosts = append(waiting[kind], name), append(waitingHosts, host)
 	}
 	factsOf, localDisks := c.HostFacts(), c.Placement.Value.LocalDisks()
@@ -75,13 +74,13 @@ func (ck *checker) checkInstances(f Facts) {
 			case reason == evacuate.NotEvacuable, reason == evacuate.NeverRan && i.VMState == "building":
 				inState[i.VMState] = append(inState[i.VMState], name)
 			case reason == evacuate.LocalDisk && i.Running() && facts.Looks.IsKnownShared():
-				wait(localdisks.Unreachable, host, name)
+				wait(disks.Unreachable, host, name)
 			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy):
-				wait(localdisks.NotChosen, host, name)
+				wait(disks.NotChosen, host, name)
 			case reason != evacuate.NoReason:
 				skipped[reason] = append(skipped[reason], name)
 			case i.Running() && diskHostsOf(host, i).IsEmpty:
-				wait(localdisks.Unreachable, host, name)
+				wait(disks.Unreachable, host, name)
 			default:
 				o := demandOf(host, i).Obstacle()
 				if o != nil {
@@ -146,7 +145,7 @@ func (ck *checker) checkInstances(f Facts) {
 	if anySharedMoves {
 		ck.checkUnconfirmed(c)
 	}
-	ifShared := "if the hosts share their disks, " + shareddisks.InstallMonitors
+	ifShared := "if the hosts share their disks, " + disks.InstallMonitors
 	if f.Monitors != nil && f.Monitors.Marks.AreCurrent() {
 		ifShared = ""
 	}

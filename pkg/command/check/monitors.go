@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 const monitorUnit = "nova-evac-instance-monitor.service"
@@ -26,7 +26,7 @@ type InstanceMonitors struct {
 	// Errs has an entry for each node. It is nil if the node's monitor has listed the domains.
 	Errs map[string]error
 	// Marks are by Nova's name of the host.
-	Marks shareddisks.Reports
+	Marks disks.Reports
 }
 
 // libvirtError is the answer of a monitor that libvirt does not answer.
@@ -60,7 +60,7 @@ func askMonitors(
 		return InstanceMonitors{KeyErr: err}, nil
 	}
 	client := &instancemonitor.Client{KeyFile: keyFile}
-	all, addressOf := InstanceMonitors{Errs: map[string]error{}, Marks: shareddisks.Reports{}}, map[string]string{}
+	all, addressOf := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}}, map[string]string{}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for node, address := range addresses {
@@ -74,7 +74,7 @@ func askMonitors(
 				all.Errs[node] = libvirtError(report.LibvirtError)
 			}
 			if host := hosts[node]; host != "" {
-				all.Marks[host] = shareddisks.ReportOf(host, report, err)
+				all.Marks[host] = disks.ReportOf(host, report, err)
 			}
 		})
 	}
@@ -88,7 +88,7 @@ func askMonitors(
 // queryDisks fills in f.Monitors, and what the monitors say and have shown before about the disks in f.Cloud. The error
 // is that of the store.
 func (f *Facts) queryDisks(ctx context.Context, client *nova.Client, notes store.Sharings) (err error) {
-	f.Cloud.KnownSharing, err = shareddisks.Load(ctx, notes)
+	f.Cloud.KnownSharing, err = disks.Load(ctx, notes)
 	var monitors InstanceMonitors
 	var ask instancemonitor.AskDisks
 	if f.Supervisor.InstanceMonitor && f.Cluster != nil {
@@ -186,7 +186,7 @@ func (ck *checker) checkMonitors(f Facts) {
 	switch {
 	case isOptional && f.Monitors.KeyErr == nil && len(f.Monitors.Errs) > 0:
 		ck.add(Hint, Monitors, "", "No instance monitor answers. "+withoutMonitors,
-			"open TCP port "+instancemonitor.Port+" to the controllers, and "+shareddisks.InstallMonitors)
+			"open TCP port "+instancemonitor.Port+" to the controllers, and "+disks.InstallMonitors)
 	case f.Monitors.KeyErr != nil:
 		severity := Warning
 		if isOptional {

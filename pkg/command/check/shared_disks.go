@@ -5,31 +5,30 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 // This file reports which hosts share their disks, and the instances that would wait for theirs.
 
 // diskSubjects has the subject and the cause of the finding for each kind of trouble.
-var diskSubjects = map[localdisks.Kind]struct {
+var diskSubjects = map[disks.TroubleKind]struct {
 	about string
 	cause status.Cause
 }{
-	localdisks.Departed:     {"storage-lost", status.StorageLost},
-	localdisks.Blinded:      {"cannot-look", status.NoMonitor},
-	localdisks.Contradicted: {"not-shared", status.DisksNotShared},
-	localdisks.Unreachable:  {"unreachable", status.DisksUnreachable},
-	localdisks.NotChosen:    {"not-chosen", status.LocalDisksNotChosen},
-	localdisks.Blind:        {"cannot-look", status.NoMonitor},
+	disks.Departed:     {"storage-lost", status.StorageLost},
+	disks.Blinded:      {"cannot-look", status.NoMonitor},
+	disks.Contradicted: {"not-shared", status.DisksNotShared},
+	disks.Unreachable:  {"unreachable", status.DisksUnreachable},
+	disks.NotChosen:    {"not-chosen", status.LocalDisksNotChosen},
+	disks.Blind:        {"cannot-look", status.NoMonitor},
 }
 
-// diskSite returns the input of package localdisks. f.Cloud must not be nil.
-func diskSite(f Facts) localdisks.Site {
-	site := localdisks.Site{Services: f.Cloud.Services.Value, Known: f.Cloud.KnownSharing}
+// diskSite returns the input of package disks. f.Cloud must not be nil.
+func diskSite(f Facts) disks.Site {
+	site := disks.Site{Services: f.Cloud.Services.Value, Known: f.Cloud.KnownSharing}
 	if f.Supervisor.InstanceMonitor {
-		site.Reports = shareddisks.Reports{}
+		site.Reports = disks.Reports{}
 	}
 	if f.Monitors != nil && f.Monitors.Marks != nil {
 		site.Reports = f.Monitors.Marks
@@ -37,7 +36,7 @@ func diskSite(f Facts) localdisks.Site {
 	return site
 }
 
-func (ck *checker) addDiskTrouble(s Severity, t localdisks.Trouble, found string, instances []string) {
+func (ck *checker) addDiskTrouble(s Severity, t disks.Trouble, found string, instances []string) {
 	subject := diskSubjects[t.Kind]
 	ck.findings = append(ck.findings, Finding{Severity: s, Topic: Disks, About: subject.about, Cause: subject.cause,
 		Found: found, Remedy: t.Remedy(), Instances: instances})
@@ -62,7 +61,7 @@ func (ck *checker) checkStorages(f Facts) {
 		}
 		ck.findings = append(ck.findings, local)
 	}
-	for _, g := range localdisks.Grouped(localdisks.Faults(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy)) {
+	for _, g := range disks.Grouped(disks.Faults(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy)) {
 		ck.addDiskTrouble(Warning, g.Trouble, g.Warning().Description(), nil)
 	}
 }
@@ -79,30 +78,30 @@ func (ck *checker) checkUnconfirmed(c *Cloud) {
 	if len(hosts) > 0 {
 		ck.add(Hint, Disks, "ceph", "No monitor confirms the declared disks of "+abridged(hosts)+
 			". Nova would refuse a destination that lacks their directory. That proves nothing on Ceph: "+
-			"a host with another pool or cluster accepts, and builds a blank disk", shareddisks.InstallMonitors)
+			"a host with another pool or cluster accepts, and builds a blank disk", disks.InstallMonitors)
 	}
 }
 
 // waitingDisks has the names of the running instances that would wait for their disks although nobody has chosen that.
-type waitingDisks map[localdisks.Kind][]string
+type waitingDisks map[disks.TroubleKind][]string
 
 // addWaitingDisks reports them. hosts are theirs, and anyMoves is true if any instance would be evacuated.
 func (ck *checker) addWaitingDisks(f Facts, waiting waitingDisks, hosts []string, anyMoves bool) {
-	lack := localdisks.LackOf(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy, hosts)
+	lack := disks.LackOf(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy, hosts)
 	for _, kind := range slices.Sorted(maps.Keys(waiting)) {
 		why := "their disks may be local, and local_disks is not set"
 		switch {
-		case kind == localdisks.NotChosen && lack == localdisks.Nothing:
+		case kind == disks.NotChosen && lack == disks.LacksNothing:
 			why = "no other host finds their disks, and local_disks is not set"
-		case kind == localdisks.Unreachable && lack == localdisks.Nothing:
+		case kind == disks.Unreachable && lack == disks.LacksNothing:
 			why = "no usable host shares their disks"
-		case kind == localdisks.Unreachable:
+		case kind == disks.Unreachable:
 			why = "no monitor confirms who shares their disks, and a declaration suffices only if it has all hosts"
 		}
 		severity, found := Warning, describeInstances(waiting[kind])+" would not be evacuated: "+why
 		if !anyMoves {
 			severity, found = Broken, found+". No instance at all would be evacuated"
 		}
-		ck.addDiskTrouble(severity, localdisks.Trouble{Kind: kind, Lack: lack}, found, waiting[kind])
+		ck.addDiskTrouble(severity, disks.Trouble{Kind: kind, Lack: lack}, found, waiting[kind])
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
@@ -28,7 +28,7 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 		"the disks are local":    {"1 2 3", "", false, []string{"warning disks not-chosen", local}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f, reports := sound(t, nil), shareddisks.Reports{}
+			f, reports := sound(t, nil), disks.Reports{}
 			f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
 			for n, storage := range strings.Fields(c.storages) {
 				seen := map[string]time.Time{}
@@ -38,7 +38,7 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 				for _, number := range storage {
 					host := "compute-" + string(number)
 					seen[host] = noon
-					reports[host] = shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{
+					reports[host] = disks.Report{Answers: true, Marks: instancemonitor.Marks{
 						Written: noon, Seen: seen,
 						Storage: instancemonitor.Storage{Host: host, Kind: instancemonitor.Ceph, Name: "vms"}}}
 				}
@@ -74,7 +74,7 @@ func TestDisksThatWereSharedWouldWaitWhileNoMonitorAnswers(t *testing.T) {
 		f := sound(t, nil)
 		f.Supervisor.Policy.Rules.LocalDisks = localDisks
 		f.Cloud.boot("compute-1", "i", 1, 1).FromImage = true
-		f.Cloud.KnownSharing = shareddisks.KnownOf([]string{"compute-1", "compute-2"})
+		f.Cloud.KnownSharing = disks.KnownOf([]string{"compute-1", "compute-2"})
 		f.Cloud.QueryDisks(t.Context(), nil, f.Supervisor.Policy.Rules, nil, nil)
 		var got []string
 		for _, finding := range Findings(f) {

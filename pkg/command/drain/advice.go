@@ -8,8 +8,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // This file words the cause of each instance, and what an operator can do.
@@ -64,7 +64,7 @@ func (v verdict) explain() (why, choices string) {
 		return v.explainFailure(byState)
 	case NoSharedHost:
 		return "its disk is shared or declared to be, and the monitor of no usable host finds it",
-			"Enable a host with the same storage. If there is one, " + shareddisks.InstallMonitors
+			"Enable a host with the same storage. If there is one, " + disks.InstallMonitors
 	case LocalDisk:
 		return "no host can take it without a copy of its disk",
 			"To copy the disk, back it up and add --copy-local-disks: " + copyHazard + ". If other hosts share the " +

@@ -16,7 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -107,7 +107,7 @@ func (s *site) allowDown(selectors string) {
 }
 
 func (s *site) withMonitors() {
-	s.options.Monitors.ByHost = map[string]shareddisks.Monitor{}
+	s.options.Monitors.ByHost = map[string]disks.Monitor{}
 	s.options.Monitors.AskDisks = func(
 		_ context.Context, host string, q instancemonitor.DiskQuestion,
 	) (instancemonitor.DiskAnswer, error) {

@@ -12,8 +12,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -53,7 +53,7 @@ type Options struct {
 	// to a host that turns out to share its disk.
 	CopiesLocalDisks bool
 	// Monitors are those of the hosts that have one.
-	Monitors shareddisks.Monitors
+	Monitors disks.Monitors
 	// Records reads the records of the fenced hosts, and the maintenance windows.
 	Records func(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
 	// Settings are the supervisors', and Unhealthy are the hosts that their evacuations avoid.
@@ -77,7 +77,7 @@ type Drain struct {
 	// monitorErrs has the hosts whose monitors have not listed the domains in the last poll.
 	monitorErrs map[string]error
 	// marks are from the last poll. disksAskedAt is when the monitors were last asked about the sources' disks.
-	marks              shareddisks.Reports
+	marks              disks.Reports
 	disksAskedAt       time.Time
 	wereEnabled, notes []string // as in Report
 

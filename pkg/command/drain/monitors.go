@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // observeDomains notes where each instance has a guest, and adds the guests that only libvirt has on a source.
@@ -49,8 +49,8 @@ func (d domainsByID) isActive(id string) bool { return d[id] != nil && d[id].IsA
 
 // askMonitors returns the domains of each host whose monitor has listed them, the marks of all, and the other hosts'
 // errors.
-func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, shareddisks.Reports, map[string]error) {
-	domains, marks, errs := map[string]domainsByID{}, shareddisks.Reports{}, map[string]error{}
+func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, disks.Reports, map[string]error) {
+	domains, marks, errs := map[string]domainsByID{}, disks.Reports{}, map[string]error{}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for host, ask := range d.Monitors.ByHost {
@@ -58,7 +58,7 @@ func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, shared
 			report, err := ask(ctx)
 			mu.Lock()
 			defer mu.Unlock()
-			marks[host] = shareddisks.ReportOf(host, report, err)
+			marks[host] = disks.ReportOf(host, report, err)
 			if err == nil && report.LibvirtError != "" {
 				err = fmt.Errorf("libvirt: %s", report.LibvirtError)
 			}
@@ -85,18 +85,18 @@ func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
 	for _, i := range d.known {
 		servers[i.source] = append(servers[i.source], i.Server)
 	}
-	var sources []shareddisks.Source
+	var sources []disks.Source
 	isDue := isThorough || d.Now().Sub(d.disksAskedAt) >= maxAnswerAge
 	isNew := func(id string) bool { return !d.cloud.Disks.Covers(id) }
 	for _, host := range d.Hosts {
-		if source := shareddisks.SourceOf(d.before[host], factsOf(host), servers[host]); len(source.Instances) > 0 {
+		if source := disks.SourceOf(d.before[host], factsOf(host), servers[host]); len(source.Instances) > 0 {
 			sources = append(sources, source)
 			isDue = isDue || slices.ContainsFunc(source.Instances, isNew)
 		}
 	}
 	if isDue {
 		d.disksAskedAt = d.Now()
-		d.cloud.Disks = d.cloud.Disks.With(shareddisks.NewView(d.marks).Ask(ctx, d.Monitors.AskDisks, sources))
+		d.cloud.Disks = d.cloud.Disks.With(disks.NewView(d.marks).Ask(ctx, d.Monitors.AskDisks, sources))
 		d.allowCopies()
 	}
 }

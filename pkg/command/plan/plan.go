@@ -12,10 +12,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Plan is what would happen to the instances of a host if it failed now.
@@ -36,7 +36,7 @@ type Plan struct {
 	// Time is how long the evacuation would take. It is nil if Nova has no past evacuation to estimate from.
 	Time *Estimate `json:"time"`
 	// Storage is the host's storage, with all hosts that use it. It is zero unless the host's monitor has looked.
-	Storage shareddisks.Group `json:"storage,omitzero"`
+	Storage disks.Group `json:"storage,omitzero"`
 	// Notes describe anything unusual about the host's current state, and any facts that are missing.
 	Notes []string `json:"notes"`
 }

@@ -5,16 +5,16 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Query asks Nova, placement and the monitors, and returns the plan for a host that Nova knows. It changes nothing. It
 // fills in f.Cloud itself, and adds settingsNotes to the plan's notes.
 func Query(
-	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, monitors shareddisks.Monitors,
+	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, monitors disks.Monitors,
 	settingsNotes []string,
 ) (Plan, error) {
 	host, began := h.Service.Host, time.Now().UTC()

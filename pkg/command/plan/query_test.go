@@ -11,9 +11,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -73,8 +73,8 @@ func TestThePlanFollowsTheMonitors(t *testing.T) {
 	}
 }
 
-func monitorsOf(cloud *novasim.Cloud, hosts []string) shareddisks.Monitors {
-	monitors := shareddisks.Monitors{ByHost: map[string]shareddisks.Monitor{}}
+func monitorsOf(cloud *novasim.Cloud, hosts []string) disks.Monitors {
+	monitors := disks.Monitors{ByHost: map[string]disks.Monitor{}}
 	for _, host := range hosts {
 		monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) { return cloud.Monitor(host) }
 	}

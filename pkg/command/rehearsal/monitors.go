@@ -5,7 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -19,12 +19,12 @@ func wereMonitorsAsked(bySource map[string]rules.Looks) bool {
 }
 
 // knownSharing returns the part of the real cluster's note that concerns the sources.
-func knownSharing(bySource map[string]rules.Looks) shareddisks.Known {
+func knownSharing(bySource map[string]rules.Looks) disks.Known {
 	var groups [][]string
 	for _, looks := range bySource {
 		groups = append(groups, looks.KnownGroup)
 	}
-	return shareddisks.KnownOf(groups...)
+	return disks.KnownOf(groups...)
 }
 
 // askDisks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.

@@ -9,7 +9,7 @@ import (
 )
 
 // Sharings is a store of one value, the note of the hosts that share their disks. It is stored next to the records, in
-// a form that older versions ignore. Package shareddisks encodes it.
+// a form that older versions ignore. Package disks encodes it.
 type Sharings interface {
 	// SharingValue returns the value, or "" if there is none.
 	SharingValue(ctx context.Context) (string, error)

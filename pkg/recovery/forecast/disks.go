@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // This file tells a forecast which hosts have an instance's disk.
@@ -19,16 +19,16 @@ import (
 // QueryDisks asks the monitors about the disks of the named hosts, or of all. It follows QueryInventory, and without it
 // only declarations count.
 func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.Set, ask instancemonitor.AskDisks,
-	reports shareddisks.Reports, hosts ...string) {
-	var sources []shareddisks.Source
+	reports disks.Reports, hosts ...string) {
+	var sources []disks.Source
 	factsOf := c.HostFacts()
 	for _, s := range hostname.Distinct(c.Services.Value) {
-		source := shareddisks.SourceOf(s, factsOf(s.Host), c.Instances[s.Host].Value)
+		source := disks.SourceOf(s, factsOf(s.Host), c.Instances[s.Host].Value)
 		if len(source.Instances) > 0 && (len(hosts) == 0 || slices.Contains(hosts, s.Host)) {
 			sources = append(sources, source)
 		}
 	}
-	c.Marks = shareddisks.NewView(reports)
+	c.Marks = disks.NewView(reports)
 	c.Disks = c.Marks.Ask(ctx, ask, sources).Knowing(c.KnownSharing, sources)
 	if c.RootOnVolume.Err != nil || len(c.Disks.Looks) == 0 {
 		return

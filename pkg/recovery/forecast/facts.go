@@ -14,8 +14,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Facts are the input of a forecast.
@@ -65,10 +65,10 @@ type Cloud struct {
 	Aggregates Result[[]nova.Aggregate]
 	Groups     Result[[]nova.Group]
 	// Marks show which hosts share their storage, and Disks which of them have each disk. QueryDisks fills in both.
-	Marks shareddisks.View
-	Disks shareddisks.Answers
+	Marks disks.View
+	Disks disks.Answers
 	// KnownSharing is what the marks have shown before. QueryDisks adds it to Disks.
-	KnownSharing shareddisks.Known
+	KnownSharing disks.Known
 }
 
 // DiscoverHosts is the remedy for a host whose hypervisor Nova does not list. Nova omits those that are mapped to no cell

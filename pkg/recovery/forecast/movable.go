@@ -9,15 +9,15 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // WhyNotMovable returns what would go wrong if a running host were fenced now, as a clause that can follow "because".
 // It returns "" only if every running instance would be recovered on a host that is not among unhealthy, and no instance
 // would lose a disk. It changes nothing, and shares no query with other calls.
 func (f *Forecaster) WhyNotMovable(
-	ctx context.Context, monitors shareddisks.Monitors, host string, unhealthy []string,
+	ctx context.Context, monitors disks.Monitors, host string, unhealthy []string,
 ) (string, error) {
 	client, policy := f.client, f.settings.Policy
 	cloud := &Cloud{Services: ResultOf(client.Services(ctx)), KnownSharing: monitors.Known}

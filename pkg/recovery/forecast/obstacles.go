@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 // Outcome is the expected result of an evacuation for one instance.
@@ -117,7 +117,7 @@ var obstacles = []obstacleKind{
 	// A destination needs the image to create a disk that it does not find (nova/virt/libvirt/imagebackend.py, cache).
 	{"image-deleted", Fails, "the image was deleted from Glance. " +
 		"The rebuild fails unless the disk is on shared storage (Ceph, NFS) or the destination has cached the image",
-		"if the hosts share their disks, " + shareddisks.InstallMonitors +
+		"if the hosts share their disks, " + disks.InstallMonitors +
 			". Otherwise stop the instance, snapshot it, and rebuild it from the snapshot, " +
 			"which erases its ephemeral disks",
 		func(d Demand) bool { return d.imageMissing }},

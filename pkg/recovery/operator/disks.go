@@ -14,9 +14,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
@@ -115,7 +115,7 @@ func (o Commands) disksOf(r record.Record) evacuate.Disks {
 	return evacuate.Disks{
 		Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
 		KnownGroup: func(ctx context.Context, host string) ([]string, error) {
-			known, err := shareddisks.Load(ctx, o.Records)
+			known, err := disks.Load(ctx, o.Records)
 			return known.Of(host), err
 		},
 	}

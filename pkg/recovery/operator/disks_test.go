@@ -9,7 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -39,7 +39,7 @@ func TestDiskStakesAreOnlyTheDisksThatMayBeReplaced(t *testing.T) {
 				f.must(f.cloud.ChangeHost(other, novasim.HostChange{Monitor: novasim.MonitorUnreachable}))
 			}
 			if c.isKnown {
-				f.must(f.records.ReplaceSharing(f.Context(), "", shareddisks.KnownOf([]string{host, other}).Encode()))
+				f.must(f.records.ReplaceSharing(f.Context(), "", disks.KnownOf([]string{host, other}).Encode()))
 			}
 			f.commands.AskDisks = func(
 				_ context.Context, asked string, q instancemonitor.DiskQuestion,

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
@@ -227,7 +227,7 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			silent: "the host's entry reports it"},
 		"DiskWarnings": {cluster: census(status.Census{DiskWarnings: one}), sample: `nova_evac_compute_hosts{state="all"} 3`,
 			silent: "the host's entry reports it"},
-		"Storages": {cluster: census(status.Census{Storages: []shareddisks.Group{{Hosts: one}}}),
+		"Storages": {cluster: census(status.Census{Storages: []disks.Group{{Hosts: one}}}),
 			sample: `nova_evac_compute_hosts{state="all"} 3`, silent: "all is well"},
 		"Unused": {cluster: census(status.Census{Unused: one}), sample: `nova_evac_compute_hosts{state="unused"} 1`,
 			silent: "an operator has taken an empty host out of use"},

@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -34,7 +34,7 @@ type Findings struct {
 	// host is silent, and after its monitor has restarted.
 	LastMarks map[string]instancemonitor.Marks
 	// Marks has a report for each host that Nova has listed.
-	Marks shareddisks.Reports
+	Marks disks.Reports
 	// IsSettled is false after the Watcher's start, while Entries may lack a trouble that has lasted for long.
 	IsSettled bool
 }
@@ -171,7 +171,7 @@ func (h *host) entry(phase record.Phase, cause status.Cause, since time.Time) st
 }
 
 // addWarnings names the hosts whose monitor or libvirt does not answer. Those with the same error share a message.
-// A site without any monitor is warned by package localdisks, if its disks need them.
+// A site without any monitor is warned by package finder, if its disks need them.
 func (m *memory) addWarnings(f *Findings) {
 	if !m.hasMonitors {
 		return

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // This file keeps what the monitors report about the marks in their hosts' instance storage.
@@ -19,7 +19,7 @@ func (m *memory) noteMarks(h *host, a answer) {
 		return
 	}
 	last := h.marks.Marks
-	h.marks = shareddisks.ReportOf(h.name, a.Report, a.err)
+	h.marks = disks.ReportOf(h.name, a.Report, a.err)
 	if h.marks.Err != nil && h.marks.Marks.Written.IsZero() {
 		h.marks.Marks = last
 	}
@@ -27,7 +27,7 @@ func (m *memory) noteMarks(h *host, a answer) {
 
 // addMarks fills in Findings.Marks and Findings.LastMarks.
 func (m *memory) addMarks(f *Findings) {
-	f.Marks, f.LastMarks = make(shareddisks.Reports, len(m.hosts)), make(map[string]instancemonitor.Marks, len(m.hosts))
+	f.Marks, f.LastMarks = make(disks.Reports, len(m.hosts)), make(map[string]instancemonitor.Marks, len(m.hosts))
 	for _, h := range m.hosts {
 		if h.name != "" {
 			f.Marks[h.name] = h.marks

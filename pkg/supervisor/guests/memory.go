@@ -18,8 +18,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -67,7 +67,7 @@ type host struct {
 	// heardAt is the last round in which the machine responded in any way.
 	heardAt time.Time
 	// marks is what its monitor has said about its storage, and marksAt the last round with a report.
-	marks   shareddisks.Report
+	marks   disks.Report
 	marksAt time.Time
 	// trouble is why a connected host has given no complete report since troubleSince.
 	trouble      trouble

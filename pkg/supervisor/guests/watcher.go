@@ -15,8 +15,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
@@ -61,7 +61,7 @@ type Options struct {
 	MayLackMonitors bool
 	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
 	OnStart func(host, instance string)
-	// DeleteMarks receives the result of shareddisks.View.Abandoned, and deletes the marks of the hosts that are gone.
+	// DeleteMarks receives the result of disks.View.Abandoned, and deletes the marks of the hosts that are gone.
 	DeleteMarks func(ctx context.Context, abandoned map[string][]string) error
 	// Observer is optional.
 	Observer Observer
@@ -119,10 +119,10 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) retireMarks(ctx context.Context) {
-	var earlier shareddisks.View
+	var earlier disks.View
 	var failures loop.FailureLog
 	for range loop.Every(ctx, time.Hour, loop.AfterInterval) {
-		view := shareddisks.NewView(w.Findings().Marks)
+		view := disks.NewView(w.Findings().Marks)
 		if abandoned := view.Abandoned(earlier); len(abandoned) > 0 {
 			failures.Observe(w.DeleteMarks(ctx, abandoned), w.Log, "delete the marks of hosts that Nova no longer lists")
 		}

@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
@@ -35,8 +35,8 @@ type Facts struct {
 	ControllerLoss history.ControllerLoss
 	// Unparked are the remote nodes that have left cleanly, and could not be parked.
 	Unparked []string
-	// Disks is what localdisks.Finder has found.
-	Disks localdisks.Findings
+	// Disks is what finder.Finder has found.
+	Disks finder.Findings
 	// Directory has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.
 	Directory    hostname.Directory
 	NovaErr      error
@@ -86,7 +86,7 @@ type Account struct {
 	Heard map[string]bool
 
 	decisions map[string]decision // by node
-	disks     localdisks.Findings // as in Facts
+	disks     finder.Findings     // as in Facts
 }
 
 // AddTo adds the named hosts to the recorded ones. It lists their instances only if instances is true.

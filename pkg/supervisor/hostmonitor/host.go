@@ -10,8 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
 
@@ -50,7 +50,7 @@ type host struct {
 	// unparked is true if the host is in Facts.Unparked.
 	unparked bool
 	// disks is its entry in Facts.Disks, or zero.
-	disks localdisks.Trouble
+	disks disks.Trouble
 	// departed are all compute hosts that have left the cluster without a fencing, and that are not parked.
 	departed []string
 	// lastReturn is the latest returnedAt of all hosts.

@@ -9,7 +9,8 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -34,7 +35,7 @@ func (m *Monitor) WatchDisks(ctx context.Context) {
 		if a.Census.NovaUnavailable {
 			continue
 		}
-		r := localdisks.Request{OnlyMarks: m.Now().Sub(queriedAt) < disksInterval}
+		r := finder.Request{OnlyMarks: m.Now().Sub(queriedAt) < disksInterval}
 		if !r.OnlyMarks {
 			queriedAt = m.Now()
 		}
@@ -45,7 +46,7 @@ func (m *Monitor) WatchDisks(ctx context.Context) {
 }
 
 // findDisks completes the request, renews the findings, and starts a poll if they have changed.
-func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r localdisks.Request) error {
+func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r finder.Request) error {
 	if m.Marks != nil {
 		r.Reports = m.Marks(ctx, hosts, r.IsFinal)
 	}
@@ -73,18 +74,18 @@ func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r localdisks
 func (m *Monitor) HasJudgedDisks() bool { return m.Account().hasJudgedDisks(*m.disks.Load()) }
 
 // hasJudgedDisks compares the latest findings with those of the poll. Only a change of the troubles starts a poll.
-func (a Account) hasJudgedDisks(latest localdisks.Findings) bool {
+func (a Account) hasJudgedDisks(latest finder.Findings) bool {
 	return latest.IsComplete && (a.disks.IsComplete || maps.Equal(a.disks.Troubles, latest.Troubles))
 }
 
 // diskConditions has the condition for each kind of trouble.
-var diskConditions = map[localdisks.Kind]condition{
-	localdisks.Departed:     storageLost,
-	localdisks.Blinded:      cannotLook,
-	localdisks.Contradicted: disksNotShared,
-	localdisks.Unreachable:  disksUnreachable,
-	localdisks.NotChosen:    disksNotChosen,
-	localdisks.Blind:        cannotLook,
+var diskConditions = map[disks.TroubleKind]condition{
+	disks.Departed:     storageLost,
+	disks.Blinded:      cannotLook,
+	disks.Contradicted: disksNotShared,
+	disks.Unreachable:  disksUnreachable,
+	disks.NotChosen:    disksNotChosen,
+	disks.Blind:        cannotLook,
 }
 
 func (c condition) isAboutDisks() bool { return c >= disksNotChosen && c <= cannotLook }

@@ -17,10 +17,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/localdisks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -101,10 +101,10 @@ type Options struct {
 	Health settings.Health
 	// WhyNotMovable returns why fencing a running host would lose an instance or a disk.
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
-	// FindDisks is localdisks.Finder.Find.
-	FindDisks func(context.Context, localdisks.Request) (localdisks.Findings, error)
+	// FindDisks is finder.Finder.Find.
+	FindDisks func(context.Context, finder.Request) (finder.Findings, error)
 	// Marks returns what the hosts' instance monitors report. It is nil without instance_monitor.
-	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) shareddisks.Reports
+	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) disks.Reports
 	// Recovery is nil in a survey, which only names hosts.
 	Recovery Recovery
 	// AbsenceTimeout is the parameter absence_timeout.
@@ -153,7 +153,7 @@ type Monitor struct {
 	// powerQueries has an element for each query of power devices that is running.
 	powerQueries chan struct{}
 	// disks is the latest result of FindDisks.
-	disks atomic.Pointer[localdisks.Findings]
+	disks atomic.Pointer[finder.Findings]
 
 	mu      sync.Mutex
 	listing listing
@@ -195,7 +195,7 @@ func New(o Options) *Monitor {
 		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
-	m.disks.Store(&localdisks.Findings{})
+	m.disks.Store(&finder.Findings{})
 	return m
 }
 
@@ -433,7 +433,7 @@ func (m *Monitor) Survey(ctx context.Context) (Account, error) {
 	limited, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
 	// `check` reports a query that fails.
-	_ = m.findDisks(limited, Classify(m.facts).Hosts, localdisks.Request{IsFinal: true})
+	_ = m.findDisks(limited, Classify(m.facts).Hosts, finder.Request{IsFinal: true})
 	return m.classify(fencings), nil
 }
 

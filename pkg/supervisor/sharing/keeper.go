@@ -26,8 +26,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -46,7 +46,7 @@ type Nova interface {
 
 // Site is what a supervisor has last heard.
 type Site struct {
-	Reports  shareddisks.Reports
+	Reports  disks.Reports
 	Services []nova.Service
 	Records  []record.Stored
 }
@@ -67,7 +67,7 @@ type Keeper struct {
 	mu   sync.Mutex
 	last *reading
 	// unsaved is what the marks have shown since the note last had it all.
-	unsaved shareddisks.Known
+	unsaved disks.Known
 
 	// leavingSince has, by host, since when the evidence says that it leaves. Only Round uses it.
 	leavingSince map[string]time.Time
@@ -77,29 +77,29 @@ type Keeper struct {
 type reading struct {
 	value string
 	// known is that of an earlier reading while the note is missing, as after the configuration was replaced.
-	known   shareddisks.Known
+	known   disks.Known
 	changes uint64
 }
 
 // Read reads the note afresh, and adds what this supervisor has yet to store. Call it before a disk is given up.
-func (k *Keeper) Read(ctx context.Context) (shareddisks.Known, error) {
+func (k *Keeper) Read(ctx context.Context) (disks.Known, error) {
 	now, err := k.read(ctx)
 	return k.withUnsaved(now.known), err
 }
 
 // Known is Read, but sends no query unless the store may have changed. With an error it returns the last result.
-func (k *Keeper) Known(ctx context.Context) (shareddisks.Known, error) {
+func (k *Keeper) Known(ctx context.Context) (disks.Known, error) {
 	now, err := k.current(ctx)
 	return k.withUnsaved(now.known), err
 }
 
-func (k *Keeper) withUnsaved(stored shareddisks.Known) shareddisks.Known {
+func (k *Keeper) withUnsaved(stored disks.Known) disks.Known {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return stored.With(k.unsaved)
 }
 
-func (k *Keeper) setUnsaved(unsaved shareddisks.Known) {
+func (k *Keeper) setUnsaved(unsaved disks.Known) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.unsaved = unsaved
@@ -129,7 +129,7 @@ func (k *Keeper) read(ctx context.Context) (reading, error) {
 		return now, fmt.Errorf("read which hosts share their disks: %w", err)
 	}
 	if value != "" && value != now.value {
-		now.known = shareddisks.ParseKnown(value)
+		now.known = disks.ParseKnown(value)
 	}
 	now.value, now.changes = value, changes
 	k.last = &now
@@ -165,10 +165,10 @@ func (k *Keeper) Round(ctx context.Context) error {
 }
 
 // save replaces the stored note by next, unless that says the same.
-func (k *Keeper) save(ctx context.Context, stored reading, next shareddisks.Known) error {
-	before, value := shareddisks.ParseKnown(stored.value), next.Encode()
+func (k *Keeper) save(ctx context.Context, stored reading, next disks.Known) error {
+	before, value := disks.ParseKnown(stored.value), next.Encode()
 	if value == before.Encode() {
-		k.setUnsaved(shareddisks.Known{})
+		k.setUnsaved(disks.Known{})
 		return nil
 	}
 	if err := k.EnsureQuorum(ctx); err != nil {
@@ -182,7 +182,7 @@ func (k *Keeper) save(ctx context.Context, stored reading, next shareddisks.Know
 	case err != nil || readErr != nil:
 		return errors.Join(err, readErr)
 	}
-	k.setUnsaved(shareddisks.Known{})
+	k.setUnsaved(disks.Known{})
 	if added := next.Without(before.Hosts()).Hosts(); len(added) > 0 {
 		k.Log.Infof("noted that the disks of %s are shared", hostname.Few(added))
 	}
@@ -193,12 +193,12 @@ func (k *Keeper) save(ctx context.Context, stored reading, next shareddisks.Know
 }
 
 // leaving returns the hosts that leave their groups now. They are valid with an error too.
-func (k *Keeper) leaving(ctx context.Context, site Site, known, shown shareddisks.Known) (leaving []string, err error) {
+func (k *Keeper) leaving(ctx context.Context, site Site, known, shown disks.Known) (leaving []string, err error) {
 	unasked := slices.DeleteFunc(known.Hosts(), func(host string) bool {
 		_, isAsked := site.Reports[host]
 		return isAsked
 	})
-	gone := shareddisks.Retired(unasked, site.Services, site.Records)
+	gone := disks.Retired(unasked, site.Services, site.Records)
 	before, now := k.leavingSince, k.Now()
 	k.leavingSince = map[string]time.Time{}
 	for _, host := range slices.Concat(gone, site.Reports.Apart(known, shown)) {
@@ -236,7 +236,7 @@ func (k *Keeper) hasLocalDisks(ctx context.Context, host string, marks instancem
 	if err != nil || slices.ContainsFunc(servers, func(s nova.Server) bool { return s.Partial }) {
 		return false, err
 	}
-	source := shareddisks.SourceOf(nova.Service{Host: host}, rules.HostFacts{}, servers)
+	source := disks.SourceOf(nova.Service{Host: host}, rules.HostFacts{}, servers)
 	answer, err := k.Ask(ctx, host, instancemonitor.DiskQuestion{Source: host, Instances: source.Instances})
 	if err != nil {
 		return false, fmt.Errorf("ask %s for its own disks: %w", host, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // site has hosts with one letter as their names. Each has three instances: one on a disk, and two on volumes.
@@ -79,14 +79,14 @@ func (s *site) start(hears string) *supervisor {
 }
 
 func (s *site) heard(words string) Site {
-	heard := Site{Reports: shareddisks.Reports{}}
+	heard := Site{Reports: disks.Reports{}}
 	for word := range strings.FieldsSeq(words) {
-		r := shareddisks.Report{Answers: true, Marks: instancemonitor.Marks{Written: s.now, Seen: map[string]time.Time{}}}
+		r := disks.Report{Answers: true, Marks: instancemonitor.Marks{Written: s.now, Seen: map[string]time.Time{}}}
 		for _, writer := range word {
 			r.Marks.Seen[string(writer)] = s.now
 		}
 		if strings.HasSuffix(word, "!") {
-			r = shareddisks.Report{Err: instancemonitor.ErrSilent}
+			r = disks.Report{Err: instancemonitor.ErrSilent}
 		}
 		heard.Reports[word[:1]] = r
 	}
@@ -152,7 +152,7 @@ func TestOnlyEvidenceEndsWhatIsKnown(t *testing.T) {
 			s.recorded, s.lacking = c.recorded, c.lacking
 			p := s.start(c.hears)
 			s.run(leaveTime, p)
-			if known, _ := shareddisks.Load(t.Context(), s); len(known.Hosts()) != 4 {
+			if known, _ := disks.Load(t.Context(), s); len(known.Hosts()) != 4 {
 				t.Errorf("before the evidence has lasted, the note has only %v", known.Hosts())
 			}
 			s.run(5*leaveTime, p)

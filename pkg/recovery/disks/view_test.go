@@ -1,4 +1,4 @@
-package shareddisks
+package disks
 
 import (
 	"context"

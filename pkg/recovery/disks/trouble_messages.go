@@ -1,4 +1,4 @@
-package localdisks
+package disks
 
 import (
 	"cmp"
@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 )
 
 const (
@@ -36,13 +35,13 @@ func (t Trouble) Message(hosts string) record.Message {
 	case Unreachable:
 		m.Problem = "Running instances of " + hosts + " would not be evacuated."
 		m.Next = "No usable host shares their disks, so they would wait for their host."
-		if t.Lack != Nothing {
+		if t.Lack != LacksNothing {
 			m.Next = "No monitor confirms who shares their disks. A declaration suffices only if it has all hosts."
 		}
 	case NotChosen:
 		m.Problem = "Running instances of " + hosts + " would not be evacuated."
 		m.Next = "Their disks may be local, so they would wait for their host."
-		if t.Lack == Nothing {
+		if t.Lack == LacksNothing {
 			m.Next = "No other host finds their disks, so they would wait for their host."
 		}
 	case Blind:
@@ -50,7 +49,7 @@ func (t Trouble) Message(hosts string) record.Message {
 		m.Next = "No instance with a shared disk is evacuated to such a host, " +
 			"and nova-evac has to choose among the others."
 	}
-	if t.Kind.needsInstance() && t.Error != "" {
+	if t.Kind.NeedsInstance() && t.Error != "" {
 		m.Next += " The monitor there cannot look (" + record.Foreign(t.Error) + ")."
 	}
 	return m
@@ -58,8 +57,8 @@ func (t Trouble) Message(hosts string) record.Message {
 
 // Remedy returns the steps of which each ends the trouble, the harmless ones first.
 func (t Trouble) Remedy() string {
-	install := shareddisks.InstallMonitors
-	if t.Lack == Parameter {
+	install := InstallMonitors
+	if t.Lack == LacksParameter {
 		install = record.Steps(install, "Then have them asked: nova-evac setup --apply --set instance_monitor=yes")
 	}
 	switch {
@@ -70,11 +69,11 @@ func (t Trouble) Remedy() string {
 		return "Check the mount of Nova's instances, and images_rbd_pool. " +
 			"If they are right, take the declaration back: " +
 			"openstack aggregate unset --property " + rules.SharedDisks + " AGGREGATE"
-	case t.Kind == Unreachable && t.Lack == Nothing:
+	case t.Kind == Unreachable && t.Lack == LacksNothing:
 		return "Enable or add a host with the same storage. To see who has it: nova-evac check"
 	case t.Kind == Unreachable && t.Error == "":
 		return "Install nova-evac-compute, and " + install
-	case t.Kind == NotChosen && t.Lack == Nothing:
+	case t.Kind == NotChosen && t.Lack == LacksNothing:
 		return record.Steps("If the disks should be on Ceph or NFS, check the host's mount, and images_rbd_pool.",
 			"If they are local, "+chooseLocal)
 	case t.Kind == NotChosen && t.Error == "":
@@ -92,18 +91,18 @@ func (t Trouble) deleteMark() string {
 	return "rm INSTANCES_PATH/.nova-evac-marks/HOST@*"
 }
 
-// Group is the hosts that have one trouble, in the order of their names.
-type Group struct {
+// TroubleGroup is the hosts that have one trouble, in the order of their names.
+type TroubleGroup struct {
 	Trouble
 	Hosts []string
 }
 
 // Grouped returns each distinct trouble with its hosts. troubles are by host.
-func Grouped(troubles map[string]Trouble) (groups []Group) {
+func Grouped(troubles map[string]Trouble) (groups []TroubleGroup) {
 	for _, host := range slices.Sorted(maps.Keys(troubles)) {
-		n := slices.IndexFunc(groups, func(g Group) bool { return g.Trouble == troubles[host] })
+		n := slices.IndexFunc(groups, func(g TroubleGroup) bool { return g.Trouble == troubles[host] })
 		if n < 0 {
-			n, groups = len(groups), append(groups, Group{Trouble: troubles[host]})
+			n, groups = len(groups), append(groups, TroubleGroup{Trouble: troubles[host]})
 		}
 		groups[n].Hosts = append(groups[n].Hosts, host)
 	}
@@ -111,4 +110,4 @@ func Grouped(troubles map[string]Trouble) (groups []Group) {
 }
 
 // Warning returns the message about the group.
-func (g Group) Warning() record.Message { return g.Message(hostname.Few(g.Hosts)) }
+func (g TroubleGroup) Warning() record.Message { return g.Message(hostname.Few(g.Hosts)) }

@@ -1,4 +1,4 @@
-// Package shareddisks tells which hosts share their instance storage, before any of them fails. Each instance monitor
+// Package disks tells which hosts share their instance storage, before any of them fails. Each instance monitor
 // writes a mark into its host's storage, and reports the marks that it finds there.
 //
 //	reports -> View -> groups, and hosts that have left one     for status
@@ -7,7 +7,7 @@
 //
 // Package rules decides what follows for an instance. Times are compared only if one host's clock has given both.
 // Only ask.go and Load do I/O.
-package shareddisks
+package disks
 
 import (
 	"errors"

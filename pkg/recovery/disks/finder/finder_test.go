@@ -1,4 +1,4 @@
-package localdisks
+package finder
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -107,7 +108,7 @@ func TestFinderListsEachHostOnce(t *testing.T) {
 func TestFinderKeepsItsResultWhileNovaFails(t *testing.T) {
 	f, c := newFinder(novasim.Batch{Host: "b", Count: 2, FromImage: true})
 	expect(t, f, "b")
-	if err := c.Cloud.Delete(f.known[suspect{"b", NotChosen}].witness); err != nil {
+	if err := c.Cloud.Delete(f.known[suspect{"b", disks.NotChosen}].witness); err != nil {
 		t.Fatal(err)
 	}
 	c.err = errors.New("no answer")

@@ -1,7 +1,7 @@
-// Package localdisks finds the hosts whose disks would keep instances from being evacuated: they are local, and nobody
-// has chosen what happens to them, or the marks show that they are not shared as they were or are declared to be. Such
-// instances wait for their host, and that must not surprise an operator at night.
-package localdisks
+// Package finder finds the hosts with a disks.Trouble that has lasted, and that concerns an instance. Its disk is local
+// and nobody has chosen what happens to it, or the disk is not shared as it was or is declared to be. Such an instance
+// waits for its host, and that must not surprise an operator at night.
+package finder
 
 import (
 	"cmp"
@@ -16,8 +16,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -58,7 +58,7 @@ type Finder struct {
 // suspect is a host with a kind of trouble.
 type suspect struct {
 	host string
-	kind Kind
+	kind disks.TroubleKind
 }
 
 // finding is what was found on a host whose disks have no destination. The zero value says nothing.
@@ -73,7 +73,7 @@ func (f finding) isClear() bool { return f.witness == "" && !f.at.IsZero() }
 
 // Request is the input of Find.
 type Request struct {
-	Site
+	disks.Site
 	// Hosts are those to judge. Unsettled names those of them that are down or just back: their monitors cannot look.
 	Hosts     []nova.Service
 	Unsettled map[string]bool
@@ -87,8 +87,8 @@ type Request struct {
 // Findings is the result of Find.
 type Findings struct {
 	// Troubles are by Nova's name of the host.
-	Troubles map[string]Trouble
-	Groups   []shareddisks.Group
+	Troubles map[string]disks.Trouble
+	Groups   []disks.Group
 	// IsComplete is false after a failed query, and while a trouble is still waited out that the Finder has found from
 	// the start. Such a trouble may have been reported before a restart.
 	IsComplete bool
@@ -102,7 +102,7 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 		err = f.renewCloud(ctx)
 		f.hasFailed = err != nil
 	}
-	a := assess(r.Site, f.aggregates, f.cloud, f.Policy)
+	a := disks.Assess(r.Site, f.aggregates, f.cloud, f.Policy)
 	now := f.Now()
 	if !f.hasFailed && !r.OnlyMarks {
 		f.judgedFrom = cmp.Or(f.judgedFrom, now)
@@ -112,7 +112,7 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 	hasNewSuspect := false
 	for _, h := range r.Hosts {
 		for _, t := range lasting[h.Host] {
-			if s := (suspect{h.Host, t.Kind}); t.Kind.needsInstance() {
+			if s := (suspect{h.Host, t.Kind}); t.Kind.NeedsInstance() {
 				facts[s], hasNewSuspect = f.cloud.Of(h), hasNewSuspect || f.known[s] == finding{}
 			}
 		}
@@ -121,9 +121,11 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 		err = f.renewWitnesses(ctx, facts)
 		f.hasFailed = err != nil
 	}
-	found := Findings{Troubles: map[string]Trouble{}, Groups: a.view.Groups, IsComplete: f.isComplete()}
+	found := Findings{Troubles: map[string]disks.Trouble{}, Groups: a.Groups(), IsComplete: f.isComplete()}
 	for host, troubles := range lasting {
-		counts := func(t Trouble) bool { return !t.Kind.needsInstance() || f.known[suspect{host, t.Kind}].witness != "" }
+		counts := func(t disks.Trouble) bool {
+			return !t.Kind.NeedsInstance() || f.known[suspect{host, t.Kind}].witness != ""
+		}
 		if n := slices.IndexFunc(troubles, counts); n >= 0 {
 			found.Troubles[host] = troubles[n]
 		}
@@ -141,12 +143,12 @@ func (f *Finder) isComplete() bool {
 }
 
 // lasting returns, by host, the troubles that have outlasted their patience, and notes since when the others last.
-func (f *Finder) lasting(a assessment, r Request, now time.Time) map[string][]Trouble {
-	before, lasting := f.since, map[string][]Trouble{}
+func (f *Finder) lasting(a disks.Assessment, r Request, now time.Time) map[string][]disks.Trouble {
+	before, lasting := f.since, map[string][]disks.Trouble{}
 	f.since = map[suspect]time.Time{}
 	for _, h := range r.Hosts {
-		for _, t := range a.troublesOf(h) {
-			s, patience := suspect{h.Host, t.Kind}, a.patienceFor(h.Host, t)
+		for _, t := range a.TroublesOf(h) {
+			s, patience := suspect{h.Host, t.Kind}, a.PatienceFor(h.Host, t)
 			if r.Unsettled[h.Host] && patience > 0 {
 				continue
 			}
@@ -254,10 +256,10 @@ func (f *Finder) examine(
 
 // firstToWait returns the ID of the first instance that would wait, or "". It adds to facts what the rules need.
 func (f *Finder) firstToWait(
-	ctx context.Context, k Kind, servers []nova.Server, facts rules.HostFacts,
+	ctx context.Context, k disks.TroubleKind, servers []nova.Server, facts rules.HostFacts,
 ) (string, error) {
 	for _, s := range servers {
-		if k == Unreachable { // the disk is shared, so that no choice about local disks applies to it
+		if k == disks.Unreachable { // the disk is shared, so that no choice about local disks applies to it
 			facts.Looks = rules.Looks{WasFound: map[string]bool{s.ID: true}}
 		}
 		err := f.complete(ctx, s, facts)
@@ -265,8 +267,8 @@ func (f *Finder) firstToWait(
 		case errors.Is(err, nova.ErrNotFound): // it was deleted meanwhile
 		case err != nil:
 			return "", err
-		case k == Unreachable && needsPeer(s, facts, f.Policy),
-			k == NotChosen && evacuate.WaitsUnchosen(s, facts, f.Policy):
+		case k == disks.Unreachable && needsPeer(s, facts, f.Policy),
+			k == disks.NotChosen && evacuate.WaitsUnchosen(s, facts, f.Policy):
 			return s.ID, nil
 		}
 	}

@@ -1,4 +1,4 @@
-package localdisks
+package disks
 
 import (
 	"slices"
@@ -9,19 +9,18 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file finds the troubles that the marks and the declarations show at one moment. It does no I/O.
 
-// Kind is what is wrong with a host's disks. A host is reported for the lowest that it has.
-type Kind int
+// TroubleKind is what is wrong with a host's disks. A host is reported for the lowest that it has.
+type TroubleKind int
 
 // The kinds.
 const (
 	// Departed: it writes its mark elsewhere than before, as after the loss of its mount.
-	Departed Kind = iota + 1
+	Departed TroubleKind = iota + 1
 	// Blinded: its monitor has written marks, and can no longer look, as when the storage hangs.
 	Blinded
 	// Contradicted: it is declared together with hosts that use another storage.
@@ -34,12 +33,12 @@ const (
 	Blind
 )
 
-// needsInstance reports whether the trouble counts only if the host has a running instance that it concerns.
-func (k Kind) needsInstance() bool { return k == Unreachable || k == NotChosen }
+// NeedsInstance reports whether the trouble counts only if the host has a running instance that it concerns.
+func (k TroubleKind) NeedsInstance() bool { return k == Unreachable || k == NotChosen }
 
-// Trouble is a Kind with the details of its message. Hosts with equal Troubles share a message.
+// Trouble is a TroubleKind with the details of its message. Hosts with equal Troubles share a message.
 type Trouble struct {
-	Kind Kind
+	Kind TroubleKind
 	// Lack is what keeps the monitors from telling, for Unreachable and NotChosen.
 	Lack Lack
 	// Error is why the host's monitor cannot look, if it has said so.
@@ -54,12 +53,12 @@ type Lack int
 
 // The lacks.
 const (
-	// Nothing: the monitors of the host and of all usable hosts have looked.
-	Nothing Lack = iota
-	// Monitor: one of them has not.
-	Monitor
-	// Parameter: instance_monitor is off.
-	Parameter
+	// LacksNothing: the monitors of the host and of all usable hosts have looked.
+	LacksNothing Lack = iota
+	// LacksMonitor: one of them has not.
+	LacksMonitor
+	// LacksParameter: instance_monitor is off.
+	LacksParameter
 )
 
 // Site is the input of a judgement.
@@ -67,27 +66,28 @@ type Site struct {
 	// Services are all of Nova's compute services, also those outside the cluster.
 	Services []nova.Service
 	// Reports is nil if the monitors are not asked.
-	Reports shareddisks.Reports
+	Reports Reports
 	// Known is what the marks have shown before.
-	Known shareddisks.Known
+	Known Known
 }
 
 // anyDisk stands for the ID of an instance with a disk in its host's storage.
 const anyDisk = "any"
 
-// assessment is a site at one moment.
-type assessment struct {
+// Assessment is a site at one moment.
+type Assessment struct {
 	Site
-	view     shareddisks.View
-	departed map[string]shareddisks.Group
+	view     View
+	departed map[string]Group
 	// cloud lacks the aggregates while they are unknown.
 	cloud  rules.CloudFacts
 	policy settings.Policy
 	usable []string
 }
 
-func assess(site Site, aggregates []nova.Aggregate, cloud rules.CloudFacts, policy settings.Policy) assessment {
-	a := assessment{Site: site, view: shareddisks.NewView(site.Reports), cloud: cloud, policy: policy}
+// Assess returns the Assessment of a site. aggregates are those in cloud.
+func Assess(site Site, aggregates []nova.Aggregate, cloud rules.CloudFacts, policy settings.Policy) Assessment {
+	a := Assessment{Site: site, view: NewView(site.Reports), cloud: cloud, policy: policy}
 	a.departed = a.view.Departures()
 	for _, s := range site.Services {
 		if history.Usable(s) || s.Up && rules.InReserve(policy.Reserve, s, aggregates) {
@@ -97,14 +97,17 @@ func assess(site Site, aggregates []nova.Aggregate, cloud rules.CloudFacts, poli
 	return a
 }
 
+// Groups returns the hosts that use one storage now, for each storage.
+func (a Assessment) Groups() []Group { return a.view.Groups }
+
 // Faults returns, by host, the most important trouble of each host that is up, among those that need no instance.
 func Faults(site Site, aggregates []nova.Aggregate, policy settings.Policy) map[string]Trouble {
-	a, faults := assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy), map[string]Trouble{}
+	a, faults := Assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy), map[string]Trouble{}
 	for _, s := range site.Services {
 		if !s.Up || !site.Reports[s.Host].Answers {
 			continue
 		}
-		troubles := slices.DeleteFunc(a.troublesOf(s), func(t Trouble) bool { return t.Kind.needsInstance() })
+		troubles := slices.DeleteFunc(a.TroublesOf(s), func(t Trouble) bool { return t.Kind.NeedsInstance() })
 		if len(troubles) > 0 {
 			faults[s.Host] = troubles[0]
 		}
@@ -114,11 +117,11 @@ func Faults(site Site, aggregates []nova.Aggregate, policy settings.Policy) map[
 
 // LackOf returns what keeps the monitors from telling who has the disks of some hosts.
 func LackOf(site Site, aggregates []nova.Aggregate, policy settings.Policy, hosts []string) Lack {
-	return assess(site, aggregates, rules.CloudFacts{}, policy).lackFor(hosts...)
+	return Assess(site, aggregates, rules.CloudFacts{}, policy).lackFor(hosts...)
 }
 
-// troublesOf returns the troubles of a host in the order of their kinds, as if it had instances with disks.
-func (a assessment) troublesOf(s nova.Service) (troubles []Trouble) {
+// TroublesOf returns the troubles of a host in the order of their kinds, as if it had instances with disks.
+func (a Assessment) TroublesOf(s nova.Service) (troubles []Trouble) {
 	facts, report := a.cloud.Of(s), a.Reports[s.Host]
 	cannotLook, why := report.Answers && report.Err != nil, ""
 	if cannotLook {
@@ -147,7 +150,7 @@ func (a assessment) troublesOf(s nova.Service) (troubles []Trouble) {
 }
 
 // whyNoDestination returns Unreachable, NotChosen, or zero if a disk of the host would move, or wait by choice.
-func (a assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) Kind {
+func (a Assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) TroubleKind {
 	isShared := facts.SharesDisks() || a.Known.Of(s.Host) != nil || a.view.HasShared(s.Host, a.Services)
 	switch {
 	case !isShared && a.policy.Rules.LocalDisks == "":
@@ -164,22 +167,22 @@ func (a assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) Kind
 	return 0
 }
 
-func (a assessment) lackFor(hosts ...string) Lack {
+func (a Assessment) lackFor(hosts ...string) Lack {
 	isSilent := func(host string) bool { return !a.view.IsCurrent(host) }
 	switch {
 	case a.Reports == nil:
-		return Parameter
+		return LacksParameter
 	case slices.ContainsFunc(hosts, isSilent), slices.ContainsFunc(a.usable, isSilent):
-		return Monitor
+		return LacksMonitor
 	}
-	return Nothing
+	return LacksNothing
 }
 
 // causesNaming reports whether a host that gives no answer keeps the scheduler from choosing for some shared storage.
-func (a assessment) causesNaming(host string, facts rules.HostFacts) bool {
+func (a Assessment) causesNaming(host string, facts rules.HostFacts) bool {
 	declared := facts.Peers()
 	isUndeclared := func(other string) bool { return !declared[other] }
-	isAffected := func(g shareddisks.Group) bool {
+	isAffected := func(g Group) bool {
 		return len(g.Hosts) > 1 && slices.ContainsFunc(g.Hosts, isUndeclared)
 	}
 	return slices.Contains(a.usable, host) && slices.ContainsFunc(a.view.Groups, isAffected)
@@ -192,14 +195,14 @@ const (
 	restartTime = instancemonitor.MarkInterval * 5 / 2
 )
 
-// patienceFor returns how long a trouble of a host lasts before it is reported.
-func (a assessment) patienceFor(host string, t Trouble) time.Duration {
+// PatienceFor returns how long a trouble of a host lasts before it is reported.
+func (a Assessment) PatienceFor(host string, t Trouble) time.Duration {
 	isDownPeer := func(s nova.Service) bool { return !s.Up && !a.Reports[host].Marks.Seen[s.Host].IsZero() }
 	_, wasAsked := a.Reports[host]
 	switch {
 	case a.Reports == nil, wasAsked && !a.Reports.ShowMonitors():
 		return 0
-	case t.Kind == Departed, t.Kind == Contradicted, t.Kind == NotChosen && t.Lack == Nothing:
+	case t.Kind == Departed, t.Kind == Contradicted, t.Kind == NotChosen && t.Lack == LacksNothing:
 		return settleTime
 	case t.Kind == Unreachable && slices.ContainsFunc(a.Services, isDownPeer):
 		return timing.NormalBoot + restartTime

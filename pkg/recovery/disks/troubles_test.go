@@ -1,4 +1,4 @@
-package localdisks
+package disks
 
 import (
 	"errors"
@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/shareddisks"
 	"github.com/nova-evac/nova-evac/test/support/wording"
 )
 
@@ -22,7 +21,7 @@ func TestTroublesOfAHost(t *testing.T) {
 		// known are the hosts that have shared their disks before.
 		known string
 		// want is the first trouble of a.
-		want Kind
+		want TroubleKind
 	}{
 		"shared, and undeclared":          {storages: "abc"},
 		"shared with one":                 {storages: "ab c"},
@@ -48,14 +47,14 @@ func TestTroublesOfAHost(t *testing.T) {
 		"it can no longer look":           {storages: "abc", blind: "a", declared: "abc", want: Blinded},
 	} {
 		t.Run(name, func(t *testing.T) {
-			site := Site{Reports: shareddisks.Reports{}, Known: shareddisks.KnownOf(strings.Split(c.known, ""))}
+			site := Site{Reports: Reports{}, Known: KnownOf(strings.Split(c.known, ""))}
 			for _, host := range []string{"a", "b", "c"} {
 				site.Services = append(site.Services,
 					nova.Service{Host: host, Up: true, Enabled: !strings.Contains(c.disabled, host), Updated: now})
-				r := shareddisks.Report{Err: instancemonitor.ErrRefused}
+				r := Report{Err: instancemonitor.ErrRefused}
 				for storage := range strings.FieldsSeq(c.storages) {
 					if strings.Contains(storage, host) {
-						r = shareddisks.Report{Answers: true,
+						r = Report{Answers: true,
 							Marks: instancemonitor.Marks{Written: now, Seen: map[string]time.Time{}}}
 						for _, writer := range storage {
 							r.Marks.Seen[string(writer)] = now
@@ -70,8 +69,8 @@ func TestTroublesOfAHost(t *testing.T) {
 			aggregates := []nova.Aggregate{
 				{Hosts: strings.Split(c.declared, ""), Metadata: map[string]string{rules.SharedDisks: "true"}}}
 			policy := settings.Policy{Rules: rules.Set{LocalDisks: c.localDisks}}
-			a := assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy)
-			got := a.troublesOf(site.Services[0])
+			a := Assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy)
+			got := a.TroublesOf(site.Services[0])
 			if first := append(got, Trouble{})[0]; first.Kind != c.want {
 				t.Errorf("troubles: got %+v, want first the kind %d", got, c.want)
 			}
@@ -81,7 +80,7 @@ func TestTroublesOfAHost(t *testing.T) {
 
 func TestEachTroubleHasAMessage(t *testing.T) {
 	for kind := Departed; kind <= Blind; kind++ {
-		for lack := range Parameter + 1 {
+		for lack := range LacksParameter + 1 {
 			for _, why := range []string{"", "the storage hangs"} {
 				trouble := Trouble{Kind: kind, Lack: lack, Error: why,
 					Storage: "/var/lib/nova/instances", Peer: "compute-2"}
