@@ -7,10 +7,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
@@ -65,7 +65,7 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	}
 	// A host that was not silent before its fencing was heard until about then. It may have run since an old silence.
 	known := record.Storage{LastMark: r.Since}
-	if last, wasSilent := silences[host]; wasSilent && s.facts.FencedAt(r).Sub(last.seenAt) < rules.MarkLifetime {
+	if last, wasSilent := silences[host]; wasSilent && s.facts.FencedAt(r).Sub(last.seenAt) < disks.MarkLifetime {
 		known.LastMark = last.lastHeartbeat
 	}
 	return r.Storage.With(known).With(reportedStorage(s.guestFindings().LastMarks, host))
@@ -148,7 +148,7 @@ func (e *evacuator) disks() evacuate.Disks {
 // was not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
 func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
 	r := e.stored().Record
-	if r.Storage.IsShared || !rules.IsFresh(answer.Mark, e.s.storageOf(r).LastMark) || len(answer.Found) == 0 {
+	if r.Storage.IsShared || !disks.IsFresh(answer.Mark, e.s.storageOf(r).LastMark) || len(answer.Found) == 0 {
 		return nil
 	}
 	e.mu.Lock()

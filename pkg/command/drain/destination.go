@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 )
 
@@ -148,7 +149,7 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 	}
 	hosts := without(all.usable, refusers)
 	isShared, _ := facts.SharesDiskOf(i.Server)
-	reach, possible := facts.ReachOf(i.ID, all.usable), len(hosts)
+	reach, possible := disks.ReachOf(facts, i.ID, all.usable), len(hosts)
 	if isShared { // unlike in an evacuation, Nova checks a named host as well as one that the scheduler chooses
 		hosts = without(reach.Destinations(), refusers)
 	}
@@ -156,7 +157,7 @@ func (all destinations) choiceFor(i instance, facts rules.HostFacts) choice {
 	var found sharing
 	if keepsLocalDisk {
 		found = all.sharing[i.source]
-		found.lacking = slices.Concat(found.lacking, reach.Hosts[rules.No])
+		found.lacking = slices.Concat(found.lacking, reach.Hosts[disks.No])
 		hosts = found.candidatesFor(i, hosts)
 		possible = len(hosts)
 	}

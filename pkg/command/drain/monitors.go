@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
@@ -109,7 +108,7 @@ func (d *Drain) allowCopies() {
 	}
 	factsOf, usable, isShared := d.cloud.HostFacts(), d.destinations().usable, map[string]bool{}
 	for id, i := range d.known {
-		isShared[i.source] = isShared[i.source] || len(factsOf(i.source).ReachOf(id, usable).Hosts[rules.Yes]) > 0
+		isShared[i.source] = isShared[i.source] || len(disks.ReachOf(factsOf(i.source), id, usable).Hosts[disks.Yes]) > 0
 	}
 	for _, host := range d.Hosts {
 		if !isShared[host] && !factsOf(host).SharesDisks() {

@@ -6,10 +6,11 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 func TestARehearsalMovesTheDisksThatMonitorsHaveFound(t *testing.T) {
-	for lag, want := range map[time.Duration]int{time.Minute: 1, 2 * rules.MarkLifetime: 0} {
+	for lag, want := range map[time.Duration]int{time.Minute: 1, 2 * disks.MarkLifetime: 0} {
 		f := cloudOf(1)
 		server := &f.Instances["compute-1"][0]
 		server.FromImage = true

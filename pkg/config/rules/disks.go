@@ -9,7 +9,7 @@ import (
 
 // An instance has a host disk if its root disk is not a volume, or if it has an ephemeral disk; swap does not count.
 // A destination that cannot find that disk creates a blank one, and the source deletes the original at its next
-// start (seen on libvirt). Nova does not know which hosts share storage, so their monitors are asked: see sight.go.
+// start (seen on libvirt). Nova does not know which hosts share storage, so their monitors are asked: see looks.go.
 
 // mayUseHostDisk reports whether an instance may have a host disk, judging by Nova's server listing alone.
 func mayUseHostDisk(s nova.Server) bool { return s.FromImage || s.Ephemeral }
@@ -28,7 +28,7 @@ func (h HostFacts) HasDiskOf(s nova.Server) (has bool, missing Fact) {
 }
 
 // SharesDiskOf reports whether an instance has a host disk that is declared as shared, or that another host has found.
-// It may then go only where ReachOf allows. If a fact is missing, shares is true if the disk would be such a one.
+// It may then go only where disks.ReachOf allows. If a fact is missing, shares is true if the disk would be one.
 func (h HostFacts) SharesDiskOf(s nova.Server) (shares bool, missing Fact) {
 	switch {
 	case !mayUseHostDisk(s):

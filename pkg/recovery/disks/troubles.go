@@ -161,7 +161,7 @@ func (a Assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) Trou
 	facts.Looks = a.view.Expect(s, anyDisk)
 	others := slices.DeleteFunc(slices.Clone(a.usable), func(host string) bool { return host == s.Host })
 	// Without any usable host the disks are not the obstacle.
-	if len(others) > 0 && len(facts.ReachOf(anyDisk, others).Destinations()) == 0 {
+	if len(others) > 0 && len(ReachOf(facts, anyDisk, others).Destinations()) == 0 {
 		return Unreachable
 	}
 	return 0

@@ -121,7 +121,7 @@ func TestAskPutsOneQuestionForEachSource(t *testing.T) {
 			}
 			source := Source{Service: nova.Service{Host: "a", Updated: noon}, Instances: []string{"vm"}}
 			facts := rules.HostFacts{Looks: NewView(reports).Ask(t.Context(), ask, []Source{source}).Looks["a"]}
-			yes := facts.ReachOf("vm", []string{"b", "c", "d", "e"}).Hosts[rules.Yes]
+			yes := ReachOf(facts, "vm", []string{"b", "c", "d", "e"}).Hosts[Yes]
 			if strings.Join(asked, " ") != c.asked || strings.Join(yes, " ") != c.yes {
 				t.Errorf("asked: got %v, want %q; yes: got %v, want %q", asked, c.asked, yes, c.yes)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
@@ -21,20 +22,20 @@ import (
 func (s Situation) whoSaidWhat(server nova.Server, hosts []string) string {
 	refusing, byAnswer := s.History.RefusingHosts(), map[string][]string{}
 	for _, host := range hosts {
-		look, sight, answer := s.Facts.Looks.By[host], s.Facts.SightOf(server.ID, host), "finds it"
+		look, sight, answer := s.Facts.Looks.By[host], disks.SightOf(s.Facts, server.ID, host), "finds it"
 		switch {
-		case sight == rules.No:
+		case sight == disks.No:
 			answer = "does not find it"
 		case slices.Contains(refusing, host):
 			answer = "Nova has not found it"
-		case sight == rules.Yes:
+		case sight == disks.Yes:
 		case look.Found[server.ID]:
 			answer = "finds a disk, but no fresh mark of " + s.History.Host
 		case look.Err != nil:
 			answer = record.Foreign(look.Err.Error())
 		case look.Kind != "":
 			answer = "cannot read or write its directory"
-		case sight == rules.Declared:
+		case sight == disks.Declared:
 			answer = "only declared"
 		case s.asksMonitors():
 			answer = "has not answered"
@@ -95,9 +96,9 @@ func localDiskMessage(i Verdict, inst history.Instance, s Situation, stays recor
 	stays.Problem = fmt.Sprintf("%s stays, because no other host is known to have its disk (%s).",
 		name, s.whoSaidWhat(inst.Server, s.History.Destinations()))
 	switch {
-	case len(reach.Hosts[rules.Unknown]) == 0 && stays.NeedsOperator():
+	case len(reach.Hosts[disks.Unknown]) == 0 && stays.NeedsOperator():
 		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))
-	case len(reach.Hosts[rules.Unknown]) == 0:
+	case len(reach.Hosts[disks.Unknown]) == 0:
 		return orGiveUpDisks(stays, "wait for the host", host)
 	case s.Facts.Looks.HasMarked: // the site has monitors, so a silent one is a fault
 		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
@@ -129,7 +130,7 @@ func knownSharedMessage(name string, inst history.Instance, s Situation, stays r
 	stays.Problem = fmt.Sprintf("%s stays, because its host has shared its storage, and no peer can take its disk (%s).",
 		name, cmp.Or(strings.Join(said, "; "), "none is left"))
 	switch {
-	case s.asksMonitors() && len(s.Facts.ReachOf(inst.Server.ID, asked).Hosts[rules.Unknown]) > 0:
+	case s.asksMonitors() && len(disks.ReachOf(s.Facts, inst.Server.ID, asked).Hosts[disks.Unknown]) > 0:
 		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
 	case stays.NeedsOperator():
 		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))

@@ -7,12 +7,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // This file decides whether an instance with a disk that is not a volume can move. A destination that lacks the disk
-// builds a blank one, so the hosts are asked, and rules.Reach has what they say. The first rule that applies wins:
+// builds a blank one, so the hosts are asked, and disks.Reach has what they say. The first rule that applies wins:
 //
 //  1. A retry is bound to a host that may have its guest or a lost request. It waits if that host says no.
 //  2. If every usable host says yes or is declared, the scheduler chooses, and Nova checks the disk.
@@ -57,15 +57,15 @@ func (s Situation) hasRefusal() bool { return s.History.HasRefusal() }
 // asksMonitors reports whether the hosts are asked for disks at all.
 func (s Situation) asksMonitors() bool { return s.Facts.Looks.By != nil }
 
-func (s Situation) reach(server nova.Server) rules.Reach {
-	return s.Facts.ReachOf(server.ID, s.History.Destinations())
+func (s Situation) reach(server nova.Server) disks.Reach {
+	return disks.ReachOf(s.Facts, server.ID, s.History.Destinations())
 }
 
 // peers returns the usable hosts that a request may name if it has to keep the disk. A host for which Nova has
 // contradicted its monitor is none.
 func (s Situation) peers(server nova.Server) []string {
 	refusing := s.History.RefusingHosts()
-	return slices.DeleteFunc(s.reach(server).Hosts[rules.Yes], func(host string) bool {
+	return slices.DeleteFunc(s.reach(server).Hosts[disks.Yes], func(host string) bool {
 		return slices.Contains(refusing, host)
 	})
 }
@@ -73,23 +73,13 @@ func (s Situation) peers(server nova.Server) []string {
 // needsPeer reports whether the scheduler must not choose for an instance whose requests keep its disk.
 func (s Situation) needsPeer(inst history.Instance) bool {
 	reach := s.reach(inst.Server)
-	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || s.isDisproved(inst) || s.hasOtherPool(inst.Server)
+	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || s.isDisproved(inst) ||
+		disks.HasOtherPool(s.Facts, inst.Server.ID)
 }
 
 // isDisproved reports whether Nova's refusals have ended the declarations for an instance, until the next fencing.
 func (s Situation) isDisproved(inst history.Instance) bool {
-	return len(inst.DiskRefusals()) >= maxRefusals && len(s.reach(inst.Server).Hosts[rules.Declared]) > 0
-}
-
-// hasOtherPool reports whether a host on Ceph says no. Nova's check passes on every such host, so it counts even while it
-// is disabled: a reserved one may be enabled before the scheduler chooses.
-func (s Situation) hasOtherPool(server nova.Server) bool {
-	for _, look := range s.Facts.Looks.By {
-		if isFound, hasAnswered := look.Found[server.ID]; hasAnswered && !isFound && look.Kind == instancemonitor.Ceph {
-			return true
-		}
-	}
-	return false
+	return len(inst.DiskRefusals()) >= maxRefusals && len(s.reach(inst.Server).Hosts[disks.Declared]) > 0
 }
 
 // boundHost returns the usable host that may have a guest of the instance or a lost request for it, or "". Any other
@@ -108,7 +98,7 @@ func (s Situation) boundHost(inst history.Instance) string {
 // The time counts only while Nova hears all hosts, because those that have the disk may merely seem to be down.
 func (s Situation) awaitsYes(server nova.Server) bool {
 	reach := s.reach(server)
-	haveAllSaidNo := len(reach.Hosts[rules.No]) == len(s.History.Destinations()) && len(reach.Hosts[rules.No]) > 0
+	haveAllSaidNo := len(reach.Hosts[disks.No]) == len(s.History.Destinations()) && len(reach.Hosts[disks.No]) > 0
 	mayComeLater := s.asksMonitors() && (!haveAllSaidNo || s.Gap.IsOpen())
 	// A host that is on again would be fenced for the sake of an instance that most likely cannot move.
 	hasTime := s.Now.Sub(s.CapacitySince) < answerTimeout && !s.Source.On()
@@ -147,10 +137,10 @@ func judgeDisk(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 
 // lacksDisk reports whether a retry on the host to which it is bound might get a blank disk.
 func (s Situation) lacksDisk(bound string, inst history.Instance) bool {
-	sight := s.Facts.SightOf(inst.Server.ID, bound)
+	sight := disks.SightOf(s.Facts, inst.Server.ID, bound)
 	// A rebuild that may have started a guest has passed Nova's check, unless its fault hides a refusal.
 	isUnchecked := inst.HasHiddenRefusal(bound) || !s.guest(inst).MayRun() && s.hasRefusal()
-	return sight == rules.No || sight != rules.Yes && isUnchecked
+	return sight == disks.No || sight != disks.Yes && isUnchecked
 }
 
 // judgeWithoutPeer returns the reason of an instance for which no host can be named, and the scheduler must not choose.
@@ -170,6 +160,6 @@ func judgeWithoutPeer(inst history.Instance, s Situation) Reason {
 
 // absentPeers returns the other hosts that say yes or are declared, and are not usable.
 func (s Situation) absentPeers(server nova.Server) []string {
-	reach := s.Facts.ReachOf(server.ID, s.History.UnusableHosts())
-	return slices.Sorted(slices.Values(slices.Concat(reach.Hosts[rules.Yes], reach.Hosts[rules.Declared])))
+	reach := disks.ReachOf(s.Facts, server.ID, s.History.UnusableHosts())
+	return slices.Sorted(slices.Values(slices.Concat(reach.Hosts[disks.Yes], reach.Hosts[disks.Declared])))
 }

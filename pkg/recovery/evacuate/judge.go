@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // judge returns the verdict on one instance that Nova has on the host. The first reason that applies wins. Add a new
@@ -68,7 +69,7 @@ func judgeIdle(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 		isLocal := decision.Skip == rules.LocalDisk && !i.SharedDisk
 		// A rebuild on that host would make a blank disk, and one anywhere else a second guest.
 		isMigratedAway := i.SharedDisk && missing == rules.Nothing && guest.MayRun() && !s.AwaitsLooks &&
-			s.Facts.SightOf(i.ID, guest.Host) < rules.Declared
+			disks.SightOf(s.Facts, i.ID, guest.Host) < disks.Declared
 		switch {
 		case decision.Missing != rules.Nothing:
 			return i.because(RuleInputMissing)

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
@@ -170,7 +171,7 @@ func (l *looker) setFacts(facts rules.HostFacts) {
 }
 
 // sight returns whether a host has an instance's disk. It asks the host first, unless its answer is fresh.
-func (l *looker) sight(ctx context.Context, id, host string) rules.Sight {
+func (l *looker) sight(ctx context.Context, id, host string) disks.Sight {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.isFresh(host) {
@@ -181,7 +182,7 @@ func (l *looker) sight(ctx context.Context, id, host string) rules.Sight {
 	}
 	facts := l.facts
 	facts.Looks.By = map[string]rules.Look{host: l.answers[host].Look}
-	return facts.SightOf(id, host)
+	return disks.SightOf(facts, id, host)
 }
 
 // beginLooks prepares the questions of one run or one observation. Calling end abandons those that are open.
@@ -307,7 +308,7 @@ func (e *Engine) confirmDisk(ctx context.Context, send Send) error {
 	if e.looker == nil || !send.KeepsDisk || send.Dest == "" {
 		return nil
 	}
-	if sight := e.looker.sight(ctx, send.ID, send.Dest); sight == rules.No || sight != rules.Yes && !send.IsBound {
+	if sight := e.looker.sight(ctx, send.ID, send.Dest); sight == disks.No || sight != disks.Yes && !send.IsBound {
 		return fmt.Errorf("%s no longer says that it has the disk", send.Dest)
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // This file evacuates an instance with an unconfirmed resize or cold migration, if reset_states lists resized. A reset
@@ -114,7 +115,7 @@ func staysResized(server nova.Server, facts rules.HostFacts) bool {
 	hasDisk, _ := facts.HasDiskOf(server)
 	isFound := false
 	for host := range facts.Looks.By {
-		isFound = isFound || facts.SightOf(server.ID, host) == rules.Yes
+		isFound = isFound || disks.SightOf(facts, server.ID, host) == disks.Yes
 	}
 	return isResized(server) && (server.TaskState != "" || (hasDisk && !isFound))
 }

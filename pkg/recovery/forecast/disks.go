@@ -77,7 +77,7 @@ func (f Facts) DiskHostsOf(excluded ...string) func(host string, i nova.Server) 
 				others = slices.DeleteFunc(slices.Clone(usable), func(other string) bool { return other == host })
 			}
 			known[key] = map[string]bool{}
-			for _, destination := range facts.ReachOf(i.ID, others).Destinations() {
+			for _, destination := range disks.ReachOf(facts, i.ID, others).Destinations() {
 				known[key][destination] = true
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // declaring is a cloud in which compute-1 may be declared to share its disks.
@@ -38,7 +39,7 @@ func TestProofOfAnArrival(t *testing.T) {
 		hasNoRecord                                          bool
 	}
 	lastMark := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	mark, noMark := look{true, lastMark.Add(-rules.MarkLifetime)}, look{hasAnswered: true}
+	mark, noMark := look{true, lastMark.Add(-disks.MarkLifetime)}, look{hasAnswered: true}
 	oldMark := look{true, mark.mark.Add(-time.Second)}
 	evacuates, waived := rules.Set{LocalDisks: rules.Evacuate}, rules.Set{GivesUpDisks: true}
 	for name, c := range map[string]struct {

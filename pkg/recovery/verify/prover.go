@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -133,7 +134,7 @@ func (v Verification) atStake(evacuations []nova.Migration) []Result {
 // with an error.
 func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations []nova.Migration) ([]Result, error) {
 	arrivals := make([]arrival, len(due))
-	cloud, disks := p.listing(ctx, due, evacuations), &DiskJudge{API: p.Nova}
+	cloud, judge := p.listing(ctx, due, evacuations), &DiskJudge{API: p.Nova}
 	var reading errgroup.Group
 	reading.SetLimit(Concurrency)
 	for n, r := range due {
@@ -153,7 +154,7 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	for n := range arrivals {
 		judging.Go(func() (err error) {
 			a := &arrivals[n]
-			a.Result, err = p.proofOf(ctx, s, *a, a.decisiveLook(looks), disks)
+			a.Result, err = p.proofOf(ctx, s, *a, a.decisiveLook(looks), judge)
 			return err
 		})
 	}
@@ -266,7 +267,7 @@ func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) ma
 }
 
 // proofOf returns an arrival's result, given what its present host has said.
-func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, disks *DiskJudge) (Result, error) {
+func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, judge *DiskJudge) (Result, error) {
 	r := a.Result
 	switch {
 	case r.Proof == Proven && !said.hasAnswered: // Nova keeps the files if that host does not answer it either
@@ -283,17 +284,17 @@ func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, d
 	}
 	r.Name, r.Host = a.server.Name, a.server.Host
 	// A host on Ceph returns without the proofs, and its record takes the time of its last mark along.
-	if rules.IsFresh(said.mark, cmp.Or(s.Storage.LastMark, s.Since)) {
+	if disks.IsFresh(said.mark, cmp.Or(s.Storage.LastMark, s.Since)) {
 		return r.withProof(Proven), nil
 	}
-	hasDisk, err := disks.hasDisk(ctx, a.server)
+	hasDisk, err := judge.hasDisk(ctx, a.server)
 	if err == nil && !hasDisk {
 		r.Disk = r.Disk.later(DiskKept)
 		return r.withProof(ProofNeedless), nil
 	}
 	isDeclared := false
 	if err == nil {
-		isDeclared, err = disks.isDeclared(ctx, s.Source)
+		isDeclared, err = judge.isDeclared(ctx, s.Source)
 	}
 	// local_disks=evacuate gives up no disk that is believed to be shared. A later waiver concerns no earlier arrival.
 	isGivenUp := s.Rules.GivesUpDisks || s.Rules.GivesUpDiskOf(a.server) && !isDeclared && !s.Storage.IsShared

@@ -1,22 +1,23 @@
-package rules
+package disks
 
 import (
 	"errors"
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 func TestSightFollowsFromTheAnswerAndTheDeclaration(t *testing.T) {
 	last := time.Date(2027, 1, 4, 3, 0, 0, 0, time.UTC)
-	type answer = instancemonitor.DiskAnswer
-	found := func(mark time.Time) answer { return answer{Mark: mark, Found: []string{"a"}} }
-	marked, unmarked := Looks{LastMark: last, HasMarked: true}, Looks{LastMark: last}
+	type reply = instancemonitor.DiskAnswer
+	found := func(mark time.Time) reply { return reply{Mark: mark, Found: []string{"a"}} }
+	marked, unmarked := rules.Looks{LastMark: last, HasMarked: true}, rules.Looks{LastMark: last}
 	for name, c := range map[string]struct {
-		source               Looks
-		answer               answer
+		source               rules.Looks
+		answer               reply
 		err                  error
 		undeclared, declared Sight
 	}{
@@ -26,19 +27,19 @@ func TestSightFollowsFromTheAnswerAndTheDeclaration(t *testing.T) {
 		"an older mark":                  {marked, found(last.Add(-MarkLifetime - time.Second)), nil, Unknown, Yes},
 		"no mark of a source with marks": {marked, found(time.Time{}), nil, Unknown, Unknown},
 		"no mark of a source without":    {unmarked, found(time.Time{}), nil, Unknown, Yes},
-		"no time to judge a mark by":     {Looks{}, found(last), nil, Unknown, Yes},
-		"a mark, and no disk":            {marked, answer{Mark: last}, nil, No, No},
-		"an unusable directory":          {marked, answer{Mark: last, Unknown: []string{"a"}}, nil, Unknown, Declared},
+		"no time to judge a mark by":     {rules.Looks{}, found(last), nil, Unknown, Yes},
+		"a mark, and no disk":            {marked, reply{Mark: last}, nil, No, No},
+		"an unusable directory":          {marked, reply{Mark: last, Unknown: []string{"a"}}, nil, Unknown, Declared},
 		"no answer":                      {marked, found(last), errors.New("silence"), Unknown, Declared},
 	} {
-		facts := HostFacts{Looks: c.source}
+		facts := rules.HostFacts{Looks: c.source}
 		question := instancemonitor.DiskQuestion{Instances: []string{"a"}}
-		facts.Looks.By = map[string]Look{"dest": LookOf(question, c.answer, c.err)}
-		if got := facts.SightOf("a", "dest"); got != c.undeclared {
+		facts.Looks.By = map[string]rules.Look{"dest": rules.LookOf(question, c.answer, c.err)}
+		if got := SightOf(facts, "a", "dest"); got != c.undeclared {
 			t.Errorf("%s, undeclared: got %v, want %v", name, got, c.undeclared)
 		}
-		facts.Aggregates = []nova.Aggregate{{Hosts: []string{"dest"}, Metadata: map[string]string{SharedDisks: "true"}}}
-		if got := facts.SightOf("a", "dest"); got != c.declared {
+		facts.Aggregates = []nova.Aggregate{{Hosts: []string{"dest"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
+		if got := SightOf(facts, "a", "dest"); got != c.declared {
 			t.Errorf("%s, declared: got %v, want %v", name, got, c.declared)
 		}
 	}
