@@ -31,7 +31,7 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"api_timeout", spellWait(nova.DefaultTimeout)},
 		{"a controller is lost", spellWait(history.MaxGap)},
 		{"has just started", unexportedWait(t, "pkg/supervisor/guests/watcher.go", "maxWaitForFirstRound")},
-		{"has a disk", unexportedWait(t, "pkg/recovery/evacuate/disks.go", "answerTimeout")},
+		{"has a disk", unexportedWait(t, "pkg/recovery/disks/wait.go", "answerTimeout")},
 		{"a request has died", spellWait(history.MaxTransitTime)},
 		{"a rebuild", spellWait(history.MinOverdue) + " to " + spellWait(history.MaxOverdue)},
 		{"keep failing", unexportedWait(t, "pkg/recovery/evacuate/give_up.go", "alertAfter")},

@@ -1,5 +1,7 @@
 package disks
 
+import "time"
+
 // table is an ordered list of rules about facts of the type F.
 type table[F, Outcome any] []struct {
 	holds   func(F) bool
@@ -17,6 +19,9 @@ func (t table[F, Outcome]) first(facts F) Outcome {
 	return none
 }
 
+// otherwise is the condition of a table's last rule.
+func otherwise[F any](F) bool { return true }
+
 // sightRules decide whether a host has an instance's disk. If none holds, that is Unknown.
 var sightRules = table[answer, Sight]{
 	{answer.isSilentAndDeclared, Declared},
@@ -25,4 +30,20 @@ var sightRules = table[answer, Sight]{
 	{answer.hasFreshMark, Yes},
 	{answer.isFromOtherStorage, Unknown}, // no declaration makes that disk the source's
 	{answer.isUnderDeclaration, Yes},
+}
+
+// waitRules decide whether an instance waits for a yes, while no host can be chosen for its disk.
+var waitRules = table[waitingDisk, bool]{
+	{waitingDisk.lacksFirstAnswers, true},
+	{waitingDisk.isNobodyAsked, false},
+	{waitingDisk.isSourceOn, false}, // it would be fenced for the sake of an instance that most likely cannot move
+	{waitingDisk.IsOverdue, false},
+	{waitingDisk.isInGap, true},
+	{waitingDisk.haveAllSaidNo, false},
+	{otherwise[waitingDisk], true},
+}
+
+// timeoutRules decide how long it waits at most. The engine's timers and messages follow them.
+var timeoutRules = table[Wait, time.Duration]{
+	{otherwise[Wait], answerTimeout},
 }

@@ -175,7 +175,7 @@ func until(plan Plan, s Situation) time.Time {
 		var t time.Time
 		switch {
 		case i.Reason == DiskInDoubt:
-			t = s.CapacitySince.Add(answerTimeout)
+			t = s.diskWait().Deadline()
 		case i.State == record.InstanceFailed:
 			t = s.Attempts[i.ID].NotBefore
 		case i.State == record.InstanceUnconfirmed:

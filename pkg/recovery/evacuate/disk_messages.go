@@ -64,7 +64,7 @@ func diskDoubtMessage(plan Plan, s Situation) record.Message {
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("No host is known to have the disks of %s (%s).",
 			whose, s.whoSaidWhat(s.History.Instances[first].Server, s.History.Destinations())),
-		fmt.Sprintf("nova-evac keeps asking until %s.", formatClock(s.CapacitySince.Add(answerTimeout))))
+		fmt.Sprintf("nova-evac keeps asking until %s.", formatClock(s.diskWait().Deadline())))
 }
 
 // refusalMessage asks an operator to look at the hosts that have refused an instance, also if others have taken it.

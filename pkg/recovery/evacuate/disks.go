@@ -2,7 +2,6 @@ package evacuate
 
 import (
 	"slices"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
@@ -20,12 +19,8 @@ import (
 //  4. With no such host, the instance waits for its own. local_disks=evacuate gives its disk up instead, unless that
 //     is declared, found by any host, or known to be shared.
 
-const (
-	// maxRefusals is how often Nova may refuse an instance for lack of its disk before no declaration counts for it.
-	maxRefusals = 4
-	// answerTimeout is how long an instance waits for a host that may yet say yes, such as a reserved one.
-	answerTimeout = 1 * time.Minute
-)
+// maxRefusals is how often Nova may refuse an instance for lack of its disk before no declaration counts for it.
+const maxRefusals = 4
 
 // keepsDisk reports whether an instance has a disk that another host may have, and that its requests must not replace.
 // That holds whatever local_disks says. If a fact is missing, the answer is provisional.
@@ -94,16 +89,14 @@ func (s Situation) boundHost(inst history.Instance) string {
 	return ""
 }
 
-// awaitsYes reports whether a host may yet say that it has an instance's disk, and the instance has to wait for that.
-// The time counts only while Nova hears all hosts, because those that have the disk may merely seem to be down.
-func (s Situation) awaitsYes(server nova.Server) bool {
-	reach := s.reach(server)
-	haveAllSaidNo := len(reach.Hosts[disks.No]) == len(s.History.Destinations()) && len(reach.Hosts[disks.No]) > 0
-	mayComeLater := s.asksMonitors() && (!haveAllSaidNo || s.Gap.IsOpen())
-	// A host that is on again would be fenced for the sake of an instance that most likely cannot move.
-	hasTime := s.Now.Sub(s.CapacitySince) < answerTimeout && !s.Source.On()
-	return s.AwaitsLooks || mayComeLater && hasTime
+// diskWait returns the facts of the wait for a yes. Its time counts only while Nova hears all hosts.
+func (s Situation) diskWait() disks.Wait {
+	return disks.Wait{Since: s.CapacitySince, Now: s.Now, AsksMonitors: s.asksMonitors(),
+		LacksFirstAnswers: s.AwaitsLooks, IsSourceOn: s.Source.On(), IsInGap: s.Gap.IsOpen()}
 }
+
+// awaitsYes reports whether a host may yet say that it has an instance's disk, and the instance has to wait for that.
+func (s Situation) awaitsYes(server nova.Server) bool { return s.diskWait().AwaitsYes(s.reach(server)) }
 
 // judgeDisk completes the verdict of an instance that the operator's rules evacuate. It returns the reason for which the
 // disk keeps it from moving now, or NoReason.
