@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
@@ -19,7 +20,7 @@ type ReplacedDisk struct {
 	Accepted bool `json:"accepted"`
 	// Proof is set if the disk was believed to be shared, and its proof has failed. That needs an operator, unless
 	// Accepted.
-	Proof verify.Proof `json:"proof,omitempty"`
+	Proof disks.Proof `json:"proof,omitempty"`
 	// Evidence says in a sentence why it has failed, and Advice how to save the old disk.
 	Evidence string `json:"evidence,omitempty"`
 	Advice   string `json:"advice,omitempty"`

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -121,7 +122,7 @@ func TestAProvenDiskDelaysNoPowerOnAndGetsNoWarning(t *testing.T) {
 					w.Errorf("the power-on has begun %v after the arrival", took)
 				}
 				stored, _ := verify.Load(w.Context(), w.records)
-				if len(stored) != 1 || stored[0].Results[0].Proof != verify.Proven {
+				if len(stored) != 1 || stored[0].Results[0].Proof != disks.Proven {
 					w.Errorf("stored: %+v", stored)
 				}
 				w.requireQuietReturn()

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
@@ -18,7 +19,7 @@ func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI
 	journaled, isProven := map[int]bool{}, map[int]bool{}
 	for _, e := range f.Fencing.Verifications {
 		journaled[e.Evacuation] = journaled[e.Evacuation] || e.Name == event.DiskReplaced
-		if e.Name == event.DiskProven || e.Proof == verify.ProofMissing { // a proof may lapse
+		if e.Name == event.DiskProven || e.Proof == disks.ProofMissing { // a proof may lapse
 			isProven[e.Evacuation] = e.Name == event.DiskProven
 		}
 	}
@@ -29,7 +30,7 @@ func (v Verifier) JudgeDisks(ctx context.Context, f *Facts, cloud verify.DiskAPI
 		stored, _ := v.stored(evacuations[id])
 		server, exists := f.Servers[id]
 		switch {
-		case stored.Proof == verify.Proven, isProven[evacuations[id]] && stored.Proof != verify.ProofMissing:
+		case stored.Proof == disks.Proven, isProven[evacuations[id]] && stored.Proof != disks.ProofMissing:
 		case journaled[evacuations[id]], stored.DiskMayBeReplaced(), stored.Proof.IsLacking():
 			f.ReplacedDisks[id] = true
 		case stored.Disk == verify.DiskUnjudged && exists:

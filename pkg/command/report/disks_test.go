@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
@@ -15,11 +16,11 @@ func TestOnlyAProofEndsTheWarningAboutADisk(t *testing.T) {
 		want    bool
 	}{
 		"proven in the store, late": {[]event.Name{event.DiskReplaced},
-			verify.Result{Proof: verify.Proven, Disk: verify.DiskAtRisk}, false},
+			verify.Result{Proof: disks.Proven, Disk: verify.DiskAtRisk}, false},
 		"proven in the journal, late": {[]event.Name{event.DiskReplaced, event.DiskProven}, verify.Result{}, false},
 		"missing for another supervisor": {[]event.Name{event.DiskProven},
-			verify.Result{Proof: verify.ProofMissing}, true},
-		"declared, and awaited": {nil, verify.Result{Proof: verify.ProofAwaited, Disk: verify.DiskKept}, true},
+			verify.Result{Proof: disks.ProofMissing}, true},
+		"declared, and awaited": {nil, verify.Result{Proof: disks.ProofAwaited, Disk: verify.DiskKept}, true},
 	} {
 		f := Facts{Migrations: []nova.Migration{{ID: 7, Instance: "a", Evacuation: true, Status: nova.StatusDone}}}
 		for _, e := range c.journal {

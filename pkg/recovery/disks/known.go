@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
@@ -92,8 +91,13 @@ func ParseKnown(value string) Known {
 
 func isNoName(host string) bool { return record.CheckHost(host) != nil }
 
+// KnownStore has the stored value of Known. The stores of package store implement it.
+type KnownStore interface {
+	SharingValue(ctx context.Context) (string, error)
+}
+
 // Load returns what a store knows.
-func Load(ctx context.Context, from store.Sharings) (Known, error) {
+func Load(ctx context.Context, from KnownStore) (Known, error) {
 	value, err := from.SharingValue(ctx)
 	if err != nil {
 		return Known{}, fmt.Errorf("read which hosts share their disks: %w", err)

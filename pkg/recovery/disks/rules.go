@@ -1,6 +1,10 @@
 package disks
 
-import "time"
+import (
+	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
+)
 
 // table is an ordered list of rules about facts of the type F.
 type table[F, Outcome any] []struct {
@@ -46,4 +50,24 @@ var waitRules = table[waitingDisk, bool]{
 // timeoutRules decide how long it waits at most. The engine's timers and messages follow them.
 var timeoutRules = table[Wait, time.Duration]{
 	{otherwise[Wait], answerTimeout},
+}
+
+// proofRules decide whether an evacuated instance is proven to run on its old disk. A rule may read a fact that costs a
+// query only below the rule that Needs it.
+var proofRules = table[Arrival, Verdict]{
+	{Arrival.isProvenAndSilent, Verdict{}}, // Nova keeps the files if that host does not answer it either
+	{Arrival.isDeleted, Verdict{Proof: ProofWaived}},
+	{Arrival.wasMissing, Verdict{}},
+	{Arrival.isUnread, Verdict{}},
+	{Arrival.isInDeadCell, Verdict{Proof: ProofAwaited}},
+	{Arrival.hasNotLeft, Verdict{}}, // its evacuation is open
+	{Arrival.hasFreshMark, Verdict{Proof: Proven}},
+	{Arrival.isRootDiskUnknown, Verdict{Needs: rules.RootDisk}},
+	{Arrival.hasOnlyVolumes, Verdict{Proof: ProofNeedless}},
+	{Arrival.isDeclarationUnknown, Verdict{Needs: rules.Aggregates}},
+	{Arrival.hasOldMarkThatCounts, Verdict{Proof: Proven}},
+	{Arrival.wasGivenUp, Verdict{Proof: ProofNeedless}},
+	{Arrival.hasAnswer, Verdict{Proof: ProofMissing}},
+	{Arrival.isDeclaredOutside, Verdict{Proof: ProofNeedless}},
+	{otherwise[Arrival], Verdict{Proof: ProofAwaited}},
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
@@ -103,7 +104,7 @@ func TestDecide(t *testing.T) {
 		return map[Query]Result{QueryRetriedRebuilds: {Blocker: cellDown("compute-1"), OK: true}}
 	}
 	queuedRetry := retriedRebuildIsQueued("compute-1", "compute-1")
-	blank := []verify.Result{{Instance: "a", Proof: verify.ProofMissing}}
+	blank := []verify.Result{{Instance: "a", Proof: disks.ProofMissing}}
 	storm := found(record.ReasonStorm)
 	coldStart := func(h *State) { h.Late, h.Guard = true, storm }
 	again := "phase=evacuating waiting_for=" + free

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
@@ -65,12 +66,12 @@ func TestMessages(t *testing.T) {
 	c.Add("leftToTechnician", leftToTechnician(record.Record{Host: "compute-1"}))
 	c.Add("leftToTechnician, after a boot", leftToTechnician(record.Record{Host: "compute-1", Power: record.PowerOn}))
 	c.Add("fencingForNoBoot", fencingForNoBoot("compute-1"))
-	for _, proof := range []verify.Proof{verify.ProofAwaited, verify.ProofUnanswered, verify.ProofMissing} {
+	for _, proof := range []disks.Proof{disks.ProofAwaited, disks.ProofUnanswered, disks.ProofMissing} {
 		web := verify.Result{Instance: "3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f", Name: "web",
 			Host: "compute-2", Proof: proof}
 		c.Add("disksUnproven, "+string(proof), disksUnproven(burnt, []verify.Result{web, web}))
 	}
-	c.Add("disksUnproven", disksUnproven(burnt, []verify.Result{{Evacuation: 7, Proof: verify.ProofMissing}}))
+	c.Add("disksUnproven", disksUnproven(burnt, []verify.Result{{Evacuation: 7, Proof: disks.ProofMissing}}))
 	c.Check(t, "Resumable", "vetoed")
 }
 

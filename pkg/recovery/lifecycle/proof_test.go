@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
@@ -65,9 +66,9 @@ func TestNoComputeStartsWhileAProofIsLacking(t *testing.T) {
 		if s := decide(Result{OK: true}, true); c.starts(s) {
 			t.Errorf("%s: it goes ahead while Nova cannot list the evacuations", name)
 		}
-		for proof, want := range map[verify.Proof]record.Urgency{
-			verify.ProofAwaited: record.NoAction, verify.ProofUnanswered: record.ActionRequired,
-			verify.ProofMissing: record.ActionRequired,
+		for proof, want := range map[disks.Proof]record.Urgency{
+			disks.ProofAwaited: record.NoAction, disks.ProofUnanswered: record.ActionRequired,
+			disks.ProofMissing: record.ActionRequired,
 		} {
 			s := decide(Result{OK: true, Unproven: []verify.Result{{Instance: "a", Proof: proof}}}, false)
 			got := s.Next.Status

@@ -7,63 +7,26 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
-
-// Proof says whether an evacuated instance's new host shows the mark of its old one. If so, both have the same storage,
-// and the guest runs on its old disk. Only the arrivals from a host that has written a mark get a Proof.
-type Proof string
-
-// The values of Proof. They are stored, and never change.
-const (
-	// ProofAwaited: the new host has not answered yet.
-	ProofAwaited Proof = "awaited"
-	// ProofUnanswered: it has not for ProofTimeout. It is still asked.
-	ProofUnanswered Proof = "unanswered"
-	// ProofNeedless: the instance has only volumes, or its disk was given up on purpose, or it has gone by a
-	// declaration to a silent host outside the cluster.
-	ProofNeedless Proof = "needless"
-	// Proven: the new host has shown the mark. It may still lose the storage before the old host starts.
-	Proven Proof = "proven"
-	// ProofMissing: it has answered without the mark. No later answer undoes that: a mount that is put back shows the
-	// mark and the old disk, while the guest runs on a blank disk beneath it.
-	ProofMissing Proof = "missing"
-	// ProofWaived: the instance is deleted, or an operator has admitted the old host without the proof.
-	ProofWaived Proof = "waived"
-)
-
-// proofOrder has the values in the order in which they replace each other.
-var proofOrder = []Proof{"", ProofAwaited, ProofUnanswered, ProofNeedless, Proven, ProofMissing, ProofWaived}
-
-func (p Proof) later(other Proof) Proof {
-	return proofOrder[max(slices.Index(proofOrder, p), slices.Index(proofOrder, other), 0)]
-}
-
-// IsLacking reports whether a proof is needed, and not there.
-func (p Proof) IsLacking() bool { return p == ProofAwaited || p.HasFailed() }
-
-// HasFailed reports whether a proof is lacking, and an operator has to know that.
-func (p Proof) HasFailed() bool { return p == ProofUnanswered || p == ProofMissing }
-
-// isOpen reports whether an answer may yet decide the proof.
-func (p Proof) isOpen() bool { return p == "" || p == ProofAwaited || p == ProofUnanswered }
 
 // DiskMayBeReplaced reports whether the instance may have lost the data on its local disk. A proof outranks Disk, which
 // a late answer cannot lower, and which a supervisor of 0.8.0 judges by the declarations.
-func (r Result) DiskMayBeReplaced() bool { return r.Proof != Proven && r.Disk.MayBeReplaced() }
+func (r Result) DiskMayBeReplaced() bool { return r.Proof != disks.Proven && r.Disk.MayBeReplaced() }
 
 // WarnsOfDisk reports whether operators are warned that the instance may have lost that data.
-func (r Result) WarnsOfDisk() bool { return r.Proof != Proven && r.Disk == DiskAtRisk }
+func (r Result) WarnsOfDisk() bool { return r.Proof != disks.Proven && r.Disk == DiskAtRisk }
 
 // PagesForDisk reports whether that warning is a critical alert: nova-evac has believed that the disk is shared.
 func (r Result) PagesForDisk() bool { return r.WarnsOfDisk() && r.Proof.HasFailed() }
 
 // withProof returns the result with a proof, unless it has a later one, and with the Disk that follows from that.
-func (r Result) withProof(p Proof) Result {
-	r.Proof = r.Proof.later(p)
+func (r Result) withProof(p disks.Proof) Result {
+	r.Proof = r.Proof.Later(p)
 	switch {
 	case r.Proof.HasFailed():
 		r.Disk = r.Disk.later(DiskAtRisk)
-	case r.Proof == Proven:
+	case r.Proof == disks.Proven:
 		r.Disk = r.Disk.later(DiskKept)
 	}
 	return r
@@ -73,19 +36,19 @@ func (r Result) withProof(p Proof) Result {
 func (v Verification) Unproven() []Result {
 	lacking := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.Proof.IsLacking() })
 	slices.SortStableFunc(lacking, func(a, b Result) int {
-		return slices.Index(proofOrder, b.Proof) - slices.Index(proofOrder, a.Proof)
+		return slices.Index(disks.ProofOrder, b.Proof) - slices.Index(disks.ProofOrder, a.Proof)
 	})
 	return lacking
 }
 
 // HasProofs reports whether any result has a Proof that says something about its disk.
 func (v Verification) HasProofs() bool {
-	return slices.ContainsFunc(v.Results, func(r Result) bool { return r.Proof != "" && r.Proof != ProofNeedless })
+	return slices.ContainsFunc(v.Results, func(r Result) bool { return r.Proof != "" && r.Proof != disks.ProofNeedless })
 }
 
 // AwaitsProofs reports whether a result's Proof is ProofAwaited.
 func (v Verification) AwaitsProofs() bool {
-	return slices.ContainsFunc(v.Results, func(r Result) bool { return r.Proof == ProofAwaited })
+	return slices.ContainsFunc(v.Results, func(r Result) bool { return r.Proof == disks.ProofAwaited })
 }
 
 // NeedsProver reports whether a proof is open, or raises an alert that its instance's deletion would end. hasMarked is
@@ -95,14 +58,14 @@ func (v Verification) NeedsProver(hasMarked bool) bool {
 }
 
 func (r Result) isToBeProven(hasMarked bool) bool {
-	return r.Instance != "" && r.Proof.isOpen() && (hasMarked || r.Proof != "")
+	return r.Instance != "" && r.Proof.IsOpen() && (hasMarked || r.Proof != "")
 }
 
 // Waiving returns the verification after an operator has accepted that the old disks of some results are lost.
 func (v Verification) Waiving(results []Result) Verification {
 	waived := slices.Clone(results)
 	for n := range waived {
-		waived[n].Proof, waived[n].Disk = ProofWaived, DiskAccepted
+		waived[n].Proof, waived[n].Disk = disks.ProofWaived, DiskAccepted
 	}
 	return v.WithProofs(Verification{Results: waived})
 }
@@ -118,11 +81,11 @@ func (v Verification) WithProofs(other Verification) Verification {
 		if !isKnown {
 			ours = Result{Evacuation: theirs.Evacuation, State: Starting}
 		}
-		if ours.Proof.later(theirs.Proof) == theirs.Proof && ours.State != NeedsLook { // a finding has its own host
+		if ours.Proof.Later(theirs.Proof) == theirs.Proof && ours.State != NeedsLook { // a finding has its own host
 			ours.Host = cmp.Or(theirs.Host, ours.Host)
 		}
 		ours.Instance, ours.Name = cmp.Or(ours.Instance, theirs.Instance), cmp.Or(ours.Name, theirs.Name)
-		ours.Proof, ours.Disk = ours.Proof.later(theirs.Proof), ours.Disk.later(theirs.Disk)
+		ours.Proof, ours.Disk = ours.Proof.Later(theirs.Proof), ours.Disk.later(theirs.Disk)
 		changed = append(changed, ours)
 	}
 	if v.Host == "" {
@@ -136,11 +99,11 @@ const proofKey = "proof,"
 
 // proofLists encodes the results' Proof: one list for each value, after a space.
 func proofLists(results []Result) (lists []string) {
-	evacuations := map[Proof][]int{}
+	evacuations := map[disks.Proof][]int{}
 	for _, r := range results {
 		evacuations[r.Proof] = append(evacuations[r.Proof], r.Evacuation)
 	}
-	for _, p := range slices.Backward(proofOrder[1:]) {
+	for _, p := range slices.Backward(disks.ProofOrder[1:]) {
 		if len(evacuations[p]) > 0 {
 			lists = append(lists, fmt.Sprintf(" %s%s=%s", proofKey, p, encodeSteps(evacuations[p])))
 		}
@@ -149,9 +112,9 @@ func proofLists(results []Result) (lists []string) {
 }
 
 // parseProofLists returns the Proof of each evacuation in the pairs of a stored value.
-func parseProofLists(pairs map[string]string) map[int]Proof {
-	proofs := map[int]Proof{}
-	for _, p := range proofOrder[1:] {
+func parseProofLists(pairs map[string]string) map[int]disks.Proof {
+	proofs := map[int]disks.Proof{}
+	for _, p := range disks.ProofOrder[1:] {
 		for _, id := range parseSteps(pairs[proofKey+string(p)]) {
 			proofs[id] = p
 		}
@@ -162,7 +125,7 @@ func parseProofLists(pairs map[string]string) map[int]Proof {
 // WhyUnproven says in a sentence why an instance from source may run on a blank disk. r.Proof must be lacking.
 func (r Result) WhyUnproven(source string) string {
 	host := cmp.Or(r.Host, "its new host")
-	if r.Proof == ProofMissing {
+	if r.Proof == disks.ProofMissing {
 		return fmt.Sprintf("The storage of %s was not on %s after the instance had arrived.", source, host)
 	}
 	return fmt.Sprintf("No instance monitor has shown that %s has the storage of %s.", host, source)
@@ -179,7 +142,7 @@ func (r Result) Described() string {
 // SaveOldDisk says in sentences what an operator does about an instance from source whose proof has failed.
 func (r Result) SaveOldDisk(source string) string {
 	copyDisk := "copy its old disk from the instance storage of " + source + "."
-	if r.Proof == ProofMissing {
+	if r.Proof == disks.ProofMissing {
 		// A copy beneath a missing mount would be hidden when that returns, with all that the guest has written since.
 		return "Stop the instance, and do not migrate it. If its host has lost the mount, repair that. Otherwise " + copyDisk
 	}

@@ -83,8 +83,8 @@ func (p *Prover) Prove(ctx context.Context, s Subject) ([]Result, error) {
 	v = v.withArrivals(evacuations, s.IsOver)
 	due := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool {
 		m, isListed := listed[r.Evacuation]
-		mayBeDeleted := r.Proof == ProofMissing && r.Instance != "" && !isListed
-		mayHaveLapsed := r.Proof == Proven && s.IsAboutToStart && m.AwaitsSource()
+		mayBeDeleted := r.Proof == disks.ProofMissing && r.Instance != "" && !isListed
+		mayHaveLapsed := r.Proof == disks.Proven && s.IsAboutToStart && m.AwaitsSource()
 		return !r.isToBeProven(s.Storage.HasMarked()) && !mayBeDeleted && !mayHaveLapsed
 	})
 	judged, judgeErr := p.judge(ctx, s, due, evacuations)
@@ -138,14 +138,13 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	var reading errgroup.Group
 	reading.SetLimit(Concurrency)
 	for n, r := range due {
-		reading.Go(func() (err error) {
-			arrivals[n], err = readArrival(ctx, cloud, r)
-			arrivals[n].rebuiltOn = destinationOf(r, evacuations)
-			return err
+		reading.Go(func() error {
+			arrivals[n] = arrival{r, s.arrivalOf(r, evacuations)}
+			return arrivals[n].read(ctx, cloud)
 		})
 	}
 	readErr := reading.Wait()
-	looks := p.askHosts(ctx, s, arrivals)
+	answers := p.askHosts(ctx, s, arrivals)
 	if ctx.Err() != nil { // the hosts had no time to answer
 		return nil, context.Cause(ctx)
 	}
@@ -154,7 +153,8 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	for n := range arrivals {
 		judging.Go(func() (err error) {
 			a := &arrivals[n]
-			a.Result, err = p.proofOf(ctx, s, *a, a.decisiveLook(looks), judge)
+			a.facts.Answers = answers
+			a.Result, err = p.proofOf(ctx, s.Host, *a, judge)
 			return err
 		})
 	}
@@ -168,42 +168,33 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	return judged, err
 }
 
-// arrival is a result with its instance, which is zero if Nova has not shown it.
+// arrival is a result with the facts by which it is judged.
 type arrival struct {
 	Result
-	server    nova.Server
-	isDeleted bool
-	// rebuiltOn is the destination of its evacuation, while its proof is open.
-	rebuiltOn string
+	facts disks.Arrival
 }
 
-// destinationOf returns the value of arrival.rebuiltOn.
-func destinationOf(r Result, evacuations []nova.Migration) string {
-	n := slices.IndexFunc(evacuations, func(m nova.Migration) bool { return m.ID == r.Evacuation })
-	if n < 0 || !r.Proof.isOpen() {
-		return ""
+// arrivalOf returns what is known of a result's instance before any query about it.
+func (s Subject) arrivalOf(r Result, evacuations []nova.Migration) disks.Arrival {
+	a := disks.Arrival{Source: s.Source, Since: s.Since, Storage: s.Storage, Rules: s.Rules, Proof: r.Proof}
+	if n := slices.IndexFunc(evacuations, func(m nova.Migration) bool { return m.ID == r.Evacuation }); n >= 0 {
+		a.RebuiltOn = evacuations[n].Dest
 	}
-	return evacuations[n].Dest
+	return a
 }
 
-// decisiveLook returns what the instance's present host has said, unless the host that has rebuilt it lacks the mark. A
-// migration has then taken a blank disk along.
-func (a arrival) decisiveLook(looks map[string]look) look {
-	if first := looks[a.rebuiltOn]; first.hasAnswered && first.mark.IsZero() {
-		return first
-	}
-	return looks[a.server.Host]
-}
-
-func readArrival(ctx context.Context, cloud API, r Result) (arrival, error) {
-	server, err := timed(ctx, cloud.Server, r.Instance)
+// read adds what Nova shows of the instance.
+func (a *arrival) read(ctx context.Context, cloud API) error {
+	server, err := timed(ctx, cloud.Server, a.Instance)
 	switch {
 	case errors.Is(err, nova.ErrNotFound):
-		return arrival{Result: r, isDeleted: true}, nil
+		a.facts.IsDeleted = true
 	case err != nil:
-		return arrival{Result: r}, err
+		return err
+	default:
+		a.facts.Server = server
 	}
-	return arrival{Result: r, server: server}, nil
+	return nil
 }
 
 // listing returns the cloud from which the instances of some results are read. Beyond a few, one list costs Nova less.
@@ -226,94 +217,74 @@ func (p *Prover) listing(ctx context.Context, due []Result, evacuations []nova.M
 	return cloud
 }
 
-// look is what a host has said about the old host's mark, which is zero if it has none.
-type look struct {
-	hasAnswered bool
-	mark        time.Time
-}
-
-// askHosts asks each host once on which an arrival may have a disk, or may have got one.
-func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]look {
+// askHosts asks each witness of the arrivals once.
+func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]disks.MarkAnswer {
 	var hosts []string
 	for _, a := range arrivals {
-		mayHaveDisk, _ := rules.HostFacts{}.HasDiskOf(a.server)
-		if mayHaveDisk && a.Proof != ProofMissing && a.server.Host != "" && a.server.Host != s.Source {
-			hosts = append(hosts, a.server.Host, a.rebuiltOn)
-		}
+		hosts = append(hosts, a.facts.Witnesses()...)
 	}
 	slices.Sort(hosts)
-	hosts = slices.DeleteFunc(slices.Compact(hosts), func(host string) bool { return host == "" })
+	hosts = slices.Compact(hosts)
 	if s.Patience > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, s.Patience)
 		defer cancel()
 	}
-	answers := make([]look, len(hosts))
+	answers := make([]disks.MarkAnswer, len(hosts))
 	var asking sync.WaitGroup
 	for n, host := range hosts {
 		asking.Go(func() {
 			answer, err := p.Ask(ctx, host, instancemonitor.DiskQuestion{Source: s.Source})
 			if err == nil {
-				answers[n] = look{true, answer.Mark}
+				answers[n] = disks.MarkAnswer{HasAnswered: true, Mark: answer.Mark}
 			}
 		})
 	}
 	asking.Wait()
-	looks := map[string]look{}
+	byHost := map[string]disks.MarkAnswer{}
 	for n, host := range hosts {
-		looks[host] = answers[n]
+		byHost[host] = answers[n]
 	}
-	return looks
+	return byHost
 }
 
-// proofOf returns an arrival's result, given what its present host has said.
-func (p *Prover) proofOf(ctx context.Context, s Subject, a arrival, said look, judge *DiskJudge) (Result, error) {
-	r := a.Result
+// proofOf returns an arrival's result after its verdict. It runs the queries that the verdict needs. host is the key of
+// the old host's record.
+func (p *Prover) proofOf(ctx context.Context, host string, a arrival, judge *DiskJudge) (Result, error) {
+	r, facts := a.Result, a.facts
+	verdict := facts.Judge()
 	switch {
-	case r.Proof == Proven && !said.hasAnswered: // Nova keeps the files if that host does not answer it either
+	case verdict == disks.Verdict{}:
 		return r, nil
-	case a.isDeleted:
+	case facts.IsDeleted:
 		r.Disk = r.Disk.expired()
-		return r.withProof(ProofWaived), nil
-	case r.Proof == ProofMissing, a.server.ID == "":
-		return r, nil
-	case a.server.Partial:
-		return p.awaiting(s.Host, r), nil
-	case a.server.Host == s.Source && r.Proof == "": // its evacuation is open, and it has not left
-		return r, nil
+	case !facts.Server.Partial:
+		r.Name, r.Host = facts.Server.Name, facts.Server.Host
 	}
-	r.Name, r.Host = a.server.Name, a.server.Host
-	// A host on Ceph returns without the proofs, and its record takes the time of its last mark along.
-	if disks.IsFresh(said.mark, cmp.Or(s.Storage.LastMark, s.Since)) {
-		return r.withProof(Proven), nil
+	for ; verdict.Needs != rules.Nothing; verdict = facts.Judge() {
+		if err := p.addFact(ctx, &facts, verdict.Needs, judge); err != nil {
+			return r, err
+		}
 	}
-	hasDisk, err := judge.hasDisk(ctx, a.server)
-	if err == nil && !hasDisk {
+	if hasOnlyVolumes := facts.HasDisk != nil && !*facts.HasDisk; hasOnlyVolumes {
 		r.Disk = r.Disk.later(DiskKept)
-		return r.withProof(ProofNeedless), nil
 	}
-	isDeclared := false
-	if err == nil {
-		isDeclared, err = judge.isDeclared(ctx, s.Source)
+	if verdict.Proof == disks.ProofAwaited {
+		return p.awaiting(host, r), nil
 	}
-	// local_disks=evacuate gives up no disk that is believed to be shared. A later waiver concerns no earlier arrival.
-	isGivenUp := s.Rules.GivesUpDisks || s.Rules.GivesUpDiskOf(a.server) && !isDeclared && !s.Storage.IsShared
-	// An old mark may be in a copy beneath a mount that has vanished. It counts as it does for a destination: under a
-	// declaration. But a storage in which a host has found a fresh one is the true one.
-	isOldMarkEnough := isDeclared && !s.Storage.IsShared
-	switch {
-	case err != nil:
-		return r, err
-	case !said.mark.IsZero() && isOldMarkEnough:
-		return r.withProof(Proven), nil
-	case isGivenUp && r.Proof == "":
-		return r.withProof(ProofNeedless), nil
-	case said.hasAnswered:
-		return r.withProof(ProofMissing), nil
-	case isDeclared && r.Host != "" && p.IsOutside(r.Host):
-		return r.withProof(ProofNeedless), nil
+	return r.withProof(verdict.Proof), nil
+}
+
+// addFact queries the fact that a verdict needs.
+func (p *Prover) addFact(ctx context.Context, a *disks.Arrival, needed rules.Fact, judge *DiskJudge) error {
+	if needed == rules.RootDisk {
+		hasDisk, err := judge.hasDisk(ctx, a.Server)
+		a.HasDisk = &hasDisk
+		return err
 	}
-	return p.awaiting(s.Host, r), nil
+	isDeclared, err := judge.isDeclared(ctx, a.Source)
+	a.IsDeclared, a.IsOutside = &isDeclared, a.Server.Host != "" && p.IsOutside(a.Server.Host)
+	return err
 }
 
 // awaiting returns a result for which no answer has come.
@@ -329,9 +300,9 @@ func (p *Prover) awaiting(host string, r Result) Result {
 	since := cmp.Or(p.awaitedSince[host][r.Evacuation], p.Now())
 	p.awaitedSince[host][r.Evacuation] = since
 	if p.Now().Sub(since) >= ProofTimeout {
-		return r.withProof(ProofUnanswered)
+		return r.withProof(disks.ProofUnanswered)
 	}
-	return r.withProof(ProofAwaited)
+	return r.withProof(disks.ProofAwaited)
 }
 
 // remember adds the proofs in some results to those of v's host, and returns all.
@@ -359,7 +330,7 @@ func (p *Prover) Found() []Verification {
 // HasProven reports whether this Prover has found a proof of an instance from a host.
 func (p *Prover) HasProven(host string) bool {
 	found := p.remember(Verification{Host: host}, nil)
-	return slices.ContainsFunc(found.Results, func(r Result) bool { return r.Proof == Proven })
+	return slices.ContainsFunc(found.Results, func(r Result) bool { return r.Proof == disks.Proven })
 }
 
 // Forget drops what was found about a host.
@@ -383,9 +354,9 @@ func (p *Prover) load(ctx context.Context, host string) (Verification, int, erro
 func (p *Prover) save(ctx context.Context, s Subject, stored, found Verification) error {
 	isDue := func(r Result) bool {
 		theirs, _ := stored.Find(r.Evacuation)
-		isNews := theirs.Proof.later(r.Proof) != theirs.Proof
+		isNews := theirs.Proof.Later(r.Proof) != theirs.Proof
 		// Unless it has replaced another, a needless proof costs only a query if it is lost.
-		matters := r.Proof != ProofNeedless || theirs.Proof != ""
+		matters := r.Proof != disks.ProofNeedless || theirs.Proof != ""
 		return isNews && (r.Proof.HasFailed() || s.IsOver && matters)
 	}
 	if !slices.ContainsFunc(found.Results, isDue) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // Nova is what a Tracker and Restarts read. *nova.Client implements it.
@@ -288,7 +289,7 @@ func (h *trackedHost) reconcile(arrivals map[int]string, now time.Time) {
 		if r.State.Open() {
 			r.State, r.Cause = Exempt, Gone
 		}
-		if isListWhole && r.Proof != ProofAwaited {
+		if isListWhole && r.Proof != disks.ProofAwaited {
 			r.Disk = r.Disk.expired()
 		}
 		changed = append(changed, r)

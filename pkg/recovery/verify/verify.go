@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -110,7 +111,7 @@ type Result struct {
 	Cause      Cause
 	// Disk is independent of State: a guest works on a blank disk, too.
 	Disk  Disk
-	Proof Proof
+	Proof disks.Proof
 	// Instance and Name identify the instance, Host is where it runs, and Subject is the port, volume or host that
 	// Cause is about. They are stored only for the first findings and disks at risk; see Verification.Encode.
 	Instance, Name, Host, Subject string
@@ -232,7 +233,7 @@ func (v Verification) Merge(stored Verification) Verification {
 	var newer []Result
 	for _, theirs := range stored.Results {
 		ours, known := v.Find(theirs.Evacuation)
-		disk, proof := ours.Disk.later(theirs.Disk), ours.Proof.later(theirs.Proof)
+		disk, proof := ours.Disk.later(theirs.Disk), ours.Proof.Later(theirs.Proof)
 		if known && ours.State.progress() > theirs.State.progress() &&
 			(ours.State != Unverified || theirs.State != NeedsLook) {
 			ours.Disk, ours.Proof = disk, proof

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -201,7 +202,7 @@ type Event struct {
 	// Accepted is true if a DiskReplaced raises no warning.
 	Accepted bool `json:"accepted,omitempty"`
 	// Proof is set if a DiskReplaced needs an operator.
-	Proof verify.Proof `json:"proof,omitempty"`
+	Proof disks.Proof `json:"proof,omitempty"`
 	// Repeated is true if an earlier event has said the same to operators, and Resolved if the event ends a finding.
 	Repeated bool `json:"-"`
 	Resolved bool `json:"-"`

@@ -5,14 +5,15 @@ import (
 	"testing"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
 func TestAFailedProofCallsAnOperatorAndAProofIsOnlyJournaled(t *testing.T) {
 	v := verify.Verification{Host: "compute-1", Source: "compute-1"}
-	unanswered := verify.Result{Evacuation: 7, Instance: "a", Disk: verify.DiskAtRisk, Proof: verify.ProofUnanswered}
+	unanswered := verify.Result{Evacuation: 7, Instance: "a", Disk: verify.DiskAtRisk, Proof: disks.ProofUnanswered}
 	missing, proven := unanswered, unanswered
-	missing.Proof, proven.Proof = verify.ProofMissing, verify.Proven
+	missing.Proof, proven.Proof = disks.ProofMissing, disks.Proven
 	if !hasDiskNews(unanswered, missing) || !hasDiskNews(unanswered, proven) || hasDiskNews(missing, missing) {
 		t.Error("each change of the proof needs one event")
 	}

@@ -2,6 +2,7 @@ package event
 
 import (
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
@@ -93,7 +94,7 @@ func resultEvent(v verify.Verification, r verify.Result) Event {
 
 // hasDiskNews reports whether a result's disk has become proven, or doubtful, or more so than it was.
 func hasDiskNews(was, r verify.Result) bool {
-	isDecisive := r.Proof == verify.Proven || r.PagesForDisk()
+	isDecisive := r.Proof == disks.Proven || r.PagesForDisk()
 	return isDecisive && r.Proof != was.Proof || r.DiskMayBeReplaced() && !was.DiskMayBeReplaced()
 }
 
@@ -101,7 +102,7 @@ func diskEvent(v verify.Verification, r verify.Result) Event {
 	e := Event{Name: DiskReplaced, Evacuation: r.Evacuation, Instance: r.Instance, InstanceName: r.Name, Dest: r.Host,
 		Project: r.Project}
 	switch {
-	case r.Proof == verify.Proven:
+	case r.Proof == disks.Proven:
 		e.Name = DiskProven
 	case r.PagesForDisk():
 		e.Reason, e.Why = record.ReasonDiskUnproven, r.WhyUnproven(v.Source)+" "+r.SaveOldDisk(v.Source)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 )
 
@@ -64,7 +65,7 @@ func TestSaveBoundsTheFindingsOfAllHosts(t *testing.T) {
 }
 
 func TestOnlyAFailedProofIsStoredOutOfTurn(t *testing.T) {
-	for proof, want := range map[verify.Proof]int{verify.ProofMissing: 1, verify.ProofAwaited: 0} {
+	for proof, want := range map[disks.Proof]int{disks.ProofMissing: 1, disks.ProofAwaited: 0} {
 		recordStore := &store.Memory{}
 		v := New(Options{State: quorate{store: recordStore}, Store: recordStore, Prover: &verify.Prover{}, Now: time.Now})
 		v.turns.Rank = 2
