@@ -2,8 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -23,31 +21,17 @@ import (
 type lastListing struct {
 	mu       sync.Mutex
 	services []nova.Service
-	// silences are by host. Forcing a host down overwrites the time of its last heartbeat in Nova.
-	silences map[string]silence
+	silences disks.Silences
 }
-
-// silence is the last heartbeat of a host that Nova had as down at seenAt.
-type silence struct{ lastHeartbeat, seenAt time.Time }
 
 func (l *lastListing) observe(services []nova.Service, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	silences := map[string]silence{}
-	for _, s := range services {
-		before, wasSilent := l.silences[s.Host]
-		switch isHidden := s.ForcedDown || s.Partial; {
-		case isHidden && wasSilent:
-			silences[s.Host] = before
-		case !isHidden && !s.Up && !s.Updated.IsZero():
-			silences[s.Host] = silence{s.Updated, now}
-		}
-	}
-	l.services, l.silences = services, silences
+	l.services, l.silences = services, l.silences.After(services, now)
 }
 
 // get returns the last list and the silences. The caller must modify neither.
-func (l *lastListing) get() ([]nova.Service, map[string]silence) {
+func (l *lastListing) get() ([]nova.Service, disks.Silences) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.services, l.silences
@@ -63,28 +47,8 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	if m := s.facts.Directory(services).Of(r); m.State == hostname.Unique {
 		host = m.Service.Host
 	}
-	// A host that was not silent before its fencing was heard until about then. It may have run since an old silence.
-	known := record.Storage{LastMark: r.Since}
-	if last, wasSilent := silences[host]; wasSilent && s.facts.FencedAt(r).Sub(last.seenAt) < disks.MarkLifetime {
-		known.LastMark = last.lastHeartbeat
-	}
-	return r.Storage.With(known).With(reportedStorage(s.guestFindings().LastMarks, host))
-}
-
-// reportedStorage returns what the monitors' reports show of a host's storage. A mark that another host has seen proves
-// that the host had a monitor. It may be in a copy, so its time proves nothing.
-func reportedStorage(reports map[string]instancemonitor.Marks, host string) record.Storage {
-	if own, hasReported := reports[host]; hasReported {
-		return record.Storage{LastMark: own.Written, IsReported: true, Kind: string(own.Kind)}
-	}
-	var found record.Storage
-	var newest time.Time
-	for _, peer := range slices.Sorted(maps.Keys(reports)) {
-		if mark := reports[peer].Seen[host]; mark.After(newest) {
-			found.Kind, newest = string(reports[peer].Kind), mark
-		}
-	}
-	return found
+	unheard := silences.StorageOf(host, r.Since, s.facts.FencedAt(r))
+	return r.Storage.With(unheard).With(disks.ReportedStorage(s.guestFindings().LastMarks, host))
 }
 
 // disksOf returns the means to ask for the disks of r's host, for an observer of its evacuation.
@@ -148,7 +112,7 @@ func (e *evacuator) disks() evacuate.Disks {
 // was not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
 func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
 	r := e.stored().Record
-	if r.Storage.IsShared || !disks.IsFresh(answer.Mark, e.s.storageOf(r).LastMark) || len(answer.Found) == 0 {
+	if r.Storage.IsShared || !disks.ShowsSharing(answer, e.s.storageOf(r).LastMark) {
 		return nil
 	}
 	e.mu.Lock()

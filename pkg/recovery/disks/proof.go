@@ -146,7 +146,7 @@ func (a Arrival) isDeclaredOutside() bool    { return *a.IsDeclared && a.IsOutsi
 // hasFreshMark falls back on the evacuation's time. A host on Ceph returns without the proofs, and its record takes the
 // time of its last mark along.
 func (a Arrival) hasFreshMark() bool {
-	return IsFresh(a.said().Mark, cmp.Or(a.Storage.LastMark, a.Since))
+	return isFresh(a.said().Mark, cmp.Or(a.Storage.LastMark, a.Since))
 }
 
 // hasOldMarkThatCounts reports whether a mark counts as it does for a destination: under a declaration. It may be in a

@@ -24,16 +24,6 @@ const (
 	Yes
 )
 
-// MarkLifetime is how much older than a host's last mark the one that another host finds may be, and still be fresh. An
-// older one is in a copy of the storage, or in a storage that the host has lost.
-const MarkLifetime = time.Hour
-
-// IsFresh reports whether a host's mark shows that the host has used the storage until its end. last is as in
-// rules.Looks.LastMark. Either may be zero, which shows nothing.
-func IsFresh(mark, last time.Time) bool {
-	return !last.IsZero() && !mark.Before(last.Add(-MarkLifetime))
-}
-
 // answer is what one host has said about one disk.
 type answer struct {
 	isSure, isFound bool
@@ -54,7 +44,7 @@ func answerOf(looks rules.Looks, id, host string, isDeclared bool) answer {
 func (a answer) isSilent() bool            { return !a.isSure }
 func (a answer) isSilentAndDeclared() bool { return a.isSilent() && a.isDeclared }
 func (a answer) lacksDisk() bool           { return !a.isFound }
-func (a answer) hasFreshMark() bool        { return IsFresh(a.mark, a.lastMark) }
+func (a answer) hasFreshMark() bool        { return isFresh(a.mark, a.lastMark) }
 func (a answer) isFromOtherStorage() bool  { return a.sourceHasMarked && a.mark.IsZero() }
 func (a answer) isUnderDeclaration() bool  { return a.isDeclared }
 
