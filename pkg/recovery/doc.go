@@ -3,6 +3,7 @@
 //
 //	a host is silent    sparing      does it lose its power?
 //	it is fenced        evacuate     which instances move now, and where to?
+//	a disk is to move   disks        which hosts have it? Does the new guest run on it?
 //	it is evacuated     lifecycle    may it be powered on, start nova-compute, return to service?
 //	it has returned     remedy       what starts each guest that is still down?
 //	a guest is started  verify       does it work?

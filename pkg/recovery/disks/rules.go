@@ -1,3 +1,34 @@
+// Package disks decides which hosts have an instance's disk, and whether an evacuated guest is proven to run on it.
+// Nova does not know who shares a storage. A destination that lacks a disk builds a blank one, and the old host deletes
+// the real one when it returns. So each instance monitor writes a mark into its storage, and the hosts are asked.
+//
+//	while all is well    reports -> View -> groups   -> Known, in the CIB    who shares, when nobody can answer
+//	                                     -> troubleRules                     what status and check warn of
+//	                                     -> View.Ask -> looks                for check, plan, forecasts and drains
+//	a host has failed    looks   -> sightRules -> Reach                      where may the instance go?
+//	                                           -> waitRules, timeoutRules    if nowhere, does it wait?
+//	it has arrived       answers -> proofRules -> Proof                      may its old host start?
+//
+// The tables follow below, and a new rule is a row in one of them. Others gather the facts, and act on the outcomes:
+// package finder for troubles, package evacuate for sights and waits, and verify.Prover for proofs. Here only ask.go
+// and Load do I/O.
+//
+// # Words
+//
+//	disk        a root or ephemeral disk that is not a volume
+//	storage     the directory, Ceph pool or volume group in which a nova-compute keeps the disks
+//	source      the host whose disks are in question
+//	mark        a host's name with a time, in its storage; two times are compared only if one clock has given both
+//	fresh       a mark that is at most MarkLifetime older than its writer's last one
+//	group       the hosts that use one storage now
+//	known       a host that has been seen in a group with others, and not since shown to have left it
+//	declared    a host in an aggregate with nova-evac:shared_disks=true
+//	look        what one host has answered about the source's mark and disks
+//	sight       whether one host has one disk: Yes, Declared, No or Unknown
+//	reach       the usable hosts, by their sights of one disk
+//	arrival     an instance that an evacuation has moved
+//	proof       whether an arrival's new host shows the source's mark
+//	trouble     what would keep the disks of a running host from moving
 package disks
 
 import (
@@ -5,26 +36,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 )
-
-// table is an ordered list of rules about facts of the type F.
-type table[F, Outcome any] []struct {
-	holds   func(F) bool
-	outcome Outcome
-}
-
-// first returns the outcome of the first rule that holds, or the zero Outcome.
-func (t table[F, Outcome]) first(facts F) Outcome {
-	for _, rule := range t {
-		if rule.holds(facts) {
-			return rule.outcome
-		}
-	}
-	var none Outcome
-	return none
-}
-
-// otherwise is the condition of a table's last rule.
-func otherwise[F any](F) bool { return true }
 
 // sightRules decide whether a host has an instance's disk. If none holds, that is Unknown.
 var sightRules = table[answer, Sight]{
@@ -71,3 +82,34 @@ var proofRules = table[Arrival, Verdict]{
 	{Arrival.isDeclaredOutside, Verdict{Proof: ProofNeedless}},
 	{otherwise[Arrival], Verdict{Proof: ProofAwaited}},
 }
+
+// troubleRules find what would keep a running host's disks from moving. Unlike in the other tables, each rule that
+// holds counts, and the host is reported for the first whose trouble has lasted.
+var troubleRules = table[assessedHost, TroubleKind]{
+	{assessedHost.hasDeparted, Departed},
+	{assessedHost.canNoLongerLook, Blinded},
+	{assessedHost.isContradicted, Contradicted},
+	{assessedHost.isSharedWithoutDestination, Unreachable},
+	{assessedHost.isLocalWithoutChoice, NotChosen},
+	{assessedHost.causesNaming, Blind},
+}
+
+// table is an ordered list of rules about facts of the type F.
+type table[F, Outcome any] []struct {
+	holds   func(F) bool
+	outcome Outcome
+}
+
+// first returns the outcome of the first rule that holds, or the zero Outcome.
+func (t table[F, Outcome]) first(facts F) Outcome {
+	for _, rule := range t {
+		if rule.holds(facts) {
+			return rule.outcome
+		}
+	}
+	var none Outcome
+	return none
+}
+
+// otherwise is the condition of a table's last rule.
+func otherwise[F any](F) bool { return true }

@@ -12,7 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// This file finds the troubles that the marks and the declarations show at one moment. It does no I/O.
+// This file has the facts of troubleRules: what the marks and the declarations show at one moment.
 
 // TroubleKind is what is wrong with a host's disks. A host is reported for the lowest that it has.
 type TroubleKind int
@@ -122,49 +122,85 @@ func LackOf(site Site, aggregates []nova.Aggregate, policy settings.Policy, host
 
 // TroublesOf returns the troubles of a host in the order of their kinds, as if it had instances with disks.
 func (a Assessment) TroublesOf(s nova.Service) (troubles []Trouble) {
-	facts, report := a.cloud.Of(s), a.Reports[s.Host]
-	cannotLook, why := report.Answers && report.Err != nil, ""
-	if cannotLook {
-		why = report.Err.Error()
-	}
-	if old, hasLeft := a.departed[s.Host]; hasLeft {
-		isCeph := old.Kind == instancemonitor.Ceph
-		return []Trouble{{Kind: Departed, Storage: old.Name, Peer: old.Hosts[0], IsCeph: isCeph}}
-	}
-	if cannotLook && a.view.HasMarked(s.Host) {
-		troubles = append(troubles, Trouble{Kind: Blinded, Error: why})
-	}
-	if !facts.HasAggregates {
-		return troubles
-	}
-	if a.view.IsCurrent(s.Host) && a.view.Contradicts(s.Host, facts.Peers(), a.departed) {
-		troubles = append(troubles, Trouble{Kind: Contradicted})
-	}
-	if kind := a.whyNoDestination(s, facts); kind != 0 {
-		troubles = append(troubles, Trouble{Kind: kind, Lack: a.lackFor(s.Host), Error: why})
-	}
-	if cannotLook && a.causesNaming(s.Host, facts) {
-		troubles = append(troubles, Trouble{Kind: Blind, Error: why})
+	h := assessedHost{Assessment: &a, service: s, facts: a.cloud.Of(s), report: a.Reports[s.Host]}
+	for _, rule := range troubleRules {
+		if !rule.holds(h) {
+			continue
+		}
+		troubles = append(troubles, h.describe(rule.outcome))
+		if rule.outcome == Departed { // it explains any other trouble
+			break
+		}
 	}
 	return troubles
 }
 
-// whyNoDestination returns Unreachable, NotChosen, or zero if a disk of the host would move, or wait by choice.
-func (a Assessment) whyNoDestination(s nova.Service, facts rules.HostFacts) TroubleKind {
-	isShared := facts.SharesDisks() || a.Known.Of(s.Host) != nil || a.view.HasShared(s.Host, a.Services)
-	switch {
-	case !isShared && a.policy.Rules.LocalDisks == "":
-		return NotChosen
-	case !isShared:
-		return 0
+// assessedHost is one host of an Assessment.
+type assessedHost struct {
+	*Assessment
+	service nova.Service
+	facts   rules.HostFacts
+	report  Report
+}
+
+func (h assessedHost) hasDeparted() bool {
+	_, hasLeft := h.departed[h.service.Host]
+	return hasLeft
+}
+
+func (h assessedHost) cannotLook() bool { return h.report.Answers && h.report.Err != nil }
+func (h assessedHost) canNoLongerLook() bool {
+	return h.cannotLook() && h.view.HasMarked(h.service.Host)
+}
+
+func (h assessedHost) isContradicted() bool {
+	return h.facts.HasAggregates && h.view.Contradicts(h.service.Host, h.facts.Peers(), h.departed)
+}
+
+// isShared reports whether the host's disks are declared, known or seen to be shared.
+func (h assessedHost) isShared() bool {
+	return h.facts.SharesDisks() || h.Known.Of(h.service.Host) != nil || h.view.HasShared(h.service.Host, h.Services)
+}
+
+func (h assessedHost) isSharedWithoutDestination() bool {
+	if !h.facts.HasAggregates || !h.isShared() {
+		return false
 	}
-	facts.Looks = a.view.Expect(s, anyDisk)
-	others := slices.DeleteFunc(slices.Clone(a.usable), func(host string) bool { return host == s.Host })
+	h.facts.Looks = h.view.Expect(h.service, anyDisk)
+	others := slices.DeleteFunc(slices.Clone(h.usable), func(host string) bool { return host == h.service.Host })
 	// Without any usable host the disks are not the obstacle.
-	if len(others) > 0 && len(ReachOf(facts, anyDisk, others).Destinations()) == 0 {
-		return Unreachable
+	return len(others) > 0 && len(ReachOf(h.facts, anyDisk, others).Destinations()) == 0
+}
+
+func (h assessedHost) isLocalWithoutChoice() bool {
+	return h.facts.HasAggregates && h.policy.Rules.LocalDisks == "" && !h.isShared()
+}
+
+// causesNaming reports whether the host cannot look, and so keeps the scheduler from choosing for some shared storage.
+func (h assessedHost) causesNaming() bool {
+	if !h.facts.HasAggregates || !h.cannotLook() || !slices.Contains(h.usable, h.service.Host) {
+		return false
 	}
-	return 0
+	declared := h.facts.Peers()
+	isUndeclared := func(other string) bool { return !declared[other] }
+	isAffected := func(g Group) bool { return len(g.Hosts) > 1 && slices.ContainsFunc(g.Hosts, isUndeclared) }
+	return slices.ContainsFunc(h.view.Groups, isAffected)
+}
+
+// describe returns the host's trouble of a kind, with the details of its message.
+func (h assessedHost) describe(kind TroubleKind) Trouble {
+	t := Trouble{Kind: kind}
+	if h.cannotLook() {
+		t.Error = h.report.Err.Error()
+	}
+	if kind.NeedsInstance() {
+		t.Lack = h.lackFor(h.service.Host)
+	}
+	if kind == Departed {
+		old := h.departed[h.service.Host]
+		t.Storage, t.Peer, t.IsCeph = old.Name, old.Hosts[0], old.Kind == instancemonitor.Ceph
+	}
+	return t
 }
 
 func (a Assessment) lackFor(hosts ...string) Lack {
@@ -176,16 +212,6 @@ func (a Assessment) lackFor(hosts ...string) Lack {
 		return LacksMonitor
 	}
 	return LacksNothing
-}
-
-// causesNaming reports whether a host that gives no answer keeps the scheduler from choosing for some shared storage.
-func (a Assessment) causesNaming(host string, facts rules.HostFacts) bool {
-	declared := facts.Peers()
-	isUndeclared := func(other string) bool { return !declared[other] }
-	isAffected := func(g Group) bool {
-		return len(g.Hosts) > 1 && slices.ContainsFunc(g.Hosts, isUndeclared)
-	}
-	return slices.Contains(a.usable, host) && slices.ContainsFunc(a.view.Groups, isAffected)
 }
 
 const (

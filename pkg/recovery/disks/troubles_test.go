@@ -20,6 +20,8 @@ func TestTroublesOfAHost(t *testing.T) {
 		storages, blind, declared, disabled, localDisks string
 		// known are the hosts that have shared their disks before.
 		known string
+		// left is a host whose old mark the hosts of the other storages find.
+		left string
 		// want is the first trouble of a.
 		want TroubleKind
 	}{
@@ -32,6 +34,7 @@ func TestTroublesOfAHost(t *testing.T) {
 		"all have lost the mount":         {storages: "a b c", known: "ab", localDisks: rules.Evacuate, want: Unreachable},
 		"no monitor answers any more":     {known: "ab", localDisks: rules.Evacuate, want: Unreachable},
 		"only others are known":           {storages: "a bc", known: "bc", localDisks: rules.Evacuate},
+		"it has lost the mount":           {storages: "a bc", left: "a", declared: "abc", want: Departed},
 		"no monitors":                     {want: NotChosen},
 		"no monitors, all declared":       {declared: "abc"},
 		"no monitors, some declared":      {declared: "ab", localDisks: rules.Leave, want: Unreachable},
@@ -61,6 +64,9 @@ func TestTroublesOfAHost(t *testing.T) {
 						}
 					}
 				}
+				if c.left != "" && host != c.left {
+					r.Marks.Seen[c.left] = now.Add(-time.Hour)
+				}
 				if host == c.blind {
 					r.Answers, r.Err = true, errors.New("the storage hangs")
 				}
@@ -71,7 +77,7 @@ func TestTroublesOfAHost(t *testing.T) {
 			policy := settings.Policy{Rules: rules.Set{LocalDisks: c.localDisks}}
 			a := Assess(site, aggregates, rules.CloudFacts{}.WithAggregates(aggregates), policy)
 			got := a.TroublesOf(site.Services[0])
-			if first := append(got, Trouble{})[0]; first.Kind != c.want {
+			if first := append(got, Trouble{})[0]; first.Kind != c.want || first.Kind == Departed && len(got) > 1 {
 				t.Errorf("troubles: got %+v, want first the kind %d", got, c.want)
 			}
 		})

@@ -1,12 +1,3 @@
-// Package disks tells which hosts share their instance storage, before any of them fails. Each instance monitor
-// writes a mark into its host's storage, and reports the marks that it finds there.
-//
-//	reports -> View -> groups, and hosts that have left one     for status
-//	                -> Known: who shares, kept in the CIB        for the time when nobody can answer
-//	                -> Ask: one host of a group looks for disks  for check, plan, forecasts and drains
-//
-// Package rules decides what follows for an instance. Times are compared only if one host's clock has given both.
-// Only ask.go and Load do I/O.
 package disks
 
 import (
@@ -19,6 +10,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
+
+// This file sorts the hosts into groups, by the marks that their monitors report.
 
 // InstallMonitors is the advice for hosts that share their disks, and have no monitor to show it. It can follow a
 // comma.

@@ -2,8 +2,9 @@
 // ACTIVE only means that QEMU has started: the guest's disk may be locked, or its port down.
 //
 // Probe collects the Evidence, Assess interprets it, and a Tracker repeats both until each evacuated instance has a
-// Result. Restarts does so for all other starts. A Prover finds out whether an evacuated guest has its old disk. The
-// package itself only reads from the cloud, and only a Proof decides anything about a host.
+// Result. Restarts does so for all other starts. A Prover gathers the facts by which package disks decides whether an
+// evacuated guest has its old disk. The package only reads from the cloud, and only a proof decides anything about a
+// host.
 package verify
 
 import (
