@@ -74,8 +74,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	forecaster, monitors := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor), conn.monitorAsker()
 	options := supervisor.Options{
 		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Probe: cluster.Probe, AskMonitor: monitors.askReport,
-		Forecast: forecaster.Of, WhyNotMovable: conn.whyNotMovable(forecaster),
+		Probe: cluster.Probe, Forecast: forecaster.Of, WhyNotMovable: conn.whyNotMovable(forecaster),
 		Commands: supervisor.Commands{
 			Before: supervisor.Program(conn.cfg.BeforeEvacuation, conn.cfg.CommandTimeout),
 			After:  supervisor.Program(conn.cfg.AfterEvacuation, conn.cfg.CommandTimeout),
@@ -85,7 +84,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	if conn.power != nil {
 		options.Cluster = cluster.Controller{Power: conn.power, Node: owner,
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
-		options.AskDisks, options.AskGuests = monitors.askDisks, monitors.askGuests
+		options.AskMonitor, options.AskDisks, options.AskGuests = monitors.askReport, monitors.askDisks, monitors.askGuests
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

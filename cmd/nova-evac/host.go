@@ -196,7 +196,7 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 	options := conn.supervisorOptions(owner, logrus.NewEntry(log))
 	if options.AskDisks != nil {
 		monitors := conn.commandAsker()
-		options.AskDisks, options.AskGuests = monitors.askDisks, monitors.askGuests
+		options.AskMonitor, options.AskDisks, options.AskGuests = monitors.askReport, monitors.askDisks, monitors.askGuests
 	}
 	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already
 	// decided that.

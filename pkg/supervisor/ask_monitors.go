@@ -39,7 +39,7 @@ func (s *Supervisor) diskAsker() instancemonitor.AskDisks {
 	if !s.InstanceMonitor || s.AskDisks == nil {
 		return nil
 	}
-	return DiskAsker(s.AskDisks, s.hostState)
+	return DiskAsker(s.AskDisks, s.locate)
 }
 
 // monitorAsker returns the way to ask a host for its guests by its name in Nova, or nil if the monitors are not asked.
@@ -48,8 +48,17 @@ func (s *Supervisor) monitorAsker() evacuate.AskMonitor {
 		return nil
 	}
 	return func(ctx context.Context, host string) (instancemonitor.Report, error) {
-		return s.AskMonitor(ctx, s.hostState(host))
+		return s.AskMonitor(ctx, s.locate(host))
 	}
+}
+
+// locate is hostState, but also finds the host's node while the account lacks Nova's names.
+func (s *Supervisor) locate(host string) hostmonitor.HostState {
+	h := s.hostState(host)
+	if h.Node == "" && s.guests != nil && s.guests.Locate(host).Node != "" {
+		return s.guests.Locate(host)
+	}
+	return h
 }
 
 // hostState returns what the account has of a host, by its name in Nova. Its Node is empty if the account lacks it.

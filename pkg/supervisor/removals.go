@@ -20,7 +20,7 @@ func (s *Supervisor) leftoverGuests() evacuate.Guests {
 	}
 	return evacuate.Guests{
 		Ask: func(ctx context.Context, r instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error) {
-			return s.AskGuests(ctx, s.hostState(r.Host), r)
+			return s.AskGuests(ctx, s.locate(r.Host), r)
 		},
 		Vetoes: func(host string) permit.Vetoes { return s.hostState(host).Vetoes },
 	}

@@ -74,6 +74,8 @@ type Watcher struct {
 	Options
 	memory   memory
 	findings atomic.Pointer[Findings]
+	// asked has the hosts of the latest round, by their names in Nova.
+	asked    atomic.Pointer[map[string]hostmonitor.HostState]
 	failures loop.FailureLog
 	// awaitedUntil is when AwaitFirstRound gives up. firstRound is closed once a round has published its findings.
 	awaitedUntil  time.Time
@@ -88,11 +90,15 @@ func New(o Options) *Watcher {
 	w.memory.hasMonitors = !o.MayLackMonitors
 	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
 	w.findings.Store(&Findings{})
+	w.asked.Store(&map[string]hostmonitor.HostState{})
 	return w
 }
 
 // Findings returns the result of the last round. The caller must not modify it.
 func (w *Watcher) Findings() *Findings { return w.findings.Load() }
+
+// Locate returns a host of the latest round by its name in Nova, or zero. It knows the names while Nova is unavailable.
+func (w *Watcher) Locate(host string) hostmonitor.HostState { return (*w.asked.Load())[host] }
 
 // AwaitFirstRound returns when Findings has the monitors' reports, when ctx ends, or a minute after New at the latest.
 // Call it before you start a guest: a supervisor that has just started knows nothing of the second guests.
@@ -138,6 +144,11 @@ func (w *Watcher) Round(ctx context.Context) {
 		return
 	}
 	m.setHosts(states, w.Now(), history.ClockOf(w.Nova.Skew()))
+	asked := map[string]hostmonitor.HostState{}
+	for _, h := range m.hosts {
+		asked[h.name] = h.HostState
+	}
+	w.asked.Store(&asked)
 	// Hosts without a connection are asked too. One that has survived its fencing is the likeliest to have a second guest.
 	answers := make([]answer, len(m.hosts))
 	each(m.hosts, askConcurrency, func(n int, h *host) { answers[n].Report, answers[n].err = w.Ask(ctx, h.HostState) })
