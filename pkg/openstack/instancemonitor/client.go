@@ -11,7 +11,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// Client asks instance monitors for their reports, for disks and for guests. It is safe for concurrent use.
+// Client asks the instance monitor at an address. Supervisors and commands use a HostClient, which finds the address.
+// It is safe for concurrent use.
 type Client struct {
 	// KeyFile has Pacemaker's key. It is read for each request, so a new key needs no restart.
 	KeyFile string
@@ -57,8 +58,8 @@ func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (
 	return answer, err
 }
 
-// AskGuests sends a request to the monitor at an address, within the limits of Ask. The results are those of the type
-// AskGuests. The monitor of another host than the request's fails.
+// AskGuests sends a request to the monitor at an address, within the limits of Ask. The results are those of
+// Monitors.Guests. The monitor of another host than the request's fails.
 func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) (guests map[string]Guest, err error) {
 	if err := r.Check(); err != nil {
 		return nil, err

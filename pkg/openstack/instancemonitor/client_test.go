@@ -38,7 +38,8 @@ func keyFile(t testing.TB, content string) string {
 
 func clusterKey(t testing.TB) string { return keyFile(t, strings.Repeat("\xff\xfek", 100)) }
 
-func TestAMonitorThatDoesNotRunIsRefused(t *testing.T) {
+// refusingAddress returns an address at which nobody listens until the test ends.
+func refusingAddress(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -48,9 +49,12 @@ func TestAMonitorThatDoesNotRunIsRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer listener.Close()
-	defer conn.Close()
-	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), conn.LocalAddr().String()); err != ErrRefused {
+	t.Cleanup(func() { conn.Close(); listener.Close() })
+	return conn.LocalAddr().String()
+}
+
+func TestAMonitorThatDoesNotRunIsRefused(t *testing.T) {
+	if _, err := (&Client{KeyFile: clusterKey(t)}).Ask(t.Context(), refusingAddress(t)); err != ErrRefused {
 		t.Error(err)
 	}
 }

@@ -1,6 +1,10 @@
-// Package instancemonitor lets a supervisor ask a compute host for the state of its libvirt domains and for the disks
-// that it finds, and have it remove a leftover guest. It has the protocol and the Client. The server that runs on the
-// host is in pkg/agent/monitor.
+// Package instancemonitor lets supervisors and commands ask a compute host for the state of its libvirt domains and for
+// the disks that it finds, and have it remove a leftover guest. The server that runs on the host is in
+// pkg/agent/monitor.
+//
+//	Monitors -> HostClient -> Locate, Hypervisors    the host's node, and its address
+//	                       -> Client                 one exchange with one address, checked by wire.go
+//	                       -> CheckHost              has that host answered?
 //
 // A mark is a host's name with a time, in the directory or the pool that has the disks of the host's instances.
 package instancemonitor
