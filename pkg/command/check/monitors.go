@@ -34,73 +34,78 @@ type libvirtError string
 
 func (e libvirtError) Error() string { return string(e) }
 
-// monitorAddresses returns the host:port at which the supervisors ask each connected compute host, by node.
-func monitorAddresses(f Facts) map[string]string {
-	hypervisors := map[string]nova.Hypervisor{}
-	if f.Cloud != nil {
-		for _, h := range slices.Backward(f.Cloud.Placement.Value.Hypervisors) {
-			hypervisors[h.Host] = h
-		}
-	}
-	addresses, covers := map[string]string{}, cluster.CoverageOf(f.Cluster.Config).Nodes
+// connectedNodes returns the compute hosts that the cluster is connected to.
+func connectedNodes(f Facts) (nodes []instancemonitor.Node) {
+	covers := cluster.CoverageOf(f.Cluster.Config).Nodes
 	for _, n := range computeNodes(f).nodes {
 		if f.Cluster.View.Nodes[n.name].Live() {
-			addresses[n.name] = instancemonitor.Address(n.name, covers[n.name].Address, hypervisors[n.match.Service.Host])
+			nodes = append(nodes,
+				instancemonitor.Node{Name: n.name, Connection: covers[n.name].Address, Host: n.match.Service.Host})
 		}
 	}
-	return addresses
+	return nodes
 }
 
-// askMonitors asks all monitors at once, so that many silent hosts take no longer than one. It also returns the means
-// to ask them for disks. hosts has Nova's name of each node that has one.
-func askMonitors(
-	ctx context.Context, keyFile string, addresses, hosts map[string]string,
-) (InstanceMonitors, instancemonitor.AskDisks) {
-	if _, err := instancemonitor.LoadKey(keyFile); err != nil {
-		return InstanceMonitors{KeyErr: err}, nil
+// listedHypervisors implements instancemonitor.Hypervisors without a query, so that a Nova that fails hides no monitor.
+type listedHypervisors []nova.Hypervisor
+
+func (all listedHypervisors) Hypervisor(_ context.Context, host string) (nova.Hypervisor, error) {
+	if n := slices.IndexFunc(all, func(h nova.Hypervisor) bool { return h.Host == host }); n >= 0 {
+		return all[n], nil
 	}
-	client := &instancemonitor.Client{KeyFile: keyFile}
-	all, addressOf := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}}, map[string]string{}
+	return nova.Hypervisor{}, nil
+}
+
+// queryReports asks all nodes at once, so that many silent hosts take no longer than one.
+func queryReports(
+	ctx context.Context, monitors instancemonitor.Monitors, nodes []instancemonitor.Node,
+) InstanceMonitors {
+	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
-	for node, address := range addresses {
-		addressOf[hosts[node]] = address
+	for _, node := range nodes {
 		requests.Go(func() {
-			report, err := client.Ask(ctx, address)
+			report, err := monitors.Report(ctx, node.Key())
 			mu.Lock()
 			defer mu.Unlock()
-			all.Errs[node] = err
+			all.Errs[node.Name] = err
 			if err == nil && report.LibvirtError != "" {
-				all.Errs[node] = libvirtError(report.LibvirtError)
+				all.Errs[node.Name] = libvirtError(report.LibvirtError)
 			}
-			if host := hosts[node]; host != "" {
-				all.Marks[host] = disks.ReportOf(host, report, err)
+			if node.Host != "" {
+				all.Marks[node.Host] = disks.ReportOf(node.Host, report, err)
 			}
 		})
 	}
 	requests.Wait()
-	ask := func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-		return client.AskDisks(ctx, addressOf[host], q)
+	return all
+}
+
+// queryMonitors fills in f.Monitors. It returns their client, or nil if this machine has no usable key.
+func (f *Facts) queryMonitors(ctx context.Context, keyFile string) instancemonitor.Monitors {
+	if _, err := instancemonitor.LoadKey(keyFile); err != nil {
+		f.Monitors = &InstanceMonitors{KeyErr: err}
+		return nil
 	}
-	return all, ask
+	nodes, hypervisors := connectedNodes(*f), listedHypervisors(f.Cloud.Placement.Value.Hypervisors)
+	monitors := instancemonitor.NewHostClient(keyFile, instancemonitor.Among(nodes), hypervisors)
+	f.Monitors = new(queryReports(ctx, monitors, nodes))
+	return monitors
 }
 
 // queryDisks fills in f.Monitors, and what the monitors say and have shown before about the disks in f.Cloud. The error
 // is that of the store.
 func (f *Facts) queryDisks(ctx context.Context, client *nova.Client, notes store.Sharings) (err error) {
 	f.Cloud.KnownSharing, err = disks.Load(ctx, notes)
-	var monitors InstanceMonitors
 	var ask instancemonitor.AskDisks
+	var marks disks.Reports
 	if f.Supervisor.InstanceMonitor && f.Cluster != nil {
-		hosts := map[string]string{}
-		for _, n := range computeNodes(*f).nodes {
-			hosts[n.name] = n.match.Service.Host
+		if monitors := f.queryMonitors(ctx, instancemonitor.KeyFile()); monitors != nil {
+			ask, marks = monitors.Disks, f.Monitors.Marks
 		}
-		monitors, ask = askMonitors(ctx, instancemonitor.KeyFile(), monitorAddresses(*f), hosts)
-		f.Monitors = &monitors
 	}
 	if f.Cloud.Reached {
-		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, ask, monitors.Marks)
+		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, ask, marks)
 	}
 	return err
 }

@@ -3,22 +3,20 @@ package check
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func TestMonitors(t *testing.T) {
@@ -78,86 +76,70 @@ func TestMonitors(t *testing.T) {
 	}
 }
 
-func TestWhereMonitorsAreAsked(t *testing.T) {
+func TestWhichNodesMonitorsAreAsked(t *testing.T) {
 	f := sound(t, edits{`<nvpair name="server" value="10.77.0.102"`,
 		`<nvpair name="port" value="4000"/><nvpair name="server" value="2001:db8::2"`})
 	f.Cluster.View.Nodes["compute-3"] = cluster.Node{Remote: true}
-	// Two controllers also compute, and one has no usable address in Nova. A connection's address precedes Nova's.
-	for _, host := range []string{"ctl1.example.org", "ctl2"} {
-		f.Cloud.Services.Value = append(f.Cloud.Services.Value, nova.Service{ID: host, Host: host, Up: true, Updated: noon})
+	f.Cloud.Services.Value = append(f.Cloud.Services.Value,
+		nova.Service{ID: "ctl1", Host: "ctl1.example.org", Up: true, Updated: noon})
+	first, second := f.Cloud.Services.Value[0].Host, f.Cloud.Services.Value[1].Host
+	want := []instancemonitor.Node{
+		{Name: "compute-1", Connection: "10.77.0.101:3121", Host: first},
+		{Name: "compute-2", Connection: "[2001:db8::2]:4000", Host: second},
+		{Name: "ctl1", Host: "ctl1.example.org"},
 	}
-	f.Cloud.Placement.Value.Hypervisors = []nova.Hypervisor{
-		{Host: "compute-1", Address: "192.0.2.101"}, {Host: "ctl1.example.org", Address: "192.0.2.11"},
-		{Host: "ctl2", Address: "127.0.0.1"},
-	}
-	want := map[string]string{"compute-1": "10.77.0.101:3122", "compute-2": "[2001:db8::2]:3122",
-		"ctl1": "192.0.2.11:3122", "ctl2": "ctl2:3122"}
-	if diff := cmp.Diff(want, monitorAddresses(f)); diff != "" {
+	if diff := cmp.Diff(want, connectedNodes(f)); diff != "" {
 		t.Error(diff)
 	}
 
-	f.Cloud = &Cloud{}
-	delete(want, "ctl1")
-	delete(want, "ctl2")
-	if diff := cmp.Diff(want, monitorAddresses(f)); diff != "" {
+	f.Cloud, want[0].Host, want[1].Host = &Cloud{}, "", ""
+	if diff := cmp.Diff(want[:2], connectedNodes(f)); diff != "" {
 		t.Errorf("without Nova: %s", diff)
 	}
 }
 
-func writeKey(t *testing.T, letter string) string {
-	path := filepath.Join(t.TempDir(), "authkey")
-	if err := os.WriteFile(path, []byte(strings.Repeat(letter, 64)), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
-// serveMonitor runs a monitor until the test ends, and returns its address. query stands in for libvirt.
-func serveMonitor(t *testing.T, keyFile string, query func(context.Context) error) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	server := monitor.Server{KeyFile: keyFile, Log: logrus.NewEntry(logrus.New()),
-		Domains: func(ctx context.Context) ([]instancemonitor.Domain, error) { return nil, query(ctx) }}
-	var running sync.WaitGroup
-	running.Go(func() {
-		if err := server.Serve(t.Context(), listener); err != nil {
-			t.Error(err)
+func TestMonitorsAreAskedAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		meeting := make(chan struct{})
+		monitors := &novasim.Monitors{}
+		monitors.OnReport = func(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+			switch node.Name {
+			case "no libvirt":
+				return instancemonitor.Report{LibvirtError: "no socket"}, nil
+			case "another key":
+				return instancemonitor.Report{}, instancemonitor.ErrOtherKey
+			}
+			select { // each of the other two answers only while the other is being asked
+			case meeting <- struct{}{}:
+			case <-meeting:
+			}
+			return instancemonitor.Report{}, nil
+		}
+		nodes := []instancemonitor.Node{{Name: "first"}, {Name: "second"}, {Name: "no libvirt"}, {Name: "another key"}}
+		got := queryReports(t.Context(), monitors.Connect(instancemonitor.Among(nodes)), nodes)
+		for node, want := range map[string]error{"first": nil, "second": nil, "no libvirt": libvirtError("no socket"),
+			"another key": instancemonitor.ErrOtherKey} {
+			if err, asked := got.Errs[node]; !asked || !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", node, err, want)
+			}
 		}
 	})
-	t.Cleanup(running.Wait)
-	return listener.Addr().String()
 }
 
-func TestMonitorsAreAskedAtOnce(t *testing.T) {
-	key := writeKey(t, "a")
-	// Each of these two answers only while the other is being asked.
-	meeting := make(chan struct{})
-	meet := func(ctx context.Context) error {
-		select {
-		case meeting <- struct{}{}:
-		case <-meeting:
-		case <-ctx.Done():
-		}
-		return ctx.Err()
+func TestNoMonitorIsAskedWithoutAKey(t *testing.T) {
+	var f Facts
+	monitors := f.queryMonitors(t.Context(), filepath.Join(t.TempDir(), "authkey"))
+	if monitors != nil || !errors.Is(f.Monitors.KeyErr, os.ErrNotExist) || len(f.Monitors.Errs) > 0 {
+		t.Errorf("got the client %v, and %+v", monitors, f.Monitors)
 	}
-	addresses := map[string]string{
-		"first": serveMonitor(t, key, meet), "second": serveMonitor(t, key, meet),
-		"no libvirt":  serveMonitor(t, key, func(context.Context) error { return errors.New("no socket") }),
-		"another key": serveMonitor(t, writeKey(t, "b"), meet),
-	}
-	got, _ := askMonitors(t.Context(), key, addresses, nil)
-	for node, want := range map[string]error{"first": nil, "second": nil, "no libvirt": libvirtError("no socket"),
-		"another key": instancemonitor.ErrOtherKey} {
-		if err, asked := got.Errs[node]; !asked || !errors.Is(err, want) {
-			t.Errorf("%s: got %v, want %v", node, err, want)
-		}
-	}
+}
 
-	got, _ = askMonitors(t.Context(), key+".missing", addresses, nil)
-	if !errors.Is(got.KeyErr, os.ErrNotExist) || len(got.Errs) > 0 {
-		t.Errorf("without a key: %+v", got)
+func TestAHostThatIsNotListedHasNoAddressInNova(t *testing.T) {
+	listed := listedHypervisors{{Host: "a", Address: "192.0.2.1"}, {Host: "b", Address: "192.0.2.2"}}
+	for host, want := range map[string]string{"b": "192.0.2.2", "c": ""} {
+		if got, err := listed.Hypervisor(t.Context(), host); err != nil || got.Address != want {
+			t.Errorf("%s: got %q (%v), want %q", host, got.Address, err, want)
+		}
 	}
 }
 

@@ -7,8 +7,6 @@ import (
 	"errors"
 	"net"
 	"syscall"
-
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // Client asks the instance monitor at an address. Supervisors and commands use a HostClient, which finds the address.
@@ -114,16 +112,4 @@ func withoutAddress(ctx context.Context, err error) error {
 		return operation.Err
 	}
 	return err
-}
-
-// Address returns the host:port of a node's monitor. connection is the host:port at which the cluster reaches a remote
-// node, and is empty for a full member. A full member is asked at its hypervisor's address, or else by its name.
-func Address(node, connection string, hypervisor nova.Hypervisor) string {
-	if machine, _, err := net.SplitHostPort(connection); err == nil {
-		return net.JoinHostPort(machine, Port)
-	}
-	if hypervisor.HasOwnAddress() {
-		return net.JoinHostPort(hypervisor.Address, Port)
-	}
-	return net.JoinHostPort(node, Port)
 }
