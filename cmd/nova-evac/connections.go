@@ -45,7 +45,7 @@ func openConnections(c *cli.Context) (conn connections, err error) {
 // operator returns the executor of an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings, AskDisks: conn.diskAsker(),
+		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings, Monitors: conn.monitors(),
 		Node: conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
@@ -71,7 +71,7 @@ func (conn connections) probe(ctx context.Context, host string) (string, cluster
 
 // supervisorOptions connects a supervisor to the outside: the daemon, one in a shell, or a survey.
 func (conn connections) supervisorOptions(owner string, log *logrus.Entry) supervisor.Options {
-	forecaster, monitors := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor), conn.monitorAsker()
+	forecaster := forecast.NewForecaster(conn.nova, conn.cfg.Supervisor)
 	options := supervisor.Options{
 		Settings: conn.cfg.Supervisor, Owner: owner, Records: conn.records, Members: conn.members, Nova: conn.nova,
 		Probe: cluster.Probe, Forecast: forecaster.Of, WhyNotMovable: conn.whyNotMovable(forecaster),
@@ -84,7 +84,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	if conn.power != nil {
 		options.Cluster = cluster.Controller{Power: conn.power, Node: owner,
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
-		options.AskMonitor, options.AskDisks, options.AskGuests = monitors.askReport, monitors.askDisks, monitors.askGuests
+		options.ConnectMonitors = conn.connectMonitors
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -194,10 +195,8 @@ func (conn connections) startLocalSupervisor(c *cli.Context, only func(record.Re
 		log.SetLevel(logrus.WarnLevel)
 	}
 	options := conn.supervisorOptions(owner, logrus.NewEntry(log))
-	if options.AskDisks != nil {
-		monitors := conn.commandAsker()
-		options.AskMonitor, options.AskDisks, options.AskGuests = monitors.askReport, monitors.askDisks, monitors.askGuests
-	}
+	// A supervisor in a shell keeps no account of the hosts, so it asks as a command does.
+	options.ConnectMonitors = func(instancemonitor.Locate) instancemonitor.Monitors { return conn.monitors() }
 	// The other settings decide whether and when hosts are evacuated. An operator who evacuates manually has already
 	// decided that.
 	configured := conn.cfg.Supervisor

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -15,9 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
 	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 func instanceMonitorCommand() *cli.Command {
@@ -75,79 +70,4 @@ func runInstanceMonitor(c *cli.Context) error {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}
 	return nil
-}
-
-// monitorAsker reaches the instance monitors of Nova's hosts. It keeps a name's addresses while the name servers fail.
-type monitorAsker struct {
-	nova     *nova.Client
-	client   *instancemonitor.Client
-	resolver *cluster.Resolver
-	// locate completes what a caller knows of a host's node.
-	locate func(context.Context, hostmonitor.HostState) hostmonitor.HostState
-}
-
-func (conn connections) monitorAsker() monitorAsker {
-	client := &instancemonitor.Client{KeyFile: instancemonitor.KeyFile()}
-	asGiven := func(_ context.Context, h hostmonitor.HostState) hostmonitor.HostState { return h }
-	return monitorAsker{conn.nova, client, cluster.NewResolver(time.Now), asGiven}
-}
-
-// askReport is the value of supervisor.Options.AskMonitor.
-func (m monitorAsker) askReport(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-	var report instancemonitor.Report
-	err := m.tryAddresses(ctx, h, func(address string) (err error) {
-		report, err = m.client.Ask(ctx, address)
-		return err
-	})
-	return report, err
-}
-
-// askDisks is the value of supervisor.Options.AskDisks.
-func (m monitorAsker) askDisks(ctx context.Context, h hostmonitor.HostState,
-	q instancemonitor.DiskQuestion) (answer instancemonitor.DiskAnswer, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, instancemonitor.AskTimeout, instancemonitor.ErrSilent)
-	defer cancel()
-	err = m.tryAddresses(ctx, h, func(address string) (err error) {
-		answer, err = m.client.AskDisks(ctx, address, q)
-		return err
-	})
-	return answer, err
-}
-
-// askGuests is the value of supervisor.Options.AskGuests. It may repeat a request at another address, which is
-// harmless: a monitor starts a removal only once, and only for its own host.
-func (m monitorAsker) askGuests(ctx context.Context, h hostmonitor.HostState,
-	r instancemonitor.GuestRequest) (guests map[string]instancemonitor.Guest, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, instancemonitor.AskTimeout, instancemonitor.ErrSilent)
-	defer cancel()
-	err = m.tryAddresses(ctx, h, func(address string) (err error) {
-		guests, err = m.client.AskGuests(ctx, address, r)
-		return err
-	})
-	return guests, err
-}
-
-// tryAddresses calls ask with the addresses of a host's monitor, until one call succeeds. The error is that of an
-// address that has answered, if one has: the monitor may listen at only one.
-func (m monitorAsker) tryAddresses(ctx context.Context, h hostmonitor.HostState, ask func(string) error) (err error) {
-	h = m.locate(ctx, h)
-	var hypervisor nova.Hypervisor
-	if h.Address == "" && h.Service.Host != "" {
-		hypervisor, err = m.nova.Hypervisor(ctx, h.Service.Host) // the client caches it
-	}
-	if err != nil {
-		return fmt.Errorf("find its address: %w", err)
-	}
-	node := cmp.Or(h.Node, h.Service.Host)
-	addresses, err := m.resolver.Resolve(ctx, instancemonitor.Address(node, h.Address, hypervisor))
-	for _, address := range addresses {
-		failure := ask(address)
-		if failure == nil {
-			return nil
-		}
-		if err == nil || errors.Is(err, instancemonitor.ErrRefused) || errors.Is(err, instancemonitor.ErrSilent) {
-			err = failure
-		}
-	}
-	return err
 }

@@ -161,6 +161,6 @@ func (conn connections) drainOptions(
 	slices.Sort(o.Hosts)
 	o.Hosts = slices.Compact(o.Hosts)
 	o.Unhealthy = unhealthyHosts((&accountant{c: c}).query(c.Context, false))
-	o.Monitors, err = conn.monitors(c.Context)
+	o.Witnesses, err = conn.witnesses(c.Context)
 	return o, err
 }

@@ -144,18 +144,18 @@ func rehearsalFacts(c *cli.Context, names []string) (f rehearsal.Facts, notes as
 // cloudFacts copies the cloud into f, and returns the caveats about the failing hosts.
 func (conn connections) cloudFacts(ctx context.Context, f *rehearsal.Facts) (caveats []string, err error) {
 	client, configured := conn.nova, conn.cfg.Supervisor
-	monitors, err := conn.monitors(ctx)
+	witnesses, err := conn.witnesses(ctx)
 	if err != nil {
 		return nil, err
 	}
 	start := time.Now()
-	cloud := forecast.Cloud{KnownSharing: monitors.Known}
+	cloud := forecast.Cloud{KnownSharing: witnesses.Known}
 	if cloud.Services.Value, err = client.Services(ctx); err != nil {
 		return nil, err
 	}
 	f.Latency = time.Since(start)
 	cloud.QueryInventory(ctx, client, configured.Policy.Rules)
-	cloud.QueryDisks(ctx, client, configured.Policy.Rules, monitors.AskDisks, monitors.Reports(ctx), f.FailingHosts...)
+	cloud.QueryDisks(ctx, client, configured.Policy.Rules, witnesses.Monitors, witnesses.Reports(ctx), f.FailingHosts...)
 	f.Looks = cloud.Disks.Looks
 	f.Services, f.Aggregates, f.Images = cloud.Services.Value, cloud.Aggregates.Value, cloud.Images.Value
 	f.StopsEvacuated, f.RootOnVolume = cloud.StopsEvacuated, cloud.RootOnVolume.Value

@@ -30,11 +30,11 @@ func (s *clusterSetup) noteDisks(services []nova.Service) {
 func (s *clusterSetup) findDiskTroubles(
 	ctx context.Context, services []nova.Service,
 ) (map[string]disks.Trouble, error) {
-	monitors, err := s.after.monitors(ctx)
+	witnesses, err := s.after.witnesses(ctx)
 	if err != nil {
 		return nil, err
 	}
-	r := finder.Request{Services: services, Reports: monitors.Reports(ctx), Known: monitors.Known, Hosts: services,
+	r := finder.Request{Services: services, Reports: witnesses.Reports(ctx), Known: witnesses.Known, Hosts: services,
 		Unsettled: map[string]bool{}, IsFinal: true}
 	if r.Reports == nil && s.after.cfg.Supervisor.InstanceMonitor { // the CIB is in a file
 		r.Reports = disks.Reports{}

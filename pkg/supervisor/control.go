@@ -88,7 +88,7 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
 		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.facts.Gap, Disks: s.disksOf(r),
-		Guests: s.leftoverGuests(),
+		Monitors: s.monitors, Guests: s.leftoverGuests(),
 		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 			return s.facts.FencingTimeBy(r, c, marker)
 		},

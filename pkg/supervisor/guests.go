@@ -20,8 +20,8 @@ import (
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	s.monitor.Marks = s.reportedMarks
 	return guests.New(guests.Options{
-		State: guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
-		Ask:   s.AskMonitor, Nova: s.Nova, Rules: s.Policy.Rules.Restarts, MayLackMonitors: !s.ExpectsMonitors(),
+		State:    guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
+		Monitors: s.monitors, Nova: s.Nova, Rules: s.Policy.Rules.Restarts, MayLackMonitors: !s.ExpectsMonitors(),
 		OnStart: s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -23,13 +22,13 @@ func (s *site) withMonitors(frozen ...string) {
 	options := s.options
 	s.options = func(o *fakes) {
 		options(o)
-		o.InstanceMonitor, o.Nova = true, novasim.Direct{Cloud: s.cloud, By: o.Owner}
+		o.monitors, o.Nova = s.cloud.Monitors(), novasim.Direct{Cloud: s.cloud, By: o.Owner}
 		o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
-		o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-			if slices.Contains(frozen, h.Node) {
+		o.monitors.OnReport = func(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+			if slices.Contains(frozen, node.Name) {
 				return instancemonitor.Report{LibvirtError: "no answer"}, nil
 			}
-			return s.cloud.Monitor(h.Node)
+			return s.cloud.Monitor(node.Name)
 		}
 	}
 }
@@ -164,11 +163,11 @@ func TestAHostThatNeverBootsHoldsUpNoRestart(t *testing.T) {
 						}
 						return map[string]string{dead: "0.5.0"}, nil
 					}
-					o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-						if h.Node == dead && hasFailed.Load() {
+					o.monitors.OnReport = func(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+						if node.Name == dead && hasFailed.Load() {
 							return instancemonitor.Report{}, instancemonitor.ErrSilent
 						}
-						return s.cloud.Monitor(h.Node)
+						return s.cloud.Monitor(node.Name)
 					}
 				}
 				s.fakePower.computeAtPowerOn = "held"

@@ -16,7 +16,7 @@ import (
 
 func (s *Supervisor) newSharingKeeper() *sharing.Keeper {
 	return &sharing.Keeper{
-		Store: s.Records, Changes: s.Changes, Nova: s.Nova, Ask: s.diskAsker(), EnsureQuorum: s.facts.EnsureQuorum,
+		Store: s.Records, Changes: s.Changes, Nova: s.Nova, Monitors: s.monitors, EnsureQuorum: s.facts.EnsureQuorum,
 		Site: func() sharing.Site {
 			services, _ := s.listing.get()
 			return sharing.Site{Reports: s.guestFindings().Marks, Services: services, Records: s.facts.CachedRecords()}
@@ -57,23 +57,20 @@ func (s *Supervisor) reportedMarks(
 		s.awaitMonitors(ctx)
 		return s.guestFindings().Marks
 	}
-	monitors := disks.Monitors{ByHost: map[string]disks.Monitor{}}
+	// A survey has no account yet, in which the supervisor's own client would look the hosts up.
+	var witnesses disks.Witnesses
+	var nodes []instancemonitor.Node
 	for _, h := range hosts {
 		if h.Connected && h.Service.Host != "" {
-			monitors.ByHost[h.Service.Host] = func(ctx context.Context) (instancemonitor.Report, error) {
-				return s.AskMonitor(ctx, h)
-			}
+			witnesses.Hosts, nodes = append(witnesses.Hosts, h.Service.Host), append(nodes, h.MonitorNode())
 		}
 	}
-	return monitors.Reports(ctx)
+	witnesses.Monitors = s.ConnectMonitors(instancemonitor.Among(nodes))
+	return witnesses.Reports(ctx)
 }
 
 // deleteRetired is the value of guests.Options.DeleteMarks. Each supervisor may delete, since a repetition is harmless.
 func (s *Supervisor) deleteRetired(ctx context.Context, abandoned map[string][]string) error {
-	ask := s.diskAsker()
-	if ask == nil {
-		return nil
-	}
 	services, servicesErr := s.facts.Services(ctx)
 	records, recordsErr := s.Records.Query(ctx)
 	if err := errors.Join(servicesErr, recordsErr, s.facts.EnsureQuorum(ctx)); err != nil {
@@ -85,7 +82,7 @@ func (s *Supervisor) deleteRetired(ctx context.Context, abandoned map[string][]s
 		if len(retired) == 0 {
 			continue
 		}
-		if _, err := ask(ctx, host, instancemonitor.DiskQuestion{Retired: retired}); err != nil {
+		if _, err := s.monitors.Disks(ctx, host, instancemonitor.DiskQuestion{Retired: retired}); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", host, err))
 			continue
 		}

@@ -12,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -22,15 +21,7 @@ func onSharedStorage(t *testing.T, monitors novasim.MonitorState, test func(s *s
 		options := s.options
 		s.options = func(o *fakes) {
 			options(o)
-			o.InstanceMonitor, o.Policy.Rules.LocalDisks = true, ""
-			o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-				return s.cloud.Monitor(h.Node)
-			}
-			o.AskDisks = func(
-				_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
-			) (instancemonitor.DiskAnswer, error) {
-				return s.cloud.AskDisks(h.Node, q)
-			}
+			o.monitors, o.Policy.Rules.LocalDisks = s.cloud.Monitors(), ""
 		}
 		for _, host := range computes {
 			s.changeHost(host, novasim.HostChange{Storage: "nfs", Monitor: monitors})
@@ -165,16 +156,16 @@ func TestTheMarkOfAHostThatIsGoneIsDeleted(t *testing.T) {
 		s.must(s.cloud.AddHost("outside"))
 		s.options = func(o *fakes) {
 			options(o)
-			o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-				report, err := s.cloud.Monitor(h.Node)
+			o.monitors.OnReport = func(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+				report, err := s.cloud.Monitor(node.Name)
 				report.Marks.Seen["gone"], report.Marks.Seen["outside"] = longAgo, longAgo
 				return report, err
 			}
-			o.AskDisks = func(
-				_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+			o.monitors.OnDisks = func(
+				_ context.Context, host string, q instancemonitor.DiskQuestion,
 			) (instancemonitor.DiskAnswer, error) {
 				retired <- q.Retired
-				return s.cloud.AskDisks(h.Node, q)
+				return s.cloud.AskDisks(host, q)
 			}
 		}
 		s.start("ctl1").OnClusterEvent(true)

@@ -2,7 +2,6 @@ package supervisor
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -27,14 +26,8 @@ import (
 const proofPatience = 3 * time.Second
 
 func (s *Supervisor) newProver() *verify.Prover {
-	ask := s.diskAsker()
-	if ask == nil { // a record may still await proofs
-		ask = func(context.Context, string, instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-			return instancemonitor.DiskAnswer{}, errors.New("instance_monitor is off")
-		}
-	}
 	return &verify.Prover{
-		Nova: s.Nova, Store: s.Records, Ask: ask, IsOutside: s.isOutside,
+		Nova: s.Nova, Store: s.Records, Monitors: s.monitors, IsOutside: s.isOutside,
 		EnsureQuorum: s.facts.EnsureQuorum, Now: s.Now,
 	}
 }
@@ -134,7 +127,7 @@ func occasionOf(r record.Record) proofOccasion {
 // unprovenDisks runs QueryUnprovenDisks. A host may be off for months, so Nova is asked again only for a new occasion,
 // or while a proof is lacking.
 func (w *watch) unprovenDisks(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
-	if !h.Storage.HasMarked() && h.Claim != "" && !h.IsColdStart() && w.s.diskAsker() != nil {
+	if !h.Storage.HasMarked() && h.Claim != "" && !h.IsColdStart() && w.s.monitors != nil {
 		w.s.awaitMonitors(ctx) // the owner may have been too old, or too young, to know
 	}
 	if !w.s.keepsOldDisks(h.Record) {

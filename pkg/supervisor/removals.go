@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
@@ -13,17 +12,12 @@ import (
 
 // This file connects an evacuation to the monitors that remove its leftover guests.
 
-// leftoverGuests returns the means to look for them. It is zero if the monitors are not asked.
+// leftoverGuests returns the means to look for them. It is zero if this supervisor removes none.
 func (s *Supervisor) leftoverGuests() evacuate.Guests {
-	if !s.InstanceMonitor || s.AskGuests == nil {
+	if !s.does(RemovingGuests) {
 		return evacuate.Guests{}
 	}
-	return evacuate.Guests{
-		Ask: func(ctx context.Context, r instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error) {
-			return s.AskGuests(ctx, s.locate(r.Host), r)
-		},
-		Vetoes: func(host string) permit.Vetoes { return s.hostState(host).Vetoes },
-	}
+	return evacuate.Guests{Vetoes: func(host string) permit.Vetoes { return s.hostState(host).Vetoes }}
 }
 
 // guests adds the means to remove them.

@@ -1,30 +1,19 @@
 package supervisor_test
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // The destinations are disarmed at first, so their leftover guests keep running for five minutes.
 func TestLeftoverGuestsAreNeitherDownNorPagedForWhileTheyHeal(t *testing.T) {
 	onSharedStorage(t, novasim.MonitorRuns, func(s *site) {
-		options := s.options
-		s.options = func(o *fakes) {
-			options(o)
-			o.AskGuests = func(_ context.Context, _ hostmonitor.HostState, r instancemonitor.GuestRequest,
-			) (map[string]instancemonitor.Guest, error) {
-				return s.cloud.AskGuests(r)
-			}
-		}
 		s.supervise()
 		failed := s.cloud.OnHost("compute-1")
 		for _, server := range failed {

@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -29,10 +28,10 @@ func (s *site) restartSupervisors(meanwhile func()) {
 	options := s.options
 	s.options = func(o *fakes) {
 		options(o)
-		ask, answersAt := o.AskMonitor, time.Now().Add(40*time.Second)
-		o.AskMonitor = func(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
+		ask, answersAt := o.monitors.OnReport, time.Now().Add(40*time.Second)
+		o.monitors.OnReport = func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
 			loop.Sleep(ctx, time.Until(answersAt))
-			return ask(ctx, h)
+			return ask(ctx, node)
 		}
 	}
 	nodes := slices.Sorted(maps.Keys(s.running))

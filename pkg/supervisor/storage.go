@@ -39,7 +39,7 @@ func (l *lastListing) get() ([]nova.Service, disks.Silences) {
 
 // storageOf returns what a record and this supervisor know of a host's storage. It sends no query.
 func (s *Supervisor) storageOf(r record.Record) record.Storage {
-	if s.diskAsker() == nil {
+	if s.monitors == nil {
 		return r.Storage
 	}
 	services, silences := s.listing.get()
@@ -51,9 +51,9 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	return r.Storage.With(unheard).With(disks.ReportedStorage(s.guestFindings().LastMarks, host))
 }
 
-// disksOf returns the means to ask for the disks of r's host, for an observer of its evacuation.
+// disksOf returns what is known of the disks of r's host, for an observer of its evacuation.
 func (s *Supervisor) disksOf(r record.Record) evacuate.Disks {
-	return evacuate.Disks{Ask: s.diskAsker(), KnownGroup: s.knownGroup, LastMark: func() (time.Time, bool) {
+	return evacuate.Disks{KnownGroup: s.knownGroup, LastMark: func() (time.Time, bool) {
 		known := s.storageOf(r)
 		return known.LastMark, known.HasMarked()
 	}}
@@ -82,22 +82,34 @@ func (s *Supervisor) completeStorages(ctx context.Context, records []record.Stor
 	return nil
 }
 
-// disks returns the engine's means to ask for the disks of the claimed host.
-func (e *evacuator) disks() evacuate.Disks {
-	ask := e.s.diskAsker()
-	if ask == nil {
-		return evacuate.Disks{KnownGroup: e.s.knownGroup}
+// monitors returns the engine's client of the instance monitors, or nil if they are not asked.
+func (e *evacuator) monitors() instancemonitor.Monitors {
+	if e.s.monitors == nil {
+		return nil
 	}
+	return notingMonitors{e.s.monitors, e.noteSharing}
+}
+
+// notingMonitors has each answer about disks noted before the engine acts on it.
+type notingMonitors struct {
+	instancemonitor.Monitors
+	note func(instancemonitor.DiskAnswer) error
+}
+
+func (m notingMonitors) Disks(
+	ctx context.Context, host string, q instancemonitor.DiskQuestion,
+) (instancemonitor.DiskAnswer, error) {
+	answer, err := m.Monitors.Disks(ctx, host, q)
+	if err != nil {
+		return answer, err
+	}
+	return answer, m.note(answer)
+}
+
+// disks returns what is known of the disks of the claimed host, and the means to store more.
+func (e *evacuator) disks() evacuate.Disks {
 	return evacuate.Disks{
 		KnownGroup: e.s.knownGroup,
-		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
-		) (instancemonitor.DiskAnswer, error) {
-			answer, err := ask(ctx, host, q)
-			if err != nil {
-				return answer, err
-			}
-			return answer, e.noteSharing(answer)
-		},
 		LastMark: func() (time.Time, bool) {
 			r := e.stored().Record
 			return e.s.storageOf(r).LastMark, r.Storage.HasMarked()

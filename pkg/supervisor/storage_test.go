@@ -8,7 +8,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -36,14 +35,7 @@ func (w *world) askForDisks() {
 		if options != nil {
 			options(o)
 		}
-		o.InstanceMonitor, o.judgesDisks = true, true
-		o.AskMonitor = func(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-			return w.cloud.Monitor(h.Node)
-		}
-		o.AskDisks = func(_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
-		) (instancemonitor.DiskAnswer, error) {
-			return w.cloud.AskDisks(h.Service.Host, q)
-		}
+		o.monitors, o.judgesDisks = w.cloud.Monitors(), true
 	}
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 const guestsPerHost = 200
@@ -109,8 +110,8 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 	}
 	client := &instancemonitor.Client{KeyFile: key}
 	var failures atomic.Int64
-	ask := func(ctx context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-		report, err := client.Ask(ctx, h.Address)
+	ask := func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+		report, err := client.Ask(ctx, node.Connection) // each has a port of its own, which a HostClient would not use
 		if err != nil || len(report.Domains) != guestsPerHost {
 			failures.Add(1)
 		}
@@ -120,13 +121,14 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 		var group errgroup.Group
 		group.SetLimit(64) // as the watcher does
 		for _, h := range cloud.hosts {
-			group.Go(func() error { _, err := ask(ctx, h); return err })
+			group.Go(func() error { _, err := ask(ctx, h.MonitorNode()); return err })
 		}
 		_ = group.Wait() // ask counts the failures
 	})
 	before := liveHeap()
-	watcher := guests.New(guests.Options{State: cloud, Ask: ask, Nova: cloud, OnStart: func(string, string) {},
+	watcher := guests.New(guests.Options{State: cloud, Nova: cloud, OnStart: func(string, string) {},
 		Now: time.Now, Log: log})
+	watcher.Monitors = (&novasim.Monitors{OnReport: ask}).Connect(watcher.Locate)
 	watcher.Round(ctx)
 	first := cloud.requests.Swap(0)
 	round := cpuPerCall(func() { watcher.Round(ctx) })

@@ -12,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -62,7 +61,7 @@ func (w *world) drawRemovalFault(about string, r instancemonitor.GuestRequest) r
 }
 
 func (p *process) askGuests(
-	ctx context.Context, _ hostmonitor.HostState, r instancemonitor.GuestRequest,
+	ctx context.Context, r instancemonitor.GuestRequest,
 ) (map[string]instancemonitor.Guest, error) {
 	w := p.w
 	about := w.nthMoment(fmt.Sprintf("%s guests on %s %.8s", p.id, r.Host, r.Instances))
@@ -297,7 +296,7 @@ func (w *world) vetoOfRemoval(source, dest string, age time.Duration) string {
 const didRemove = "(a removal of a leftover guest)"
 
 func (p *siteProcess) askGuests(
-	_ context.Context, _ hostmonitor.HostState, r instancemonitor.GuestRequest,
+	_ context.Context, r instancemonitor.GuestRequest,
 ) (map[string]instancemonitor.Guest, error) {
 	if p.call("guests on "+r.Host) != nil || !p.reachesMonitor(r.Host) {
 		return nil, instancemonitor.ErrSilent

@@ -16,7 +16,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -43,7 +42,8 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 }
 
 func (p *siteProcess) monitorWith(o *supervisor.Options) {
-	o.InstanceMonitor, o.AskMonitor, o.AskDisks, o.AskGuests = true, p.askMonitor, p.askDisks, p.askGuests
+	p.monitors = novasim.Monitors{OnReport: p.askMonitor, OnDisks: p.askDisks, OnGuests: p.askGuests}
+	o.InstanceMonitor, o.ConnectMonitors = true, p.monitors.Connect
 }
 
 // sharingHosts returns the hosts on shared storage. At half of the recommended sites the last host has local disks. Only
@@ -125,17 +125,16 @@ func (p *siteProcess) reachesMonitor(host string) (reaches bool) {
 	return reaches && !isBlind && !p.dead.Load()
 }
 
-func (p *siteProcess) askMonitor(_ context.Context, host hostmonitor.HostState) (instancemonitor.Report, error) {
-	if !p.reachesMonitor(host.Node) {
+func (p *siteProcess) askMonitor(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+	if !p.reachesMonitor(node.Name) {
 		return instancemonitor.Report{}, instancemonitor.ErrSilent
 	}
-	return p.s.cloud.Monitor(host.Node)
+	return p.s.cloud.Monitor(node.Name)
 }
 
 func (p *siteProcess) askDisks(
-	ctx context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+	ctx context.Context, host string, q instancemonitor.DiskQuestion,
 ) (instancemonitor.DiskAnswer, error) {
-	host := h.Service.Host
 	p.s.pause(p.drawName("disks of "+q.Source+" on "+host), 50*time.Millisecond, 300*time.Millisecond)
 	return p.s.answerDisks(ctx, host, q, !p.reachesMonitor(host))
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -216,9 +215,9 @@ func (w *world) loseMountUnderRebuild() {
 }
 
 func (p *process) askDisks(
-	ctx context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+	ctx context.Context, host string, q instancemonitor.DiskQuestion,
 ) (instancemonitor.DiskAnswer, error) {
-	w, host := p.w, h.Service.Host
+	w := p.w
 	w.pause(w.nthMoment(p.id+" disks of "+q.Source+" on "+host), 50*time.Millisecond, 300*time.Millisecond)
 	if err := p.awaitRunnable(); err != nil {
 		return instancemonitor.DiskAnswer{}, err

@@ -11,7 +11,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -61,12 +60,12 @@ func losingWrite(fault novasim.WriteFault) func(*stage, string) {
 }
 
 func (p storyProcess) askGuests(
-	ctx context.Context, h hostmonitor.HostState, r instancemonitor.GuestRequest,
+	ctx context.Context, r instancemonitor.GuestRequest,
 ) (map[string]instancemonitor.Guest, error) {
 	for _, id := range slices.Sorted(maps.Keys(r.Remove)) {
 		p.asks("the monitor of PLACE to remove the guest of SUBJECT", p.Cloud.Instance(id).Name, r.Host)
 	}
-	return p.siteProcess.askGuests(ctx, h, r)
+	return p.siteProcess.askGuests(ctx, r)
 }
 
 // hideStuckHosts shows the hosts whose nova-compute is stuck as offline, if the guard for those is off.

@@ -119,7 +119,7 @@ func newStage(site *site) *stage {
 		s.reporters.Store(p, reporter{observer, announcer})
 		watched := storyProcess{p, s}
 		o.Observer, o.Members, o.Cluster, o.Nova, o.Broker = observer, watched, watched, watched, watched
-		o.AskGuests = watched.askGuests
+		p.monitors.OnGuests = watched.askGuests
 		if s.guards.noFencingAge {
 			o.Records = recentFencings{o.Records}
 		}

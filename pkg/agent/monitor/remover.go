@@ -92,7 +92,7 @@ func NewRemover(ctx context.Context, options RemoverOptions) *Remover {
 	return &Remover{options: options, lifetime: ctx, attempts: map[string]attempt{}}
 }
 
-// Answer is an AskGuests for this host, and the value of Server.Guests. It returns within five seconds.
+// Answer answers a GuestRequest for this host, and the value of Server.Guests. It returns within five seconds.
 func (r *Remover) Answer(ctx context.Context, request protocol.GuestRequest) (map[string]protocol.Guest, error) {
 	guests, err := r.answer(ctx, request)
 	if err != nil && len(request.Remove) > 0 {

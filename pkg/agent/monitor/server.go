@@ -35,7 +35,7 @@ type Server struct {
 	Marks  func() protocol.Marks
 	Answer func(context.Context, protocol.DiskQuestion) (protocol.DiskAnswer, error)
 	// Guests is Remover.Answer, which checks the request itself. Without it, the server takes none, like that of 0.8.0.
-	Guests protocol.AskGuests
+	Guests func(context.Context, protocol.GuestRequest) (map[string]protocol.Guest, error)
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 }

@@ -73,7 +73,7 @@ func queryReports(
 				all.Errs[node.Name] = libvirtError(report.LibvirtError)
 			}
 			if node.Host != "" {
-				all.Marks[node.Host] = disks.ReportOf(node.Host, report, err)
+				all.Marks[node.Host] = disks.ReportOf(report, err)
 			}
 		})
 	}
@@ -97,15 +97,14 @@ func (f *Facts) queryMonitors(ctx context.Context, keyFile string) instancemonit
 // is that of the store.
 func (f *Facts) queryDisks(ctx context.Context, client *nova.Client, notes store.Sharings) (err error) {
 	f.Cloud.KnownSharing, err = disks.Load(ctx, notes)
-	var ask instancemonitor.AskDisks
+	var monitors instancemonitor.Monitors
 	var marks disks.Reports
 	if f.Supervisor.InstanceMonitor && f.Cluster != nil {
-		if monitors := f.queryMonitors(ctx, instancemonitor.KeyFile()); monitors != nil {
-			ask, marks = monitors.Disks, f.Monitors.Marks
-		}
+		monitors = f.queryMonitors(ctx, instancemonitor.KeyFile())
+		marks = f.Monitors.Marks
 	}
 	if f.Cloud.Reached {
-		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, ask, marks)
+		f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, monitors, marks)
 	}
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
@@ -54,7 +55,7 @@ func TestTheMonitorsShowWhoSharesDisks(t *testing.T) {
 					Mark: noon, Found: q.Instances}, nil
 			}
 			f.Monitors = &InstanceMonitors{Marks: reports}
-			f.Cloud.QueryDisks(t.Context(), nil, f.Supervisor.Policy.Rules, ask, reports)
+			f.Cloud.QueryDisks(t.Context(), nil, f.Supervisor.Policy.Rules, &novasim.Monitors{OnDisks: ask}, reports)
 			var got []string
 			for _, finding := range Findings(f) {
 				if finding.Topic == Disks {

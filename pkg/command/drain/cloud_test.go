@@ -107,16 +107,18 @@ func (s *site) allowDown(selectors string) {
 }
 
 func (s *site) withMonitors() {
-	s.options.Monitors.ByHost = map[string]disks.Monitor{}
-	s.options.Monitors.AskDisks = func(
-		_ context.Context, host string, q instancemonitor.DiskQuestion,
-	) (instancemonitor.DiskAnswer, error) {
-		return s.AskDisks(host, q)
-	}
-	for _, host := range []string{"a", "b", "c"} {
-		s.options.Monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) {
-			return s.Monitor(host)
+	s.options.Witnesses = disks.Witnesses{Monitors: s.Monitors(), Hosts: []string{"a", "b", "c"}}
+}
+
+// replaceReport has a host's monitor answer with the result of report. It follows withMonitors.
+func (s *site) replaceReport(host string, report func() (instancemonitor.Report, error)) {
+	monitors := s.options.Witnesses.Monitors.(*novasim.Monitors)
+	ask := monitors.OnReport
+	monitors.OnReport = func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+		if node.Host == host {
+			return report()
 		}
+		return ask(ctx, node)
 	}
 }
 

@@ -52,8 +52,8 @@ type Options struct {
 	// CopiesLocalDisks lets Nova copy the disks that are not known to be shared. Otherwise such an instance moves only
 	// to a host that turns out to share its disk.
 	CopiesLocalDisks bool
-	// Monitors are those of the hosts that have one.
-	Monitors disks.Monitors
+	// Witnesses are the hosts whose monitors are asked.
+	Witnesses disks.Witnesses
 	// Records reads the records of the fenced hosts, and the maintenance windows.
 	Records func(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
 	// Settings are the supervisors', and Unhealthy are the hosts that their evacuations avoid.

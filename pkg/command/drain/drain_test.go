@@ -11,7 +11,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
@@ -285,8 +284,9 @@ func TestTheMonitorKnowsBetterThanNova(t *testing.T) {
 		const foreign = "00000000-0000-4000-a000-000000000001"
 		report := instancemonitor.Report{Domains: []instancemonitor.Domain{
 			{ID: foreign, State: instancemonitor.Running}, {ID: s.add(batch{VMState: "stopped"}), State: instancemonitor.Running}}}
-		s.options.Monitors.ByHost = map[string]disks.Monitor{
-			"a": func(context.Context) (instancemonitor.Report, error) { return report, nil }}
+		s.withMonitors()
+		s.options.Witnesses.Hosts = []string{"a"}
+		s.replaceReport("a", func() (instancemonitor.Report, error) { return report, nil })
 		s.drain(ErrNotEmpty, "blocks:unknown_to_nova blocks:state")
 		s.allowDown("name:vm-*, name:" + foreign)
 		s.drain(nil, "goes_down:unknown_to_nova goes_down:state")

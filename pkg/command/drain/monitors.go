@@ -52,12 +52,12 @@ func (d *Drain) askMonitors(ctx context.Context) (map[string]domainsByID, disks.
 	domains, marks, errs := map[string]domainsByID{}, disks.Reports{}, map[string]error{}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
-	for host, ask := range d.Monitors.ByHost {
+	for _, host := range d.Witnesses.Hosts {
 		requests.Go(func() {
-			report, err := ask(ctx)
+			report, err := d.Witnesses.Monitors.Report(ctx, host)
 			mu.Lock()
 			defer mu.Unlock()
-			marks[host] = disks.ReportOf(host, report, err)
+			marks[host] = disks.ReportOf(report, err)
 			if err == nil && report.LibvirtError != "" {
 				err = fmt.Errorf("libvirt: %s", report.LibvirtError)
 			}
@@ -95,7 +95,7 @@ func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
 	}
 	if isDue {
 		d.disksAskedAt = d.Now()
-		d.cloud.Disks = d.cloud.Disks.With(disks.NewView(d.marks).Ask(ctx, d.Monitors.AskDisks, sources))
+		d.cloud.Disks = d.cloud.Disks.With(disks.NewView(d.marks).Ask(ctx, d.Witnesses.Monitors, sources))
 		d.allowCopies()
 	}
 }

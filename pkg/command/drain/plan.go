@@ -61,7 +61,7 @@ func (d *Drain) queryCloud(ctx context.Context) {
 	d.cloud.QueryInventory(ctx, d.Nova, d.Settings.Policy.Rules)
 	d.cloud.Aggregates = declarations // those of the last poll, which never has an error
 	ofSources := d.cloud.Disks
-	d.cloud.QueryDisks(ctx, d.Nova, d.Settings.Policy.Rules, d.Monitors.AskDisks, d.marks)
+	d.cloud.QueryDisks(ctx, d.Nova, d.Settings.Policy.Rules, d.Witnesses.Monitors, d.marks)
 	d.cloud.Disks = d.cloud.Disks.With(ofSources) // those also cover the instances that have left
 	d.allowCopies()
 	factsOf, unknown := d.cloud.HostFacts(), map[string]nova.Server{}

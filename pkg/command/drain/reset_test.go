@@ -104,9 +104,9 @@ func TestAnErrorAfterTheOperatorsTimeoutIsReset(t *testing.T) {
 func TestAnInstanceIsResetOnlyIfItsGuestRunsOnTheSourceAlone(t *testing.T) {
 	silence := func(host string) func(*site, string) {
 		return func(s *site, _ string) {
-			s.options.Monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) {
+			s.replaceReport(host, func() (instancemonitor.Report, error) {
 				return instancemonitor.Report{}, context.DeadlineExceeded
-			}
+			})
 		}
 	}
 	fail := func(m api.Match, status int) func(*site, string) {
@@ -118,9 +118,8 @@ func TestAnInstanceIsResetOnlyIfItsGuestRunsOnTheSourceAlone(t *testing.T) {
 	}{
 		"the source's monitor is silent":      {silence("a"), "blocks:aborted"},
 		"the destination's monitor is silent": {silence("b"), "blocks:aborted"},
-		"the destination has no monitor": {func(s *site, _ string) {
-			delete(s.options.Monitors.ByHost, "b")
-		}, "blocks:aborted"},
+		"the destination has no monitor":      {nil, "blocks:aborted"},
+
 		"the destination has a guest": {func(s *site, id string) { s.StartBehindNova(id, "b") }, "blocks:second_guest"},
 		"a third host has a guest":    {func(s *site, id string) { s.StartBehindNova(id, "c") }, "blocks:second_guest"},
 		"its guest is paused": {func(s *site, id string) {
@@ -136,7 +135,11 @@ func TestAnInstanceIsResetOnlyIfItsGuestRunsOnTheSourceAlone(t *testing.T) {
 			simulateErringNova(t, func(s *site) {
 				id := s.add(batch{MigrationFault: novasim.MigrationStalls})
 				s.allowDown("all")
-				s.onAbort(func() { c.event(s, id) })
+				if c.event != nil {
+					s.onAbort(func() { c.event(s, id) })
+				} else { // a drain learns at its start which hosts to ask
+					s.options.Witnesses.Hosts = []string{"a", "c"}
+				}
 				want := ErrNotEmpty
 				if c.want == "blocks:guest_down" {
 					want = ErrHarm
@@ -206,7 +209,7 @@ func TestAGuestThatGoesDownAfterItsResetIsHarm(t *testing.T) {
 
 func TestABusyGuestIsNotAbortedIfNoMonitorCouldConfirmItsReset(t *testing.T) {
 	simulateErringNova(t, func(s *site) {
-		delete(s.options.Monitors.ByHost, "b")
+		s.options.Witnesses.Hosts = []string{"a", "c"}
 		s.addBusy()
 		s.add(batch{})
 		s.drainFor(5*time.Minute, context.DeadlineExceeded, "migrating waiting")

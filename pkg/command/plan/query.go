@@ -14,19 +14,19 @@ import (
 // Query asks Nova, placement and the monitors, and returns the plan for a host that Nova knows. It changes nothing. It
 // fills in f.Cloud itself, and adds settingsNotes to the plan's notes.
 func Query(
-	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, monitors disks.Monitors,
+	ctx context.Context, client *nova.Client, h operator.Host, f forecast.Facts, witnesses disks.Witnesses,
 	settingsNotes []string,
 ) (Plan, error) {
 	host, began := h.Service.Host, time.Now().UTC()
 	if h.Recorded && h.Record.Err == nil && h.Record.HoldsGate() { // the record of a host that is back decides nothing
 		f.Supervisor.Policy = f.Supervisor.Policy.For(h.Record.Record)
 	}
-	f.Cloud = &forecast.Cloud{Services: forecast.ResultOf(client.Services(ctx)), KnownSharing: monitors.Known}
+	f.Cloud = &forecast.Cloud{Services: forecast.ResultOf(client.Services(ctx)), KnownSharing: witnesses.Known}
 	if err := f.Cloud.Services.Err; err != nil {
 		return Plan{}, err
 	}
 	f.Cloud.QueryInventory(ctx, client, f.Supervisor.Policy.Rules)
-	f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, monitors.AskDisks, monitors.Reports(ctx), host)
+	f.Cloud.QueryDisks(ctx, client, f.Supervisor.Policy.Rules, witnesses.Monitors, witnesses.Reports(ctx), host)
 	predictions, err := evacuate.Predict(ctx, client, host, f.Supervisor.Policy, time.Now,
 		evacuate.Destinations{Unhealthy: f.Unhealthy, Forecast: forecast.NewScheduler(f).Forecast(),
 			Looks: f.Cloud.Disks.Looks[host]})

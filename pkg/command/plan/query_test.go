@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -73,15 +72,6 @@ func TestThePlanFollowsTheMonitors(t *testing.T) {
 	}
 }
 
-func monitorsOf(cloud *novasim.Cloud, hosts []string) disks.Monitors {
-	monitors := disks.Monitors{ByHost: map[string]disks.Monitor{}}
-	for _, host := range hosts {
-		monitors.ByHost[host] = func(context.Context) (instancemonitor.Report, error) { return cloud.Monitor(host) }
-	}
-	monitors.AskDisks = func(
-		_ context.Context, host string, q instancemonitor.DiskQuestion,
-	) (instancemonitor.DiskAnswer, error) {
-		return cloud.AskDisks(host, q)
-	}
-	return monitors
+func monitorsOf(cloud *novasim.Cloud, hosts []string) disks.Witnesses {
+	return disks.Witnesses{Monitors: cloud.Monitors(), Hosts: hosts}
 }

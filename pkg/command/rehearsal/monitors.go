@@ -2,11 +2,11 @@ package rehearsal
 
 import (
 	"context"
+	"errors"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 func wereMonitorsAsked(bySource map[string]rules.Looks) bool {
@@ -27,21 +27,38 @@ func knownSharing(bySource map[string]rules.Looks) disks.Known {
 	return disks.KnownOf(groups...)
 }
 
-// askDisks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.
-func (s *simulation) askDisks(
-	_ context.Context, h hostmonitor.HostState, q instancemonitor.DiskQuestion,
+// monitors implements instancemonitor.Monitors. A rehearsal has no guests, so it answers only about disks.
+type monitors struct{ *Facts }
+
+func (s *simulation) connectMonitors(instancemonitor.Locate) instancemonitor.Monitors {
+	return monitors{&s.Facts}
+}
+
+func (monitors) Report(context.Context, string) (instancemonitor.Report, error) {
+	return instancemonitor.Report{}, errors.ErrUnsupported
+}
+
+func (monitors) Guests(
+	context.Context, string, instancemonitor.GuestRequest,
+) (map[string]instancemonitor.Guest, error) {
+	return nil, errors.ErrUnsupported
+}
+
+// Disks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.
+func (m monitors) Disks(
+	_ context.Context, host string, q instancemonitor.DiskQuestion,
 ) (instancemonitor.DiskAnswer, error) {
-	looks := s.Looks[q.Source]
-	look, hasLooked := looks.By[h.Service.Host]
+	looks := m.Looks[q.Source]
+	look, hasLooked := looks.By[host]
 	switch {
 	case !hasLooked:
 		return instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
 	case look.Err != nil:
 		return instancemonitor.DiskAnswer{}, look.Err
 	}
-	answer := instancemonitor.DiskAnswer{Host: h.Service.Host, Kind: look.Kind}
+	answer := instancemonitor.DiskAnswer{Host: host, Kind: look.Kind}
 	if !look.Mark.IsZero() {
-		answer.Mark = s.Now.Add(look.Mark.Sub(looks.LastMark))
+		answer.Mark = m.Now.Add(look.Mark.Sub(looks.LastMark))
 	}
 	for _, id := range q.Instances {
 		switch isFound, isSure := look.Found[id]; {

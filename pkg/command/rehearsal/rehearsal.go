@@ -143,9 +143,9 @@ func (s *simulation) process(node string) *process {
 	p := &process{}
 	p.Supervisor = supervisor.New(supervisor.Options{
 		Settings: s.Settings, Owner: node, Machine: node,
-		Records: processStore{&s.records, p}, Members: s, AskDisks: s.askDisks,
+		Records: processStore{&s.records, p}, Members: s, ConnectMonitors: s.connectMonitors,
 		Nova:     client{cloud: s.cloud, from: p, latency: s.Latency},
-		Without:  supervisor.Verifying | supervisor.Forecasting | supervisor.ProbingAddresses,
+		Without:  supervisor.Verifying | supervisor.Forecasting | supervisor.ProbingAddresses | supervisor.RemovingGuests,
 		Observer: s.observer, Now: s.now, Log: logrus.NewEntry(silent),
 	})
 	return p

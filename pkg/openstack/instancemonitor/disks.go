@@ -1,7 +1,6 @@
 package instancemonitor
 
 import (
-	"context"
 	"errors"
 	"time"
 )
@@ -72,10 +71,6 @@ type DiskAnswer struct {
 
 // AskTimeout limits a DiskQuestion or a GuestRequest to a host, with the search for its address.
 const AskTimeout = 10 * time.Second
-
-// AskDisks puts a question to the monitor of a host, by its name in Nova, and returns within ten seconds. An answer is
-// that of the host's own nova-compute. An error means that nothing is known, and its text can follow the host's name.
-type AskDisks func(ctx context.Context, host string, q DiskQuestion) (DiskAnswer, error)
 
 // ErrTooOld means that the monitor is that of 0.8.0, which takes no question.
 var ErrTooOld = errors.New("its instance monitor is too old to look for disks")

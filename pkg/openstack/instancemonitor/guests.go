@@ -1,7 +1,6 @@
 package instancemonitor
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -86,8 +85,3 @@ func (r Refusal) Explain() string {
 
 // ErrTooOldForGuests means that the monitor is that of 0.8.0, which takes no GuestRequest. It has removed nothing.
 var ErrTooOldForGuests = errors.New("its instance monitor is too old to remove guests")
-
-// AskGuests sends a request to the monitor of its Host, and returns within ten seconds. The result has, by instance,
-// those that have a domain there. An error means that nothing is known, not even whether a removal has begun. Its text
-// can follow the host's name.
-type AskGuests func(ctx context.Context, r GuestRequest) (map[string]Guest, error)

@@ -24,30 +24,28 @@ const (
 	maxAsked = 2
 )
 
-// Monitor asks the instance monitor of one host for its report.
-type Monitor func(ctx context.Context) (instancemonitor.Report, error)
-
-// Monitors are the means to ask the hosts. With the zero value nobody is asked.
-type Monitors struct {
-	// ByHost is by Nova's name of the host.
-	ByHost   map[string]Monitor
-	AskDisks instancemonitor.AskDisks
+// Witnesses are the hosts that a command asks about disks. With the zero value nobody is asked.
+type Witnesses struct {
+	// Monitors is nil if they are not asked.
+	Monitors instancemonitor.Monitors
+	// Hosts are Nova's names of those to ask.
+	Hosts []string
 	// Known is what the monitors have shown before. It counts also if nobody is asked.
 	Known Known
 }
 
-// Reports asks each monitor for its marks. It returns nil if ByHost is nil.
-func (m Monitors) Reports(ctx context.Context) Reports {
-	if m.ByHost == nil {
+// Reports asks each host for its marks. It returns nil if the monitors are not asked.
+func (w Witnesses) Reports(ctx context.Context) Reports {
+	if w.Monitors == nil {
 		return nil
 	}
 	reports := Reports{}
 	var mu sync.Mutex
-	each(slices.Collect(maps.Keys(m.ByHost)), func(_ int, host string) {
-		report, err := m.ByHost[host](ctx)
+	each(w.Hosts, func(_ int, host string) {
+		report, err := w.Monitors.Report(ctx, host)
 		mu.Lock()
 		defer mu.Unlock()
-		reports[host] = ReportOf(host, report, err)
+		reports[host] = ReportOf(report, err)
 	})
 	return reports
 }
@@ -114,14 +112,14 @@ func (a Answers) Knowing(known Known, sources []Source) Answers {
 
 // Ask asks about the disks of the sources. One host answers for its group, and only the groups that may have a source's
 // disks are asked. So a source usually costs one question, and each host gets one.
-func (v View) Ask(ctx context.Context, ask instancemonitor.AskDisks, sources []Source) Answers {
+func (v View) Ask(ctx context.Context, monitors instancemonitor.Monitors, sources []Source) Answers {
 	if len(v.reports) == 0 {
 		return Answers{}
 	}
 	answers := Answers{Looks: map[string]rules.Looks{}, finders: map[string]string{}}
 	var mu sync.Mutex
 	each(sources, func(n int, source Source) {
-		in := inquiry{View: v, ask: ask, turn: n, looks: v.unanswered(source.Service),
+		in := inquiry{View: v, monitors: monitors, turn: n, looks: v.unanswered(source.Service),
 			question: instancemonitor.DiskQuestion{Source: source.Service.Host, Instances: source.Instances},
 			declared: source.facts.Peers(), finders: map[string]string{}}
 		for _, id := range source.Instances {
@@ -143,7 +141,7 @@ func (v View) Ask(ctx context.Context, ask instancemonitor.AskDisks, sources []S
 type inquiry struct {
 	View
 	declared map[string]bool
-	ask      instancemonitor.AskDisks
+	monitors instancemonitor.Monitors
 	question instancemonitor.DiskQuestion
 	// turn spreads the sources over the hosts of a group.
 	turn int
@@ -197,10 +195,7 @@ func (in *inquiry) askGroup(ctx context.Context, group Group) {
 }
 
 func (in *inquiry) askHost(ctx context.Context, host string) rules.Look {
-	answer, err := in.ask(ctx, host, in.question)
-	if err == nil {
-		err = instancemonitor.CheckHost(host, answer.Host)
-	}
+	answer, err := in.monitors.Disks(ctx, host, in.question)
 	look := rules.LookOf(in.question, answer, err)
 	for id, isFound := range look.Found {
 		in.finders[id] += fmt.Sprintln(host, isFound)

@@ -75,7 +75,7 @@ type Arrival struct {
 	IsDeleted bool
 	// RebuiltOn is the destination of its evacuation, or empty if Nova does not list that.
 	RebuiltOn string
-	// Answers are those of its Witnesses, by host. They may have other hosts too.
+	// Answers are those of its HostsToAsk, by host. They may have other hosts too.
 	Answers map[string]MarkAnswer
 
 	// The following facts cost queries, so they are nil until a Verdict needs them.
@@ -100,9 +100,9 @@ type Verdict struct {
 // Judge returns what follows for the arrival's proof.
 func (a Arrival) Judge() Verdict { return proofRules.first(a) }
 
-// Witnesses returns the hosts to ask for the source's mark: those on which the instance may have a disk, or may have
+// HostsToAsk returns the hosts to ask for the source's mark: those on which the instance may have a disk, or may have
 // got one.
-func (a Arrival) Witnesses() []string {
+func (a Arrival) HostsToAsk() []string {
 	mayHaveDisk, _ := rules.HostFacts{}.HasDiskOf(a.Server)
 	isElsewhere := a.Server.Host != "" && a.Server.Host != a.Source
 	switch {

@@ -92,7 +92,7 @@ func TestAFreshMarkNeedsNoQuery(t *testing.T) {
 	}
 }
 
-func TestWitnessesAreTheHostsThatMayHaveADisk(t *testing.T) {
+func TestProofAsksTheHostsThatMayHaveADisk(t *testing.T) {
 	moved := nova.Server{Host: "present", FromImage: true}
 	for name, c := range map[string]struct {
 		server nova.Server
@@ -107,7 +107,7 @@ func TestWitnessesAreTheHostsThatMayHaveADisk(t *testing.T) {
 		"it has not left":      {nova.Server{Host: "source", FromImage: true}, "", nil},
 	} {
 		a := Arrival{Source: "source", RebuiltOn: "first", Server: c.server, Proof: c.proof}
-		if got := a.Witnesses(); !slices.Equal(got, c.want) {
+		if got := a.HostsToAsk(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}

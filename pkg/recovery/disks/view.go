@@ -29,16 +29,14 @@ type Report struct {
 
 var errNotYet = errors.New("it has not looked yet")
 
-// ReportOf returns the Report in the result of asking a host's monitor. host is its name in Nova.
-func ReportOf(host string, report instancemonitor.Report, err error) Report {
+// ReportOf returns the Report in the result of asking a host's monitor.
+func ReportOf(report instancemonitor.Report, err error) Report {
 	marks := report.Marks
 	switch {
 	case err != nil:
 		return Report{Err: err}
 	case marks == nil:
 		return Report{Answers: true, Err: instancemonitor.ErrTooOld}
-	case marks.Host != "" && marks.Host != host:
-		return Report{Answers: true, Err: instancemonitor.CheckHost(host, marks.Host)}
 	case marks.Error != "" && marks.Written.IsZero():
 		return Report{Answers: true, Err: errors.New(marks.Error)}
 	case marks.Error != "":

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 var noon = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
@@ -119,8 +120,9 @@ func TestAskPutsOneQuestionForEachSource(t *testing.T) {
 				answer.Found = q.Instances
 				return answer, nil
 			}
+			monitors := &novasim.Monitors{OnDisks: ask}
 			source := Source{Service: nova.Service{Host: "a", Updated: noon}, Instances: []string{"vm"}}
-			facts := rules.HostFacts{Looks: NewView(reports).Ask(t.Context(), ask, []Source{source}).Looks["a"]}
+			facts := rules.HostFacts{Looks: NewView(reports).Ask(t.Context(), monitors, []Source{source}).Looks["a"]}
 			yes := ReachOf(facts, "vm", []string{"b", "c", "d", "e"}).Hosts[Yes]
 			if strings.Join(asked, " ") != c.asked || strings.Join(yes, " ") != c.yes {
 				t.Errorf("asked: got %v, want %q; yes: got %v, want %q", asked, c.asked, yes, c.yes)
@@ -138,11 +140,12 @@ func TestAskSpreadsItsQuestions(t *testing.T) {
 		questions[host]++
 		return instancemonitor.DiskAnswer{Host: host, Mark: noon}, nil
 	}
+	monitors := &novasim.Monitors{OnDisks: ask}
 	var sources []Source
 	for _, host := range []string{"a", "b", "c"} {
 		sources = append(sources, Source{Service: nova.Service{Host: host}})
 	}
-	NewView(reportsOf("a: b c", "b: a c", "c: a b")).Ask(t.Context(), ask, sources)
+	NewView(reportsOf("a: b c", "b: a c", "c: a b")).Ask(t.Context(), monitors, sources)
 	if want := map[string]int{"a": 1, "b": 1, "c": 1}; !maps.Equal(questions, want) {
 		t.Errorf("questions: got %v, want %v", questions, want)
 	}

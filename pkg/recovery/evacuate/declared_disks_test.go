@@ -12,7 +12,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -21,7 +20,7 @@ import (
 func simulateMissingMount(t *testing.T, batches []novasim.Batch, test func(w *world)) {
 	t.Helper()
 	simulateSharedDisks(t, batches, func(w *world) {
-		w.engine.Disks = evacuate.Disks{}
+		w.engine.Monitors = nil
 		w.declareAll("true")
 		test(w)
 	})

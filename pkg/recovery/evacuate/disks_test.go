@@ -21,22 +21,24 @@ import (
 // askMonitors connects the engine to the hosts' monitors. One that does not answer takes two seconds.
 func (w *world) askMonitors() {
 	died := time.Now()
-	w.engine.Disks = evacuate.Disks{
-		Ask: func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
-			answer, err := w.cloud.AskDisks(host, q)
-			took := 300 * time.Millisecond
-			if err != nil {
-				took = 2 * time.Second
-			}
-			select {
-			case <-time.After(took):
-				return answer, err
-			case <-ctx.Done():
-				return instancemonitor.DiskAnswer{}, ctx.Err()
-			}
-		},
-		LastMark: func() (time.Time, bool) { return died, true },
+	w.monitors = w.cloud.Monitors()
+	w.monitors.OnDisks = func(
+		ctx context.Context, host string, q instancemonitor.DiskQuestion,
+	) (instancemonitor.DiskAnswer, error) {
+		answer, err := w.cloud.AskDisks(host, q)
+		took := 300 * time.Millisecond
+		if err != nil {
+			took = 2 * time.Second
+		}
+		select {
+		case <-time.After(took):
+			return answer, err
+		case <-ctx.Done():
+			return instancemonitor.DiskAnswer{}, ctx.Err()
+		}
 	}
+	w.engine.Monitors = w.monitors
+	w.engine.Disks = evacuate.Disks{LastMark: func() (time.Time, bool) { return died, true }}
 }
 
 func (w *world) changeHosts(change novasim.HostChange, hosts ...string) {
@@ -94,8 +96,9 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 			return func(w *world) { w.must(w.nova.Disable(w.Context(), w.service(host), "retired")) }
 		}
 		unreadable = func(w *world) {
-			ask := w.engine.Disks.Ask
-			w.engine.Disks.Ask = func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+			ask := w.monitors.OnDisks
+			w.monitors.OnDisks = func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
+			) (instancemonitor.DiskAnswer, error) {
 				answer, err := ask(ctx, host, q)
 				answer.Found, answer.Unknown = nil, answer.Found
 				return answer, err
@@ -112,7 +115,7 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 				w.must(w.nova.ForceDown(w.Context(), w.service(host), "broken"))
 			}
 		}
-		unasked  = func(w *world) { w.engine.Disks = evacuate.Disks{} }
+		unasked  = func(w *world) { w.engine.Monitors = nil }
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
 			w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false }
@@ -332,7 +335,7 @@ func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 				disks := w.engine.Disks
 				disks.LastMark = func() (time.Time, bool) { return time.Now().Add(-time.Minute), false }
 				w.engine = w.nextOwner()
-				w.engine.Disks, w.engine.CanReturn = disks, func() bool { return true }
+				w.engine.Monitors, w.engine.Disks, w.engine.CanReturn = w.monitors, disks, func() bool { return true }
 				w.run(func() {
 					time.Sleep(12 * time.Minute)
 					w.expectAlert(dead + " stays off")
@@ -360,8 +363,9 @@ func TestAfterARefusalAHostThatSaysYesIsNamed(t *testing.T) {
 
 func TestAHostThatNovaHasRefusedIsNotNamed(t *testing.T) {
 	simulateSharedDisks(t, disks(2), func(w *world) {
-		ask := w.engine.Disks.Ask
-		w.engine.Disks.Ask = func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+		ask := w.monitors.OnDisks
+		w.monitors.OnDisks = func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
+		) (instancemonitor.DiskAnswer, error) {
 			return ask(ctx, strings.Replace(host, "d3", "d1", 1), q) // its monitor is wrong
 		}
 		full := 20

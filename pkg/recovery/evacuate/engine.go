@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -123,10 +124,10 @@ type Engine struct {
 	// Forecast returns the forecast for the instances of a host, or nil if there is none. It is called in the background,
 	// until Run's context ends, and may be nil.
 	Forecast func(ctx context.Context, host string) (Forecast, error)
-	// Disks is how the destinations are asked for the host's disks.
+	// Monitors asks the other hosts for their disks and guests. It is nil without instance monitors.
+	Monitors instancemonitor.Monitors
+	// Disks is what is known of the host's storage besides their answers.
 	Disks Disks
-	// AskMonitor is nil without instance monitors.
-	AskMonitor AskMonitor
 	// Guests is how leftover guests are removed.
 	Guests Guests
 	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.

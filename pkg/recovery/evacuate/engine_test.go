@@ -35,6 +35,8 @@ type world struct {
 	api   *api.Server
 	nova  *nova.Client
 	log   *logtest.Hook
+	// monitors is set by askMonitors.
+	monitors *novasim.Monitors
 	// lastReport is the last report, and peakInFlight is the highest number of instances in flight.
 	lastReport   evacuate.Progress
 	peakInFlight int

@@ -13,9 +13,6 @@ import (
 // A fault only suggests whether its rebuild has started a guest. So this file asks the hosts on which an instance's
 // rebuilds have failed, just before it goes to another. A missing domain proves nothing: the rebuild's thread may live.
 
-// AskMonitor returns the report of a host's instance monitor, by its name in Nova. It returns within ten seconds.
-type AskMonitor func(ctx context.Context, host string) (instancemonitor.Report, error)
-
 // failedHosts returns the value of Send.FailedHosts, for a request that names dest.
 func (s Situation) failedHosts(inst history.Instance, dest string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(inst.FailedRebuilds())), func(host string) bool {
@@ -26,14 +23,14 @@ func (s Situation) failedHosts(inst history.Instance, dest string) []string {
 
 // findDomain returns one of Send.FailedHosts that has a domain of the instance, or "".
 func (e *Engine) findDomain(ctx context.Context, send Send) string {
-	if e.AskMonitor == nil {
+	if e.Monitors == nil {
 		return ""
 	}
 	hasDomain := make([]bool, len(send.FailedHosts))
 	var asking sync.WaitGroup
 	for n, host := range send.FailedHosts {
 		asking.Go(func() {
-			report, _ := e.AskMonitor(ctx, host) // without a report, the fault decides
+			report, _ := e.Monitors.Report(ctx, host) // without a report, the fault decides
 			hasDomain[n] = slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool { return d.ID == send.ID })
 		})
 	}

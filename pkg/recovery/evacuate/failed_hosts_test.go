@@ -1,12 +1,10 @@
 package evacuate_test
 
 import (
-	"context"
 	"slices"
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -25,9 +23,7 @@ func TestADomainBindsARetryToItsHostWhateverTheFaultSays(t *testing.T) {
 			batches := []novasim.Batch{{Host: dead}, {Host: "d1", Count: 5}, {Host: "d2", Count: 5}}
 			simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
 				instance := func() novasim.InstanceState { return w.cloud.State().Instances[0] }
-				w.engine.AskMonitor = func(_ context.Context, host string) (instancemonitor.Report, error) {
-					return w.cloud.Monitor(host)
-				}
+				w.engine.Monitors = w.cloud.Monitors()
 				w.changeHost("d2", novasim.HostChange{Capacity: new(5)})
 				w.changeHost("d3", novasim.HostChange{Fail: new("libvirtError"), FailCount: 1, Monitor: c.monitor})
 				w.run(func() {

@@ -13,9 +13,8 @@ import (
 
 // This file gathers the input of removals.go, and executes its part of a plan.
 
-// Guests connects an evacuation to the monitors that remove leftover guests. With the zero value, none is removed.
+// Guests lets an evacuation have the monitors remove leftover guests. With the zero value, none is removed.
 type Guests struct {
-	Ask instancemonitor.AskGuests
 	// Vetoes returns those of a host, by its name in Nova, as they were last seen. It must not block.
 	Vetoes func(host string) permit.Vetoes
 	// ReadVetoes reads them afresh, just before a removal.
@@ -26,10 +25,10 @@ type Guests struct {
 
 // beginSightings prepares the requests of one run or one observation. Calling end abandons those that are open.
 func (e *Engine) beginSightings(ctx context.Context, patience time.Duration) (end func()) {
-	if e.Guests.Ask == nil {
+	if e.Monitors == nil || e.Guests.Vetoes == nil {
 		return func() {}
 	}
-	e.sighter = newSighter(e.Guests.Ask, e.Now, patience)
+	e.sighter = newSighter(e.Monitors, e.Now, patience)
 	e.sighter.onRemoval = e.Guests.OnRemoval
 	e.sighter.confirm = func(ctx context.Context, host string, removals []Removal) bool {
 		err := e.confirmRemovals(ctx, host, removals)
@@ -128,7 +127,7 @@ func (e *Engine) confirmRemovals(ctx context.Context, host string, removals []Re
 		}
 	}
 	if len(question.Instances) > 0 {
-		answer, err := e.Disks.Ask(ctx, host, question)
+		answer, err := e.Monitors.Disks(ctx, host, question)
 		if err != nil {
 			return err
 		}

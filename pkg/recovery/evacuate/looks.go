@@ -18,9 +18,8 @@ import (
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
 // monitor delays no instance that has only volumes.
 
-// Disks connects an evacuation to the instance monitors. With the zero value, nobody is asked.
+// Disks is what an evacuation's caller knows and keeps of the host's storage. Each function may be nil.
 type Disks struct {
-	Ask instancemonitor.AskDisks
 	// LastMark returns the fields of rules.Looks with those names. It is called at every poll, and must not block.
 	LastMark func() (lastMark time.Time, hasMarked bool)
 	// Note is called when a destination shows a mark of the host while hasMarked is false. It must store that in the
@@ -41,8 +40,8 @@ const (
 
 // looker holds the monitors' answers about one host. It is safe for concurrent use.
 type looker struct {
-	ask instancemonitor.AskDisks
-	now func() time.Time
+	monitors instancemonitor.Monitors
+	now      func() time.Time
 	// news gets a value when an answer differs from the host's last one, and no first answer is missing.
 	news chan struct{}
 
@@ -64,9 +63,10 @@ type datedLook struct {
 	about map[string]bool
 }
 
-func newLooker(source string, ask instancemonitor.AskDisks, now func() time.Time) *looker {
-	return &looker{ask: ask, now: now, news: make(chan struct{}, 1), question: instancemonitor.DiskQuestion{Source: source},
-		answers: map[string]datedLook{}, open: map[string]chan struct{}{}, wasFound: map[string]bool{}}
+func newLooker(source string, monitors instancemonitor.Monitors, now func() time.Time) *looker {
+	return &looker{monitors: monitors, now: now, news: make(chan struct{}, 1),
+		question: instancemonitor.DiskQuestion{Source: source}, answers: map[string]datedLook{},
+		open: map[string]chan struct{}{}, wasFound: map[string]bool{}}
 }
 
 // renew has these hosts asked for the disks of these instances, unless their answers are fresh. It does not wait.
@@ -106,7 +106,7 @@ func (l *looker) begin(ctx context.Context, host string) <-chan struct{} {
 	l.open[host] = done
 	go func() {
 		defer close(done)
-		answer, err := l.ask(ctx, host, question)
+		answer, err := l.monitors.Disks(ctx, host, question)
 		look := datedLook{Look: rules.LookOf(question, answer, err), asked: asked, about: map[string]bool{}}
 		for _, id := range question.Instances {
 			look.about[id] = true
@@ -187,10 +187,10 @@ func (l *looker) sight(ctx context.Context, id, host string) disks.Sight {
 
 // beginLooks prepares the questions of one run or one observation. Calling end abandons those that are open.
 func (e *Engine) beginLooks(ctx context.Context) (end func()) {
-	if e.Disks.Ask == nil {
+	if e.Monitors == nil {
 		return func() {}
 	}
-	e.looker = newLooker(e.Host, e.Disks.Ask, e.Now)
+	e.looker = newLooker(e.Host, e.Monitors, e.Now)
 	e.looking, end = context.WithCancel(ctx)
 	return end
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
@@ -23,9 +24,10 @@ type Observation struct {
 	FencedHosts func([]nova.Service) FencedHosts
 	Gap         func([]nova.Service) history.Gap
 	CanReturn   bool
-	// Disks is as in Engine. Its Note is not called.
-	Disks Disks
-	// Guests is as in Engine. Only its Ask and Vetoes are called.
+	// Monitors and Disks are as in Engine. Disks.Note is not called.
+	Monitors instancemonitor.Monitors
+	Disks    Disks
+	// Guests is as in Engine. Only its Vetoes is called.
 	Guests Guests
 }
 
@@ -108,7 +110,7 @@ func (o Observation) wholeSituation(ctx context.Context, n Nova, p settings.Poli
 		e := observer(n, o.Host, o.Record.NovaMarker(), p, now)
 		e.addObstacles(ctx, &s, nil)
 		if o.Record.Unfinished() && !o.Record.IsPausedByOperator() { // otherwise no owner removes a guest
-			e.Guests = o.Guests
+			e.Monitors, e.Guests = o.Monitors, o.Guests
 			e.observeLeftovers(ctx, &s)
 		}
 	}
@@ -121,7 +123,7 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
-	e.Gap, e.Disks = o.Gap, Disks{Ask: o.Disks.Ask, LastMark: o.Disks.LastMark, KnownGroup: o.Disks.KnownGroup}
+	e.Gap, e.Monitors, e.Disks = o.Gap, o.Monitors, Disks{LastMark: o.Disks.LastMark, KnownGroup: o.Disks.KnownGroup}
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)

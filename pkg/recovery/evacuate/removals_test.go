@@ -62,11 +62,12 @@ func simulateLostResults(t *testing.T, batches []novasim.Batch, test func(h *hea
 				}
 			}
 		}
+		w.monitors.OnGuests = func(_ context.Context, r instancemonitor.GuestRequest,
+		) (map[string]instancemonitor.Guest, error) {
+			time.Sleep(20 * time.Millisecond)
+			return w.cloud.AskGuests(r)
+		}
 		w.engine.Guests = evacuate.Guests{
-			Ask: func(_ context.Context, r instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error) {
-				time.Sleep(20 * time.Millisecond)
-				return w.cloud.AskGuests(r)
-			},
 			Vetoes: func(string) permit.Vetoes { return permit.Vetoes(h.vetoes.Load()) },
 			ReadVetoes: func(context.Context, string) (permit.Vetoes, error) {
 				return permit.Vetoes(h.freshVetoes.Load()), nil
@@ -293,7 +294,8 @@ func TestALeftoverGuestThatIsKeptAsksForAnOperator(t *testing.T) {
 		"its monitor keeps guests": {everywhere(novasim.HostChange{Refusal: new(instancemonitor.KeepsGuests)}),
 			"--keep-leftover-guests", 0},
 		"its monitor is silent": {func(h *healing) {
-			h.engine.Guests.Ask = func(context.Context, instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error) {
+			h.monitors.OnGuests = func(context.Context, instancemonitor.GuestRequest,
+			) (map[string]instancemonitor.Guest, error) {
 				return nil, instancemonitor.ErrSilent
 			}
 		}, "there is no response", 30 * time.Second},
@@ -302,8 +304,8 @@ func TestALeftoverGuestThatIsKeptAsksForAnOperator(t *testing.T) {
 		"that maintenance has just begun": {func(h *healing) { h.freshVetoes.Store(uint64(permit.Disarmed)) },
 			"stalled", 10 * time.Minute},
 		"its monitor cannot read its disk": {func(h *healing) {
-			ask := h.engine.Disks.Ask
-			h.engine.Disks.Ask = func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
+			ask := h.monitors.OnDisks
+			h.monitors.OnDisks = func(ctx context.Context, host string, q instancemonitor.DiskQuestion,
 			) (instancemonitor.DiskAnswer, error) {
 				answer, err := ask(ctx, host, q)
 				if h.requests() > 0 {
@@ -383,8 +385,8 @@ func (n slowList) Servers(ctx context.Context, host string) ([]nova.Server, erro
 // While a list is on its way, an administrator replaces the leftover guest, and the monitor then reports the new one.
 func TestAGuestThatIsSightedAfterThePollIsNotRemoved(t *testing.T) {
 	simulateLostResults(t, volumes(1), func(h *healing) {
-		ask, isReplaced := h.engine.Guests.Ask, make(chan struct{})
-		h.engine.Guests.Ask = func(ctx context.Context, r instancemonitor.GuestRequest,
+		ask, isReplaced := h.monitors.OnGuests, make(chan struct{})
+		h.monitors.OnGuests = func(ctx context.Context, r instancemonitor.GuestRequest,
 		) (map[string]instancemonitor.Guest, error) {
 			<-isReplaced
 			return ask(ctx, r)
@@ -411,9 +413,9 @@ func TestALostRemovalIsRepeatedForTheSameGuest(t *testing.T) {
 	for _, arrives := range []bool{false, true} {
 		t.Run(fmt.Sprint("it arrives: ", arrives), func(t *testing.T) {
 			simulateLostResults(t, volumes(4), func(h *healing) {
-				ask := h.engine.Guests.Ask
+				ask := h.monitors.OnGuests
 				var isLost atomic.Bool
-				h.engine.Guests.Ask = func(ctx context.Context, r instancemonitor.GuestRequest,
+				h.monitors.OnGuests = func(ctx context.Context, r instancemonitor.GuestRequest,
 				) (map[string]instancemonitor.Guest, error) {
 					if len(r.Remove) == 0 || isLost.Swap(true) {
 						return ask(ctx, r)
@@ -440,6 +442,7 @@ func TestANewOwnerAwaitsTheRetryAfterItsPredecessorsRemoval(t *testing.T) {
 		before := h.engine
 		h.takeOverAfter(40 * time.Second)
 		h.engine.Unconfirmed, h.engine.Guests, h.engine.Disks = false, before.Guests, before.Disks
+		h.engine.Monitors = before.Monitors
 		if n := len(h.cloud.Removals()); n != 1 {
 			t.Fatalf("the first owner has begun %d removals, want 1", n)
 		}
@@ -459,7 +462,7 @@ func TestAnObserverSeesWhetherALeftoverGuestHeals(t *testing.T) {
 			"": record.CauseHealing, record.HeldByOperator: record.CauseLeftoverGuest,
 		} {
 			r.Hold = hold
-			observation := evacuate.Observation{Host: dead, Record: r, Guests: h.engine.Guests}
+			observation := evacuate.Observation{Host: dead, Record: r, Monitors: h.monitors, Guests: h.engine.Guests}
 			listing, err := observation.Run(h.Context(), h.nova, h.engine.Policy, time.Now)
 			h.must(err)
 			for _, i := range listing.Instances {

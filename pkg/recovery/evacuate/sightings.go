@@ -46,7 +46,7 @@ const (
 // sighter holds the sightings of one run or one observation. It sends each host one request at a time, so that no answer
 // overtakes a newer one. It is safe for concurrent use.
 type sighter struct {
-	askGuests instancemonitor.AskGuests
+	monitors instancemonitor.Monitors
 	// confirm reports whether removals on a host are still allowed. onRemoval is as in Guests.
 	confirm   func(ctx context.Context, host string, removals []Removal) bool
 	onRemoval func(Removal)
@@ -64,8 +64,8 @@ type sighter struct {
 	isAsked       map[string]bool
 }
 
-func newSighter(ask instancemonitor.AskGuests, now func() time.Time, patience time.Duration) *sighter {
-	return &sighter{askGuests: ask, now: now, patience: patience, news: make(chan struct{}, 1),
+func newSighter(monitors instancemonitor.Monitors, now func() time.Time, patience time.Duration) *sighter {
+	return &sighter{monitors: monitors, now: now, patience: patience, news: make(chan struct{}, 1),
 		sightings: map[string]Sighting{}, pending: map[string]Removal{}, sent: map[string]Removal{},
 		isAsked: map[string]bool{}}
 }
@@ -121,7 +121,7 @@ func (s *sighter) askOnce(ctx context.Context) {
 	for _, host := range s.hosts() {
 		s.workers.Go(func() {
 			request, _ := s.question(host)
-			guests, err := s.askGuests(ctx, request)
+			guests, err := s.monitors.Guests(ctx, host, request)
 			s.store(request, guests, err)
 		})
 	}
@@ -136,7 +136,7 @@ func (s *sighter) follow(ctx context.Context, host string) {
 		if len(pending) > 0 {
 			request.Remove = s.release(pending, s.confirm(ctx, host, pending))
 		}
-		guests, err := s.askGuests(ctx, request)
+		guests, err := s.monitors.Guests(ctx, host, request)
 		accepted, isDone := s.store(request, guests, err)
 		for _, r := range accepted {
 			s.onRemoval(r)

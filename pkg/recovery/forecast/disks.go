@@ -18,8 +18,8 @@ import (
 
 // QueryDisks asks the monitors about the disks of the named hosts, or of all. It follows QueryInventory, and without it
 // only declarations count.
-func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.Set, ask instancemonitor.AskDisks,
-	reports disks.Reports, hosts ...string) {
+func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.Set,
+	monitors instancemonitor.Monitors, reports disks.Reports, hosts ...string) {
 	var sources []disks.Source
 	factsOf := c.HostFacts()
 	for _, s := range hostname.Distinct(c.Services.Value) {
@@ -29,7 +29,7 @@ func (c *Cloud) QueryDisks(ctx context.Context, client *nova.Client, set rules.S
 		}
 	}
 	c.Marks = disks.NewView(reports)
-	c.Disks = c.Marks.Ask(ctx, ask, sources).Knowing(c.KnownSharing, sources)
+	c.Disks = c.Marks.Ask(ctx, monitors, sources).Knowing(c.KnownSharing, sources)
 	if c.RootOnVolume.Err != nil || len(c.Disks.Looks) == 0 {
 		return
 	}

@@ -17,15 +17,15 @@ import (
 // It returns "" only if every running instance would be recovered on a host that is not among unhealthy, and no instance
 // would lose a disk. It changes nothing, and shares no query with other calls.
 func (f *Forecaster) WhyNotMovable(
-	ctx context.Context, monitors disks.Monitors, host string, unhealthy []string,
+	ctx context.Context, witnesses disks.Witnesses, host string, unhealthy []string,
 ) (string, error) {
 	client, policy := f.client, f.settings.Policy
-	cloud := &Cloud{Services: ResultOf(client.Services(ctx)), KnownSharing: monitors.Known}
+	cloud := &Cloud{Services: ResultOf(client.Services(ctx)), KnownSharing: witnesses.Known}
 	if err := cloud.Services.Err; err != nil {
 		return "", err
 	}
 	cloud.QueryInventory(ctx, client, policy.Rules)
-	cloud.QueryDisks(ctx, client, policy.Rules, monitors.AskDisks, monitors.Reports(ctx), host)
+	cloud.QueryDisks(ctx, client, policy.Rules, witnesses.Monitors, witnesses.Reports(ctx), host)
 	predictions, err := evacuate.Predict(ctx, client, host, policy, time.Now,
 		evacuate.Destinations{Unhealthy: unhealthy, Looks: cloud.Disks.Looks[host]})
 	if err != nil {

@@ -16,7 +16,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
@@ -196,11 +195,7 @@ func engineFor(t *testing.T, cloud *novasim.Cloud, w way) *evacuate.Engine {
 		Now: time.Now, CheckQuorum: func() error { return nil }, Log: logrus.NewEntry(log),
 		OnProgress: func(evacuate.Progress) {}}
 	engine.Disks.LastMark = func() (time.Time, bool) { return died, true }
-	engine.Disks.Ask = func(
-		_ context.Context, host string, q instancemonitor.DiskQuestion,
-	) (instancemonitor.DiskAnswer, error) {
-		return cloud.AskDisks(host, q)
-	}
+	engine.Monitors = cloud.Monitors()
 	if w.hasForecast {
 		engine.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: engine.Policy}).Of
 	}

@@ -88,7 +88,8 @@ func (o Commands) disksAtStake(
 		return nil, err
 	}
 	// An observer revises the verdicts on a finished record, and the question is what a new owner would do.
-	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating), Disks: o.disksOf(r)}
+	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating),
+		Monitors: o.Monitors, Disks: o.disksOf(r)}
 	listing, err := observation.Run(ctx, o.Nova, policy.For(r), o.Now)
 	if err != nil {
 		return nil, err
@@ -108,12 +109,12 @@ func (o Commands) disksAtStake(
 	return atStake, nil
 }
 
-// disksOf returns the means to ask for the disks of r's host. Until a claim has stored a better time, the fencing
+// disksOf returns what is known of the disks of r's host. Until a claim has stored a better time, the fencing
 // counts.
 func (o Commands) disksOf(r record.Record) evacuate.Disks {
 	lastMark := cmp.Or(r.Storage.LastMark, r.Since)
 	return evacuate.Disks{
-		Ask: o.AskDisks, LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
+		LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
 		KnownGroup: func(ctx context.Context, host string) ([]string, error) {
 			known, err := disks.Load(ctx, o.Records)
 			return known.Of(host), err

@@ -1,13 +1,11 @@
 package operator
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
-	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -41,11 +39,7 @@ func TestDiskStakesAreOnlyTheDisksThatMayBeReplaced(t *testing.T) {
 			if c.isKnown {
 				f.must(f.records.ReplaceSharing(f.Context(), "", disks.KnownOf([]string{host, other}).Encode()))
 			}
-			f.commands.AskDisks = func(
-				_ context.Context, asked string, q instancemonitor.DiskQuestion,
-			) (instancemonitor.DiskAnswer, error) {
-				return f.cloud.AskDisks(asked, q)
-			}
+			f.commands.Monitors = f.cloud.Monitors()
 			r, policy := record.NewlyFenced(host, "", record.Stamp{At: time.Now()}), settings.DefaultPolicy
 			policy.Rules.LocalDisks, r.Waiver.Given = c.localDisks, c.isWaived
 			got := 0

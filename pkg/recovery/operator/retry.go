@@ -46,7 +46,7 @@ func (o Commands) findOverdue(ctx context.Context, host string, ids []string) ([
 	}
 	hosts := evacuate.FencedHosts{Controllers: o.fencedControllers(ctx)}
 	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced,
-		Disks:       o.disksOf(r.Record),
+		Monitors: o.Monitors, Disks: o.disksOf(r.Record),
 		FencedHosts: func([]nova.Service) evacuate.FencedHosts { return hosts }}.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err

@@ -28,7 +28,8 @@ const ProofTimeout = 2 * time.Minute
 type Prover struct {
 	Nova  Nova
 	Store Store
-	Ask   instancemonitor.AskDisks
+	// Monitors is nil if they are not asked. A record may still await proofs then, and all hosts count as silent.
+	Monitors instancemonitor.Monitors
 	// IsOutside reports whether a host, by its name in Nova, is known to be no node of the cluster.
 	IsOutside func(host string) bool
 	// EnsureQuorum returns an error unless this node may write.
@@ -217,11 +218,14 @@ func (p *Prover) listing(ctx context.Context, due []Result, evacuations []nova.M
 	return cloud
 }
 
-// askHosts asks each witness of the arrivals once.
+// askHosts asks each host once whose answer an arrival needs.
 func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]disks.MarkAnswer {
+	if p.Monitors == nil {
+		return nil
+	}
 	var hosts []string
 	for _, a := range arrivals {
-		hosts = append(hosts, a.facts.Witnesses()...)
+		hosts = append(hosts, a.facts.HostsToAsk()...)
 	}
 	slices.Sort(hosts)
 	hosts = slices.Compact(hosts)
@@ -234,7 +238,7 @@ func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) ma
 	var asking sync.WaitGroup
 	for n, host := range hosts {
 		asking.Go(func() {
-			answer, err := p.Ask(ctx, host, instancemonitor.DiskQuestion{Source: s.Source})
+			answer, err := p.Monitors.Disks(ctx, host, instancemonitor.DiskQuestion{Source: s.Source})
 			if err == nil {
 				answers[n] = disks.MarkAnswer{HasAnswered: true, Mark: answer.Mark}
 			}

@@ -19,7 +19,7 @@ func (m *memory) noteMarks(h *host, a answer) {
 		return
 	}
 	last := h.marks.Marks
-	h.marks = disks.ReportOf(h.name, a.Report, a.err)
+	h.marks = disks.ReportOf(a.Report, a.err)
 	if h.marks.Err != nil && h.marks.Marks.Written.IsZero() {
 		h.marks.Marks = last
 	}

@@ -81,8 +81,9 @@ func (s *site) failOver() {
 	s.must(err)
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
-	s.watcher = New(Options{State: s, Ask: s.ask, Nova: cloud{novasim.Direct{Cloud: s.Cloud}, s}, Rules: restarts,
+	s.watcher = New(Options{State: s, Nova: cloud{novasim.Direct{Cloud: s.Cloud}, s}, Rules: restarts,
 		OnStart: func(string, string) {}, Observer: s, Now: time.Now, Log: logrus.NewEntry(quiet)})
+	s.watcher.Monitors = (&novasim.Monitors{OnReport: s.ask}).Connect(s.watcher.Locate)
 	s.watcher.Round(s.Context())
 }
 
@@ -105,9 +106,9 @@ func (s *site) OnCrash(c status.Crash) {
 
 func (s *site) OnRestart(status.Crash) {}
 
-func (s *site) ask(_ context.Context, h hostmonitor.HostState) (instancemonitor.Report, error) {
-	report, err := s.Monitor(h.Node)
-	if replace := s.reports[h.Node]; replace != nil {
+func (s *site) ask(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
+	report, err := s.Monitor(node.Name)
+	if replace := s.reports[node.Name]; replace != nil {
 		return replace(report)
 	}
 	return report, err

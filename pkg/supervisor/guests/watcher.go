@@ -53,10 +53,10 @@ type Observer interface {
 // Options are the dependencies of a Watcher.
 type Options struct {
 	State State
-	// Ask returns the report of a host's monitor, within a few seconds.
-	Ask   func(context.Context, hostmonitor.HostState) (instancemonitor.Report, error)
-	Nova  Nova
-	Rules rules.Restarts
+	// Monitors has to find the nodes that Watcher.Locate finds.
+	Monitors instancemonitor.Monitors
+	Nova     Nova
+	Rules    rules.Restarts
 	// MayLackMonitors is true if no operator has asked for monitors. No host is then named until some monitor answers.
 	MayLackMonitors bool
 	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
@@ -74,8 +74,8 @@ type Watcher struct {
 	Options
 	memory   memory
 	findings atomic.Pointer[Findings]
-	// asked has the hosts of the latest round, by their names in Nova.
-	asked    atomic.Pointer[map[string]hostmonitor.HostState]
+	// locate finds the hosts of the latest round.
+	locate   atomic.Pointer[instancemonitor.Locate]
 	failures loop.FailureLog
 	// awaitedUntil is when AwaitFirstRound gives up. firstRound is closed once a round has published its findings.
 	awaitedUntil  time.Time
@@ -90,15 +90,17 @@ func New(o Options) *Watcher {
 	w.memory.hasMonitors = !o.MayLackMonitors
 	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
 	w.findings.Store(&Findings{})
-	w.asked.Store(&map[string]hostmonitor.HostState{})
+	w.locate.Store(new(instancemonitor.Among(nil)))
 	return w
 }
 
 // Findings returns the result of the last round. The caller must not modify it.
 func (w *Watcher) Findings() *Findings { return w.findings.Load() }
 
-// Locate returns a host of the latest round by its name in Nova, or zero. It knows the names while Nova is unavailable.
-func (w *Watcher) Locate(host string) hostmonitor.HostState { return (*w.asked.Load())[host] }
+// Locate implements instancemonitor.Locate for the hosts of the latest round, also while Nova is unavailable.
+func (w *Watcher) Locate(ctx context.Context, host string) instancemonitor.Node {
+	return (*w.locate.Load())(ctx, host)
+}
 
 // AwaitFirstRound returns when Findings has the monitors' reports, when ctx ends, or a minute after New at the latest.
 // Call it before you start a guest: a supervisor that has just started knows nothing of the second guests.
@@ -144,14 +146,16 @@ func (w *Watcher) Round(ctx context.Context) {
 		return
 	}
 	m.setHosts(states, w.Now(), history.ClockOf(w.Nova.Skew()))
-	asked := map[string]hostmonitor.HostState{}
+	var nodes []instancemonitor.Node
 	for _, h := range m.hosts {
-		asked[h.name] = h.HostState
+		nodes = append(nodes, h.MonitorNode())
 	}
-	w.asked.Store(&asked)
+	w.locate.Store(new(instancemonitor.Among(nodes)))
 	// Hosts without a connection are asked too. One that has survived its fencing is the likeliest to have a second guest.
 	answers := make([]answer, len(m.hosts))
-	each(m.hosts, askConcurrency, func(n int, h *host) { answers[n].Report, answers[n].err = w.Ask(ctx, h.HostState) })
+	each(nodes, askConcurrency, func(n int, node instancemonitor.Node) {
+		answers[n].Report, answers[n].err = w.Monitors.Report(ctx, node.Key())
+	})
 	if ctx.Err() != nil {
 		return
 	}

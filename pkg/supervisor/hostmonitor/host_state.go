@@ -3,6 +3,7 @@ package hostmonitor
 import (
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
@@ -30,6 +31,11 @@ type HostState struct {
 	Vetoes  permit.Vetoes
 	// InTrial is true if Vetoes has permit.Disarmed only because of a trial, which silences no warning.
 	InTrial bool
+}
+
+// MonitorNode returns what the client of the instance monitors needs to reach the host.
+func (h HostState) MonitorNode() instancemonitor.Node {
+	return instancemonitor.Node{Name: h.Node, Connection: h.Address, Host: h.Service.Host}
 }
 
 func (h host) state() HostState {

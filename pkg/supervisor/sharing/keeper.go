@@ -59,7 +59,7 @@ type Keeper struct {
 	// Site sends no query.
 	Site         func() Site
 	Nova         Nova
-	Ask          instancemonitor.AskDisks
+	Monitors     instancemonitor.Monitors
 	EnsureQuorum func(context.Context) error
 	Now          func() time.Time
 	Log          *logrus.Entry
@@ -237,7 +237,8 @@ func (k *Keeper) hasLocalDisks(ctx context.Context, host string, marks instancem
 		return false, err
 	}
 	source := disks.SourceOf(nova.Service{Host: host}, rules.HostFacts{}, servers)
-	answer, err := k.Ask(ctx, host, instancemonitor.DiskQuestion{Source: host, Instances: source.Instances})
+	question := instancemonitor.DiskQuestion{Source: host, Instances: source.Instances}
+	answer, err := k.Monitors.Disks(ctx, host, question)
 	if err != nil {
 		return false, fmt.Errorf("ask %s for its own disks: %w", host, err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // site has hosts with one letter as their names. Each has three instances: one on a disk, and two on volumes.
@@ -61,12 +62,13 @@ func (s *site) start(hears string) *supervisor {
 	p.Keeper = &Keeper{
 		Store: s, Changes: func() uint64 { return uint64(s.cib.Changes()) }, Nova: s,
 		Site: func() Site { return s.heard(p.hears) },
-		Ask: func(_ context.Context, host string, _ instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
+		Monitors: &novasim.Monitors{OnDisks: func(_ context.Context, host string, _ instancemonitor.DiskQuestion,
+		) (instancemonitor.DiskAnswer, error) {
 			if strings.Contains(s.lacking, host) {
-				return instancemonitor.DiskAnswer{}, nil
+				return instancemonitor.DiskAnswer{Host: host}, nil
 			}
-			return instancemonitor.DiskAnswer{Found: []string{"disk"}}, nil
-		},
+			return instancemonitor.DiskAnswer{Host: host, Found: []string{"disk"}}, nil
+		}},
 		EnsureQuorum: func(context.Context) error {
 			if s.hasNoQuorum {
 				return errors.New("no quorum")

@@ -1,0 +1,39 @@
+package supervisor
+
+import (
+	"context"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+)
+
+// This file tells the client of the instance monitors which node each host is.
+
+// connectMonitors returns the supervisor's client, or nil if the monitors are not asked.
+func (s *Supervisor) connectMonitors() instancemonitor.Monitors {
+	if !s.InstanceMonitor || s.ConnectMonitors == nil {
+		return nil
+	}
+	return s.ConnectMonitors(s.locate)
+}
+
+// locate implements instancemonitor.Locate. The account lacks Nova's names while Nova is unavailable, and the watcher
+// of the guests remembers them.
+func (s *Supervisor) locate(ctx context.Context, host string) instancemonitor.Node {
+	if h := s.hostState(host); h.Node != "" || s.guests == nil {
+		return h.MonitorNode()
+	}
+	return s.guests.Locate(ctx, host)
+}
+
+// hostState returns what the account has of a host, by its name in Nova. Its Node is empty if the account lacks it.
+func (s *Supervisor) hostState(host string) hostmonitor.HostState {
+	known := s.account().Hosts
+	for n := range known { // by index, because each round of reports looks up every host
+		if known[n].Service.Host == host {
+			return known[n]
+		}
+	}
+	return hostmonitor.HostState{Service: nova.Service{Host: host}}
+}
