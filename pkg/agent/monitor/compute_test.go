@@ -61,11 +61,17 @@ func newMachine(t *testing.T) machine {
 
 // start runs a Python script that only waits, and returns a function that ends it.
 func (m machine) start(script string, arguments ...string) (stop func()) {
+	return m.startAfter("", script, arguments...)
+}
+
+// startAfter is start for a script that first runs some statements. They may set pid to another process to be listed.
+func (m machine) startAfter(statements, script string, arguments ...string) (stop func()) {
 	python, err := interpreter()
 	must(m.t, err)
 	modules, err := filepath.Abs("testdata/python")
 	must(m.t, err)
-	write(m.t, m.dir+"/"+script, "import sys\nprint(flush=True)\nsys.stdin.read()\n")
+	write(m.t, m.dir+"/"+script,
+		"import os, sys\npid = os.getpid()\n"+statements+"\nprint(pid, flush=True)\nsys.stdin.read()\n")
 	daemon := exec.Command(string(python), append([]string{"-S", m.dir + "/" + script}, arguments...)...)
 	daemon.Env = []string{"PYTHONPATH=" + modules, "WHOSE=nova"}
 	stdin, _ := daemon.StdinPipe()
@@ -73,10 +79,10 @@ func (m machine) start(script string, arguments ...string) (stop func()) {
 	must(m.t, daemon.Start())
 	stop = sync.OnceFunc(func() { must(m.t, errors.Join(stdin.Close(), daemon.Wait())) })
 	m.t.Cleanup(stop)
-	_, err = stdout.Read(make([]byte, 1))
+	var pid string
+	_, err = fmt.Fscanln(stdout, &pid)
 	must(m.t, err)
-	pid := fmt.Sprint("/", daemon.Process.Pid)
-	must(m.t, os.Symlink("/proc"+pid, m.proc+pid))
+	must(m.t, os.Symlink("/proc/"+pid, m.proc+"/"+pid))
 	return stop
 }
 
@@ -188,6 +194,17 @@ func TestOnlyASingleNovaComputeForLibvirtIsFollowed(t *testing.T) {
 	stop()
 	if got := m.mustLook(lookRequest{}).Host; got != "compute-2" {
 		t.Errorf("the host: got %s, want compute-2", got)
+	}
+}
+
+func TestAForkIsNoNovaComputeEvenWithoutItsParent(t *testing.T) {
+	m := newMachine(t)
+	m.startAfter("if os.fork(): os._exit(0)\npid = os.getpid()", computeProgram,
+		"--config-file", m.configure("old", "instances_path = "+m.dir))
+	m.expectError("nova-compute does not run")
+	m.startCompute("compute-1", "instances_path = "+m.dir)
+	if got := m.mustLook(lookRequest{}).Host; got != "compute-1" {
+		t.Errorf("the host: got %s, want compute-1", got)
 	}
 }
 

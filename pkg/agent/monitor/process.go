@@ -26,6 +26,8 @@ const (
 	computeProgram, computeUser = "nova-compute", "nova"
 	// clockTick is the unit of the times in proc_pid_stat(5).
 	clockTick = 10 * time.Millisecond
+	// forkedWithoutExec is the kernel's flag PF_FORKNOEXEC, among the flags in that file.
+	forkedWithoutExec = 0x40
 )
 
 var (
@@ -37,8 +39,7 @@ var (
 
 // process is a nova-compute. The caller closes it.
 type process struct {
-	id     processID
-	parent string
+	id processID
 	// interpreter is the command line before the script's name, and arguments is the rest after it.
 	interpreter, arguments []string
 	environment            []string
@@ -95,7 +96,7 @@ func findProcesses(proc string) ([]process, error) {
 	if len(found) == 0 {
 		return nil, whyNone
 	}
-	return withoutForks(found), nil
+	return found, nil
 }
 
 // runsPython reports whether a process may be Python. Unlike its command line, the process cannot forge that, and it
@@ -107,18 +108,6 @@ func runsPython(dir string) bool {
 		return string(name) == computeProgram+"\n"
 	}
 	return python.MatchString(filepath.Base(executable))
-}
-
-// withoutForks drops the children that a nova-compute has forked, and that have not yet called exec.
-func withoutForks(all []process) (daemons []process) {
-	for _, p := range all {
-		if slices.ContainsFunc(all, func(parent process) bool { return parent.id.pid == p.parent }) {
-			p.close()
-			continue
-		}
-		daemons = append(daemons, p)
-	}
-	return daemons
 }
 
 // readProcess reads a process's directory, and fails unless the process is a nova-compute that the monitor may follow.
@@ -133,7 +122,11 @@ func readProcess(dir string) (process, error) {
 
 	// The rights come first: a process that has them cannot turn into a stranger's program without losing them.
 	rights := r.rights()
-	p := process{id: processID{filepath.Base(dir), r.sinceBoot()}, parent: rights.parent}
+	sinceBoot, isFork := r.origin()
+	if isFork { // it has nova-compute's command line, serves no request, and may have outlived its parent
+		return process{}, errOtherProgram
+	}
+	p := process{id: processID{filepath.Base(dir), sinceBoot}}
 	var isCompute bool
 	p.interpreter, p.arguments, isCompute = splitCommand(r.list("cmdline"))
 	if r.err == nil && !isCompute {
@@ -173,7 +166,7 @@ func splitCommand(words []string) (interpreter, arguments []string, isCompute bo
 }
 
 // rights are the fields of proc_pid_status(5) that say who a process is.
-type rights struct{ uids, gids, groups, capabilities, parent string }
+type rights struct{ uids, gids, groups, capabilities string }
 
 // ownRights returns the monitor's. If they are unreadable, no process has their capabilities.
 func ownRights() rights { return (&procReader{dir: "/proc/self"}).rights() }
@@ -239,20 +232,22 @@ func (r *procReader) rights() rights {
 		key, value, _ := strings.Cut(line, ":")
 		fields[key] = strings.TrimSpace(value)
 	}
-	return rights{fields["Uid"], fields["Gid"], fields["Groups"], fields["CapPrm"], fields["PPid"]}
+	return rights{fields["Uid"], fields["Gid"], fields["Groups"], fields["CapPrm"]}
 }
 
-func (r *procReader) sinceBoot() time.Duration {
-	const startField = 19 // after the program's name, which may contain anything
+// origin returns when the process has started, and whether it is a fork that has not called exec.
+func (r *procReader) origin() (sinceBoot time.Duration, isFork bool) {
+	const flagsField, startField = 6, 19 // after the program's name, which may contain anything
 	_, afterName, _ := strings.CutLast(r.text("stat"), ")")
 	fields := strings.Fields(afterName)
 	if len(fields) <= startField {
 		r.fail(errors.New("its stat has no start time"))
-		return 0
+		return 0, false
 	}
-	ticks, err := strconv.ParseInt(fields[startField], 10, 64)
-	r.fail(err)
-	return time.Duration(ticks) * clockTick
+	flags, flagsErr := strconv.ParseUint(fields[flagsField], 10, 64)
+	ticks, ticksErr := strconv.ParseInt(fields[startField], 10, 64)
+	r.fail(errors.Join(flagsErr, ticksErr))
+	return time.Duration(ticks) * clockTick, flags&forkedWithoutExec != 0
 }
 
 func (r *procReader) sharesNamespace(kind string) bool {

@@ -13,7 +13,7 @@ func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) stri
 	dir := proc + "/" + pid
 	files := map[string]string{
 		"cmdline": "/usr/bin/python3\x00-s\x00/usr/bin/nova-compute\x00", "environ": "", "mountinfo": "",
-		"stat": pid + " (a) b) S" + strings.Repeat(" 1", 30), "status": status("42436 42436 42436 42436", "1"),
+		"stat": pid + " (a) b) S" + strings.Repeat(" 1", 30), "status": status("42436 42436 42436 42436"),
 		"../root-of-" + pid + "/etc/passwd": "root:x:0:0::/:\nnova:x:42436:42436::/:\n",
 	}
 	links := map[string]string{"exe": "/usr/bin/python3.11", "root": "../root-of-" + pid}
@@ -37,8 +37,8 @@ func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) stri
 	return dir
 }
 
-func status(uids, parent string) string {
-	return fmt.Sprintf("PPid:\t%s\nUid:\t%s\nGid:\t7 7 7 7\nGroups:\t8 9 \nCapPrm:\t00c0\n", parent, uids)
+func status(uids string) string {
+	return fmt.Sprintf("Uid:\t%s\nGid:\t7 7 7 7\nGroups:\t8 9 \nCapPrm:\t00c0\n", uids)
 }
 
 func TestAProcessThatOnlyLooksLikeNovaComputeIsIgnored(t *testing.T) {
@@ -47,8 +47,8 @@ func TestAProcessThatOnlyLooksLikeNovaComputeIsIgnored(t *testing.T) {
 		"after Python's upgrade":  {"exe", "/usr/bin/python3.11 (deleted)", ""},
 		"a forged command line":   {"exe", "/usr/bin/qemu-system-x86_64", "does not run"},
 		"another script":          {"cmdline", "python3\x00/usr/bin/ansible\x00nova-compute\x00", "does not run"},
-		"another user":            {"status", status("54321 54321 54321 54321", "1"), "neither root, nor nova"},
-		"a setuid program":        {"status", status("42436 0 0 0", "1"), "more than one user"},
+		"another user":            {"status", status("54321 54321 54321 54321"), "neither root, nor nova"},
+		"a setuid program":        {"status", status("42436 0 0 0"), "more than one user"},
 		"a user's own namespace":  {"ns/user", "user:[1]", "another user namespace"},
 		"a container's own net":   {"ns/net", "net:[1]", "or network"},
 		"a status without a user": {"status", "", "more than one user"},
@@ -70,18 +70,8 @@ func TestAProcessThatOnlyLooksLikeNovaComputeIsIgnored(t *testing.T) {
 }
 
 func TestRootIsFollowedOnlyWithTheMonitorsCapabilities(t *testing.T) {
-	r := &procReader{dir: fakeProcess(t, t.TempDir(), "10", map[string]string{"status": status("0 0 0 0", "1")})}
+	r := &procReader{dir: fakeProcess(t, t.TempDir(), "10", map[string]string{"status": status("0 0 0 0")})}
 	for ours, want := range map[string]string{"0040": "", "00c0": "", "0800c0": "fewer capabilities"} {
 		expectError(t, r.checkRights(r.rights(), rights{capabilities: ours}), want)
-	}
-}
-
-func TestAForkOfNovaComputeIsNoSecondOne(t *testing.T) {
-	proc := t.TempDir()
-	fakeProcess(t, proc, "9", nil)
-	fakeProcess(t, proc, "10", map[string]string{"status": status("42436 42436 42436 42436", "9")})
-	found, err := findProcesses(proc)
-	if err != nil || len(found) != 1 || found[0].id.pid != "9" {
-		t.Errorf("got %+v, %v", found, err)
 	}
 }
