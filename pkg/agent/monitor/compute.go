@@ -27,6 +27,12 @@ var (
 // files, and then turns into nova-compute.
 const startupTime = time.Minute
 
+// settingsRequest is the input of settings.py.
+type settingsRequest struct {
+	Arguments []string `json:"arguments,omitempty"`
+	HostName  string   `json:"host_name"`
+}
+
 // settings is the output of settings.py.
 type settings struct {
 	protocol.Storage
@@ -147,7 +153,7 @@ func (c *compute) settingsOf(ctx context.Context, limit time.Duration, p process
 	if isKnown {
 		return s, nil
 	}
-	if err := p.run(ctx, settingsScript, limit, append([]string{}, p.arguments...), &s); err != nil {
+	if err := p.run(ctx, settingsScript, limit, settingsRequest{p.arguments, p.hostName}, &s); err != nil {
 		return settings{}, fmt.Errorf("read nova-compute's configuration: %w", err)
 	}
 	if s.IsLibvirt {

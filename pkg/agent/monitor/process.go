@@ -43,6 +43,7 @@ type process struct {
 	// interpreter is the command line before the script's name, and arguments is the rest after it.
 	interpreter, arguments []string
 	environment            []string
+	hostName               string
 	user                   syscall.Credential
 	// root is its root directory, through which its own mounts are reached. It is nil if that is the monitor's.
 	root   *os.File
@@ -139,7 +140,7 @@ func readProcess(dir string) (process, error) {
 		return process{}, err
 	}
 	p.user, p.environment, p.mounts = rights.credential(), r.list("environ"), mounts.ParseTable(r.text("mountinfo"))
-	p.root = r.otherRoot()
+	p.hostName, p.root = r.hostName(p.mounts), r.otherRoot()
 	if r.rights() != rights {
 		r.fail(errors.New("its user has just changed"))
 	}

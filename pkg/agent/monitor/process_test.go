@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"golang.org/x/sys/unix"
 )
 
 // fakeProcess writes the directory of a nova-compute with the user nova. Each change replaces a file, or a link's
@@ -17,7 +19,7 @@ func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) stri
 		"../root-of-" + pid + "/etc/passwd": "root:x:0:0::/:\nnova:x:42436:42436::/:\n",
 	}
 	links := map[string]string{"exe": "/usr/bin/python3.11", "root": "../root-of-" + pid}
-	for _, name := range []string{"ns/user", "ns/net", "ns/mnt"} {
+	for _, name := range []string{"ns/user", "ns/net", "ns/mnt", "ns/uts"} {
 		links[name], _ = os.Readlink("/proc/self/" + name)
 	}
 	must(t, os.MkdirAll(dir+"/ns", 0o700))
@@ -73,5 +75,39 @@ func TestRootIsFollowedOnlyWithTheMonitorsCapabilities(t *testing.T) {
 	r := &procReader{dir: fakeProcess(t, t.TempDir(), "10", map[string]string{"status": status("0 0 0 0")})}
 	for ours, want := range map[string]string{"0040": "", "00c0": "", "0800c0": "fewer capabilities"} {
 		expectError(t, r.checkRights(r.rights(), rights{capabilities: ours}), want)
+	}
+}
+
+func TestAContainersHostNameIsInTheFileThatItsEngineMounts(t *testing.T) {
+	const mounted = rootMount + "2 1 8:1 /containers/a/hostname /etc/hostname rw - ext4 /dev/sda1 rw\n"
+	machines, err := os.Hostname()
+	must(t, err)
+	for name, c := range map[string]struct {
+		changes map[string]string
+		want    string
+	}{
+		"a name of its own":       {map[string]string{"ns/uts": "uts:[1]", "mountinfo": mounted}, "at-creation"},
+		"the machine's namespace": {map[string]string{"mountinfo": mounted}, machines},
+		"the file of its image":   {map[string]string{"ns/uts": "uts:[1]", "mountinfo": rootMount}, machines},
+	} {
+		c.changes["../root-of-10/etc/hostname"] = "at-creation\n"
+		p, err := readProcess(fakeProcess(t, t.TempDir(), "10", c.changes))
+		if err != nil || p.hostName != c.want {
+			t.Errorf("%s: got %q and %v, want %q", name, p.hostName, err, c.want)
+		}
+		p.close()
+	}
+}
+
+func TestNovaComputeIsNamedAsInItsOwnNamespace(t *testing.T) {
+	if !ownRights().hasCapabilitiesOf(rights{capabilities: fmt.Sprintf("%x", 1<<unix.CAP_SYS_ADMIN)}) {
+		t.Skip("a namespace needs CAP_SYS_ADMIN")
+	}
+	m := newMachine(t)
+	write(t, m.dir+"/nova.conf", "[DEFAULT]\ncompute_driver = libvirt.LibvirtDriver\ninstances_path = "+m.dir)
+	m.startAfter(fmt.Sprintf("import ctypes, socket\nassert ctypes.CDLL(None).unshare(%d) == 0\n"+
+		"socket.sethostname('at-creation')", unix.CLONE_NEWUTS), computeProgram, "--config-file", m.dir+"/nova.conf")
+	if got := m.mustLook(lookRequest{}).Host; got != "at-creation" {
+		t.Errorf("the host: got %s, want at-creation", got)
 	}
 }

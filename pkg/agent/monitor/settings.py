@@ -1,4 +1,4 @@
-"""Prints the settings that say where nova-compute keeps disks. Its arguments are on standard input.
+"""Prints the settings that say where nova-compute keeps disks. Standard input has a settingsRequest: see compute.go.
 
 It runs under Nova's Python, which may be 3.6. Importing Nova itself would take seconds.
 """
@@ -6,7 +6,6 @@ import glob
 import importlib.util
 import json
 import os
-import socket
 import sys
 from typing import Any, Dict, List
 
@@ -33,10 +32,10 @@ def base_directory() -> str:
     return os.path.dirname(os.path.dirname(package.origin)) if package and package.origin else ""
 
 
-def load(arguments: List[str]) -> Any:
+def load(arguments: List[str], host_name: str) -> Any:
     conf = cfg.ConfigOpts()
     groups: Dict[Any, Dict[str, Any]] = {
-        None: {"host": socket.gethostname(), "compute_driver": "", "pybasedir": base_directory(),
+        None: {"host": host_name, "compute_driver": "", "pybasedir": base_directory(),
                "state_path": "$pybasedir", "instances_path": "$state_path/instances"},
         "libvirt": {"images_type": "default", "images_volume_group": "", "images_rbd_pool": "rbd",
                     "images_rbd_ceph_conf": "", "rbd_user": ""},
@@ -61,7 +60,8 @@ def place(conf: Any) -> Dict[str, str]:
 
 
 def main() -> None:
-    conf = load(json.load(sys.stdin))
+    request = json.load(sys.stdin)
+    conf = load(request.get("arguments", []), request["host_name"])
     sources = [*conf.config_file, *conf.config_dirs]
     sources += [path for directory in conf.config_dirs for path in glob.glob(os.path.join(directory, "*.conf"))]
     # Unlike the mtime, the ctime also shows that an older file was moved into place.
