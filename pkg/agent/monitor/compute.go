@@ -5,9 +5,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
@@ -33,12 +30,26 @@ type settingsRequest struct {
 	HostName  string   `json:"host_name"`
 }
 
-// settings is the output of settings.py.
+// settings say where a nova-compute keeps disks. The memory stores them.
 type settings struct {
 	protocol.Storage
 	IsLibvirt bool   `json:"is_libvirt"`
 	CephUser  string `json:"ceph_user"`
 	CephConf  string `json:"ceph_conf"`
+}
+
+// check fails if the settings of libvirt's driver name no storage that can be used.
+func (s settings) check() error {
+	if !s.IsLibvirt {
+		return nil
+	}
+	_, err := s.Storage.Checked()
+	return err
+}
+
+// configuration is the output of settings.py: what nova-compute's files say now.
+type configuration struct {
+	settings
 	// ChangedFile is the source of the configuration that has changed last, at the Unix time ChangedAt.
 	ChangedFile string `json:"changed_file"`
 	ChangedAt   int64  `json:"changed_at"`
@@ -78,10 +89,7 @@ type view struct {
 type compute struct {
 	proc        string
 	startupTime time.Duration
-
-	mu sync.Mutex
-	// settings has those of each running process. Nova reads them once, so a later edit must not change them here.
-	settings map[processID]settings
+	memory      *memory
 }
 
 // look runs its children one after another, each with the limit. It does not return while one hangs.
@@ -117,7 +125,7 @@ func (c *compute) look(ctx context.Context, limit time.Duration, request lookReq
 
 // choose returns the only process with libvirt's driver. Another nova-compute may serve Ironic.
 func (c *compute) choose(ctx context.Context, limit time.Duration, all []process) (process, settings, error) {
-	c.forgetAllBut(all)
+	c.memory.forgetAllBut(all)
 	var chosen []process
 	var itsSettings settings
 	for _, p := range all {
@@ -138,42 +146,23 @@ func (c *compute) choose(ctx context.Context, limit time.Duration, all []process
 	return process{}, settings{}, fmt.Errorf("%d processes are a nova-compute with libvirt's driver", len(chosen))
 }
 
-func (c *compute) forgetAllBut(running []process) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	maps.DeleteFunc(c.settings, func(id processID, _ settings) bool {
-		return !slices.ContainsFunc(running, func(p process) bool { return p.id == id })
-	})
-}
-
 func (c *compute) settingsOf(ctx context.Context, limit time.Duration, p process) (settings, error) {
-	c.mu.Lock()
-	s, isKnown := c.settings[p.id]
-	c.mu.Unlock()
-	if isKnown {
+	if s, isKnown := c.memory.settingsOf(p.id); isKnown {
 		return s, nil
 	}
-	if err := p.run(ctx, settingsScript, limit, settingsRequest{p.arguments, p.hostName}, &s); err != nil {
+	var found configuration
+	if err := p.run(ctx, settingsScript, limit, settingsRequest{p.arguments, p.hostName}, &found); err != nil {
 		return settings{}, fmt.Errorf("read nova-compute's configuration: %w", err)
 	}
-	if s.IsLibvirt {
-		if err := s.check(p.id.started().Add(c.startupTime)); err != nil {
-			return settings{}, err
-		}
+	// The monitor would vouch for a storage that Nova may not use.
+	if found.IsLibvirt && time.Unix(found.ChangedAt, 0).After(p.id.started().Add(c.startupTime)) {
+		return settings{}, fmt.Errorf(
+			"%s has changed since nova-compute started, so its storage is unknown until it restarts",
+			protocol.Printable(found.ChangedFile))
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.settings[p.id] = s
-	return s, nil
-}
-
-// check fails if the settings may not be those that nova-compute has read by a time. The monitor would then vouch for a
-// storage that Nova does not use.
-func (s settings) check(readBy time.Time) error {
-	if time.Unix(s.ChangedAt, 0).After(readBy) {
-		return fmt.Errorf("%s has changed since nova-compute started, so its storage is unknown until it restarts",
-			protocol.Printable(s.ChangedFile))
+	if err := found.check(); err != nil {
+		return settings{}, err
 	}
-	_, err := s.Storage.Checked()
-	return err
+	c.memory.remember(p.id, found.settings)
+	return found.settings, nil
 }

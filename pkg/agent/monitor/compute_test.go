@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
+
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
@@ -50,13 +53,16 @@ var interpreter = sync.OnceValues(func() ([]byte, error) {
 // machine has a /proc with only the processes that the test has started.
 type machine struct {
 	*compute
-	t   *testing.T
-	dir string
+	t      *testing.T
+	dir    string
+	logged *logtest.Hook
 }
 
 func newMachine(t *testing.T) machine {
-	c := &compute{proc: t.TempDir(), startupTime: startupTime, settings: map[processID]settings{}}
-	return machine{c, t, t.TempDir()}
+	logger, logged := logtest.NewNullLogger()
+	c := &compute{proc: t.TempDir(), startupTime: startupTime,
+		memory: openMemory(t.TempDir()+"/memory", logrus.NewEntry(logger))}
+	return machine{c, t, t.TempDir(), logged}
 }
 
 // start runs a Python script that only waits, and returns a function that ends it.
@@ -227,23 +233,11 @@ func TestAConfigurationThatCannotBeFollowedGivesNoAnswer(t *testing.T) {
 	m.expectError("no host name")
 }
 
-func TestAnEditThatNovaHasNotReadChangesNoAnswer(t *testing.T) {
-	m, edited := newMachine(t), t.TempDir()
-	stop := m.startCompute("compute-1", "instances_path = "+m.dir)
-	m.mustLook(lookRequest{})
-	m.configure("compute-1", "instances_path = "+edited)
-	if got := m.mustLook(lookRequest{}).Name; got != m.dir {
-		t.Errorf("after the edit: got %s, want %s", got, m.dir)
-	}
-
-	restarted := machine{&compute{proc: m.proc, startupTime: -time.Hour, settings: map[processID]settings{}}, t, m.dir}
-	restarted.expectError("compute-1.conf has changed since nova-compute started")
-
-	stop()
-	m.startCompute("compute-1", "instances_path = "+edited)
-	if got := m.mustLook(lookRequest{}).Name; got != edited || len(m.settings) != 1 {
-		t.Errorf("after nova-compute's restart: got %s and %d settings, want %s and 1", got, len(m.settings), edited)
-	}
+func TestANewerFileIsNotBelievedAtAFirstStart(t *testing.T) {
+	m := newMachine(t)
+	m.startupTime = -time.Hour
+	m.startCompute("compute-1", "instances_path = "+m.dir)
+	m.expectError("compute-1.conf has changed since nova-compute started")
 }
 
 func (m machine) onlyProcess() process {

@@ -50,7 +50,7 @@ type pendingQuestion struct {
 
 // NewStorageWatch returns a watch of this machine's nova-compute. It does nothing before Run.
 func NewStorageWatch(log *logrus.Entry) *StorageWatch {
-	c := &compute{proc: "/proc", startupTime: startupTime, settings: map[processID]settings{}}
+	c := &compute{proc: "/proc", startupTime: startupTime, memory: openMemory(MemoryDirectory, log)}
 	noter := &mountNoter{root: "/", file: cluster.MountsFile, log: log}
 	return newStorageWatch(c.look, noter.observe, log)
 }
