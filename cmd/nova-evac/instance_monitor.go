@@ -59,7 +59,7 @@ func runInstanceMonitor(c *cli.Context) error {
 	logger.Infof("the instance monitor listens at %s", listener.Addr())
 	libvirt := monitor.Libvirt{Socket: c.String("socket")}
 	log := logrus.NewEntry(logger)
-	storage := monitor.NewStorageWatch(log)
+	storage := monitor.NewStorageWatch(libvirt, log)
 	go storage.Run(c.Context) // a storage that hangs must not delay the exit
 	remover := monitor.NewRemover(c.Context, monitor.RemoverOptions{Hypervisor: libvirt,
 		Host: func() string { return storage.Marks().Host }, KeepsGuests: c.Bool("keep-leftover-guests"),

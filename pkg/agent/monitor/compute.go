@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/mounts"
 )
@@ -19,10 +21,6 @@ var (
 	//go:embed look.py
 	lookScript string
 )
-
-// startupTime is how long after its start a process may still get its configuration. Kolla's start script copies the
-// files, and then turns into nova-compute.
-const startupTime = time.Minute
 
 // settingsRequest is the input of settings.py.
 type settingsRequest struct {
@@ -50,9 +48,7 @@ func (s settings) check() error {
 // configuration is the output of settings.py: what nova-compute's files say now.
 type configuration struct {
 	settings
-	// ChangedFile is the source of the configuration that has changed last, at the Unix time ChangedAt.
-	ChangedFile string `json:"changed_file"`
-	ChangedAt   int64  `json:"changed_at"`
+	change
 }
 
 // lookRequest is the input of look.py. Its IDs and names have passed DiskQuestion.Check.
@@ -62,6 +58,8 @@ type lookRequest struct {
 	// Write is the Unix time of the mark to write, or zero. Only then are the marks of Retired deleted.
 	Write   int64    `json:"write"`
 	Retired []string `json:"retired"`
+	// ListsServers asks for the monitors of a pool's cluster.
+	ListsServers bool `json:"lists_servers"`
 }
 
 // lookResult is the output of look.py.
@@ -71,6 +69,8 @@ type lookResult struct {
 	Marks     map[string]int64 `json:"marks"`
 	Found     []string         `json:"found"`
 	Unknown   []string         `json:"unknown"`
+	// Servers have the form host:port.
+	Servers []string `json:"servers"`
 }
 
 // view is what nova-compute would see now.
@@ -87,9 +87,11 @@ type view struct {
 
 // compute is the one nova-compute of this host that drives libvirt. It is safe for concurrent use.
 type compute struct {
-	proc        string
-	startupTime time.Duration
-	memory      *memory
+	proc   string
+	memory *memory
+	// disksBuiltBy is Libvirt.disksBuiltBy.
+	disksBuiltBy func(ctx context.Context, nova processID) ([]guestDisk, error)
+	log          *logrus.Entry
 }
 
 // look runs its children one after another, each with the limit. It does not return while one hangs.
@@ -154,13 +156,10 @@ func (c *compute) settingsOf(ctx context.Context, limit time.Duration, p process
 	if err := p.run(ctx, settingsScript, limit, settingsRequest{p.arguments, p.hostName}, &found); err != nil {
 		return settings{}, fmt.Errorf("read nova-compute's configuration: %w", err)
 	}
-	// The monitor would vouch for a storage that Nova may not use.
-	if found.IsLibvirt && time.Unix(found.ChangedAt, 0).After(p.id.started().Add(c.startupTime)) {
-		return settings{}, fmt.Errorf(
-			"%s has changed since nova-compute started, so its storage is unknown until it restarts",
-			protocol.Printable(found.ChangedFile))
-	}
 	if err := found.check(); err != nil {
+		return settings{}, err
+	}
+	if err := c.believe(ctx, limit, p, found); err != nil {
 		return settings{}, err
 	}
 	c.memory.remember(p.id, found.settings)

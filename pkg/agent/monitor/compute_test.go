@@ -56,13 +56,17 @@ type machine struct {
 	t      *testing.T
 	dir    string
 	logged *logtest.Hook
+	// environment is added to that of the processes.
+	environment []string
 }
 
 func newMachine(t *testing.T) machine {
 	logger, logged := logtest.NewNullLogger()
-	c := &compute{proc: t.TempDir(), startupTime: startupTime,
-		memory: openMemory(t.TempDir()+"/memory", logrus.NewEntry(logger))}
-	return machine{c, t, t.TempDir(), logged}
+	log := logrus.NewEntry(logger)
+	c := &compute{proc: t.TempDir(), memory: openMemory(t.TempDir()+"/memory", log), log: log}
+	m := machine{compute: c, t: t, dir: t.TempDir(), logged: logged}
+	m.hasBuilt()
+	return m
 }
 
 // start runs a Python script that only waits, and returns a function that ends it.
@@ -79,7 +83,7 @@ func (m machine) startAfter(statements, script string, arguments ...string) (sto
 	write(m.t, m.dir+"/"+script,
 		"import os, sys\npid = os.getpid()\n"+statements+"\nprint(pid, flush=True)\nsys.stdin.read()\n")
 	daemon := exec.Command(string(python), append([]string{"-S", m.dir + "/" + script}, arguments...)...)
-	daemon.Env = []string{"PYTHONPATH=" + modules, "WHOSE=nova"}
+	daemon.Env = append([]string{"PYTHONPATH=" + modules, "WHOSE=nova"}, m.environment...)
 	stdin, _ := daemon.StdinPipe()
 	stdout, _ := daemon.StdoutPipe()
 	must(m.t, daemon.Start())
@@ -231,13 +235,6 @@ func TestAConfigurationThatCannotBeFollowedGivesNoAnswer(t *testing.T) {
 	stop()
 	m.startCompute("-compute", "instances_path = "+m.dir)
 	m.expectError("no host name")
-}
-
-func TestANewerFileIsNotBelievedAtAFirstStart(t *testing.T) {
-	m := newMachine(t)
-	m.startupTime = -time.Hour
-	m.startCompute("compute-1", "instances_path = "+m.dir)
-	m.expectError("compute-1.conf has changed since nova-compute started")
 }
 
 func (m machine) onlyProcess() process {

@@ -7,6 +7,7 @@
 //	Client.AskGuests -> Server -> Remover.Answer      -> removal.run, the only one that changes a domain
 //	Client.AskDisks  -> Server -> StorageWatch.Answer -> compute.look -> look.py, in nova-compute's place
 //	every minute:                 StorageWatch.Run    -> compute.look -> look.py writes the mark; mountNoter
+//	for a new nova-compute:       compute.settingsOf  -> settings.py  -> compute.believe -> memory
 //
 // A mark is a host's name with a time, in the directory or the pool that has the disks of the host's instances.
 package monitor

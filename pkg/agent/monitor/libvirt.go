@@ -81,11 +81,15 @@ func listDomains(daemon *libvirt.Libvirt) ([]protocol.Domain, error) {
 		if !hasState || !hasReason {
 			return nil, errors.New("list the domains: one has no state")
 		}
-		u := r.Dom.UUID
-		id := fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
-		domains = append(domains, protocol.Domain{ID: id, State: protocol.State(state), Reason: reason})
+		domains = append(domains, protocol.Domain{ID: idOf(r.Dom), State: protocol.State(state), Reason: reason})
 	}
 	return domains, nil
+}
+
+// idOf returns the ID of a domain's instance.
+func idOf(domain libvirt.Domain) string {
+	u := domain.UUID
+	return fmt.Sprintf("%x-%x-%x-%x-%x", u[:4], u[4:6], u[6:8], u[8:10], u[10:])
 }
 
 func intField(r libvirt.DomainStatsRecord, name string) (value int32, found bool) {

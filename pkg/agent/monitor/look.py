@@ -89,6 +89,13 @@ class Pool:
         self.cluster.connect()
         self.pool = self.cluster.open_ioctx(settings["name"])
 
+    def servers(self) -> List[str]:
+        """Returns the addresses that Nova writes into a guest's definition (nova/storage/rbd_utils.py)."""
+        code, output, complaint = self.cluster.mon_command(json.dumps({"prefix": "mon dump", "format": "json"}), b"")
+        if code:
+            sys.exit(f"list Ceph's monitors: {complaint}")
+        return [monitor["addr"].rpartition("/")[0] for monitor in json.loads(output)["mons"]]
+
     def read(self, name: str, query: Any, *arguments: Any) -> Dict[str, bytes]:
         values: Dict[str, bytes] = {}
         with self.rados.ReadOpCtx() as operation, contextlib.suppress(self.rados.ObjectNotFound):
@@ -127,7 +134,8 @@ def look(request: Dict[str, Any], storage: Union[Directory, Pool]) -> Dict[str, 
         storage.write(host, request["write"], [other for other in request["retired"] or [] if other != host])
     disks = list(zip(instances, storage.have_disks(instances)))
     marks = sorted((int(time), writer) for writer, time in storage.marks() if TIME.fullmatch(time))
-    return {"directory": storage.path, "marks": {writer: time for time, writer in marks},
+    servers = storage.servers() if request["lists_servers"] and isinstance(storage, Pool) else []
+    return {"directory": storage.path, "marks": {writer: time for time, writer in marks}, "servers": servers,
             "found": [instance for instance, has_disk in disks if has_disk],
             "unknown": [instance for instance, has_disk in disks if has_disk is None]}
 

@@ -11,6 +11,9 @@ from typing import Any, Dict, List
 
 from oslo_config import cfg  # type: ignore
 
+# Kolla's kolla_set_configs writes this file after it has copied the configuration.
+KOLLA_COMMAND = "/run_command"
+
 
 def source_arguments(arguments: List[str]) -> List[str]:
     """Returns --config-file and --config-dir with their paths. Other options are unknown without Nova."""
@@ -59,15 +62,23 @@ def place(conf: Any) -> Dict[str, str]:
     return {"kind": "files", "name": conf.instances_path}
 
 
+def last_change(conf: Any) -> Dict[str, Any]:
+    """Returns a change: see belief.go. Call it after the files are read, so that it shows a write in between."""
+    sources = [*conf.config_file, *conf.config_dirs]
+    sources += [path for directory in conf.config_dirs for path in glob.glob(os.path.join(directory, "*.conf"))]
+    states = [(path, stat(path)) for path in sources for stat in (os.stat, os.lstat)]
+    changed_at, changed_file = max(((state.st_ctime_ns, path) for path, state in states), default=(0, ""))
+    return {"changed_file": changed_file, "changed_at": changed_at,
+            "written_at": max((state.st_mtime_ns for _, state in states), default=0),
+            "is_under_kolla": "KOLLA_CONFIG_STRATEGY" in os.environ,
+            "kolla_copied_at": os.stat(KOLLA_COMMAND).st_mtime_ns if os.path.exists(KOLLA_COMMAND) else 0}
+
+
 def main() -> None:
     request = json.load(sys.stdin)
     conf = load(request.get("arguments", []), request["host_name"])
-    sources = [*conf.config_file, *conf.config_dirs]
-    sources += [path for directory in conf.config_dirs for path in glob.glob(os.path.join(directory, "*.conf"))]
-    # Unlike the mtime, the ctime also shows that an older file was moved into place.
-    changed_at, changed_file = max(((os.stat(path).st_ctime, path) for path in sources), default=(0, ""))
     json.dump({"is_libvirt": conf.compute_driver.startswith("libvirt."), "host": conf.host, **place(conf),
-               "changed_at": int(changed_at), "changed_file": changed_file}, sys.stdout)
+               **last_change(conf)}, sys.stdout)
 
 
 main()

@@ -49,8 +49,8 @@ type pendingQuestion struct {
 }
 
 // NewStorageWatch returns a watch of this machine's nova-compute. It does nothing before Run.
-func NewStorageWatch(log *logrus.Entry) *StorageWatch {
-	c := &compute{proc: "/proc", startupTime: startupTime, memory: openMemory(MemoryDirectory, log)}
+func NewStorageWatch(libvirt Libvirt, log *logrus.Entry) *StorageWatch {
+	c := &compute{proc: "/proc", memory: openMemory(MemoryDirectory, log), disksBuiltBy: libvirt.disksBuiltBy, log: log}
 	noter := &mountNoter{root: "/", file: cluster.MountsFile, log: log}
 	return newStorageWatch(c.look, noter.observe, log)
 }

@@ -23,6 +23,9 @@ class Rados:
         if self.user != "nova":
             raise Exception("RADOS permission denied")
 
+    def mon_command(self, command, data):
+        return 0, b'{"mons": [{"addr": "192.0.2.1:6789/0"}, {"addr": "[2001:db8::2]:6789/0"}]}', "dumped monmap"
+
     def open_ioctx(self, pool):
         os.chdir(os.path.join(self.path, pool))
         return self
