@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -30,7 +31,7 @@ type Server struct {
 	KeyFile string
 	// Domains lists the host's domains, and returns when its context ends.
 	Domains func(context.Context) ([]protocol.Domain, error)
-	// Marks returns that part of a report at once. Answer returns within six seconds, and checks the question itself.
+	// Marks returns that part of a report at once. Answer is StorageWatch.Answer, which checks the question itself.
 	// Without these two, the server is like that of 0.8.0.
 	Marks  func() protocol.Marks
 	Answer func(context.Context, protocol.DiskQuestion) (protocol.DiskAnswer, error)
@@ -92,14 +93,18 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *protocol.Key
 		return config, nil
 	}})
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, protocol.ExchangeTimeout)
-	defer cancel()
-	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	handshake, cancel := context.WithTimeout(ctx, protocol.HandshakeTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err
 	}
+	limit := protocol.ExchangeTimeout
+	if conn.ConnectionState().NegotiatedProtocol == protocol.DisksProtocol {
+		limit = questionTimeout + time.Second
+	}
+	ctx, cancel = context.WithTimeout(ctx, limit)
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	return json.NewEncoder(conn).Encode(message(ctx, conn))
 }
 

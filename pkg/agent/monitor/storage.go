@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// lookTimeout is how long a child may take for questions, and questionTimeout is how long a question waits.
-	lookTimeout     = 5 * time.Second
-	questionTimeout = lookTimeout + time.Second
-	// markTimeout is how long a child may take for the mark. Nobody waits for it, so a busy host gets more time.
-	markTimeout = 20 * time.Second
+	// lookTimeout is how long a child may take, for the mark and for questions alike. The supervisors watch only the
+	// marks, so a storage that takes its mark in time must also answer in time.
+	lookTimeout = 20 * time.Second
+	// questionTimeout is how long a question waits: for a look that has just begun, and then for its own.
+	questionTimeout = 2*lookTimeout + time.Second
 	// markRetryInterval is the pause after a failure. It is also how soon a nova-compute that has started is noticed.
 	markRetryInterval = 10 * time.Second
 )
@@ -75,7 +75,7 @@ func (w *StorageWatch) Marks() protocol.Marks {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	marks := w.marks
-	if !w.writingSince.IsZero() && time.Since(w.writingSince) > markTimeout {
+	if !w.writingSince.IsZero() && time.Since(w.writingSince) > lookTimeout {
 		marks.Error = errTimeout.Error()
 	}
 	return marks
@@ -203,7 +203,7 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 	w.writingSince = now
 	w.mu.Unlock()
 
-	v, err := w.look(ctx, markTimeout, request)
+	v, err := w.look(ctx, lookTimeout, request)
 	marks := protocol.Marks{Storage: v.Storage, Written: v.marks[v.Host], Seen: v.marks}
 	if err != nil {
 		marks = before

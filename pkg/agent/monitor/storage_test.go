@@ -21,8 +21,10 @@ const lookTime = 300 * time.Millisecond
 // fakeStorage stands in for compute.look. It has a disk of each instance, and each look takes lookTime.
 type fakeStorage struct {
 	*StorageWatch
-	mu                    sync.Mutex
-	err                   error
+	mu  sync.Mutex
+	err error
+	// delay is added to the looks that answer questions.
+	delay                 time.Duration
 	hangs                 func(lookRequest) bool
 	children, maxChildren int
 	writes                []lookRequest
@@ -46,19 +48,25 @@ func (s *fakeStorage) locked(do func()) {
 	do()
 }
 
-func (s *fakeStorage) look(ctx context.Context, _ time.Duration, r lookRequest) (v view, err error) {
+func (s *fakeStorage) look(ctx context.Context, limit time.Duration, r lookRequest) (v view, err error) {
+	takes := lookTime
 	s.locked(func() {
 		s.children++
 		s.maxChildren, err = max(s.maxChildren, s.children), s.err
 		if r.Write != 0 {
 			s.writes = append(s.writes, r)
+		} else {
+			takes += s.delay
 		}
 	})
 	defer s.locked(func() { s.children-- })
 	if s.hangs(r) {
 		<-ctx.Done()
 	}
-	time.Sleep(lookTime)
+	time.Sleep(min(takes, limit))
+	if takes > limit {
+		return view{}, errTimeout
+	}
 	return view{Storage: protocol.Storage{Host: "compute-1", Kind: protocol.Files, Name: "/srv"},
 		isFound: setOf(r.Instances),
 		marks:   map[string]time.Time{"compute-1": time.Unix(r.Write, 0)}}, err
@@ -92,6 +100,19 @@ func TestARacksQuestionsAreAnsweredWhileTheMarkHangs(t *testing.T) {
 			t.Errorf("got %v after %v, want answers from the second look", err, time.Since(began))
 		}
 		supervisors.Wait()
+	})
+}
+
+func TestAStorageThatTakesItsMarkInTimeAnswersEachQuestion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := watchFakeStorage(t, never)
+		s.locked(func() { s.delay = lookTimeout - 2*lookTime })
+		var supervisors sync.WaitGroup
+		supervisors.Go(func() { must(t, s.askForRack(t)) })
+		time.Sleep(lookTime) // another's look has just begun
+		must(t, s.askForRack(t))
+		supervisors.Wait()
+		must(t, s.askForRack(t))
 	})
 }
 
