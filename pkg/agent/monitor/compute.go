@@ -5,6 +5,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -92,6 +93,9 @@ type compute struct {
 	// disksBuiltBy is Libvirt.disksBuiltBy.
 	disksBuiltBy func(ctx context.Context, nova processID) ([]guestDisk, error)
 	log          *logrus.Entry
+
+	// noticed has the processes that hasNewProcess has last found. Only that method uses it.
+	noticed []processID
 }
 
 // look runs its children one after another, each with the limit. It does not return while one hangs.
@@ -123,6 +127,25 @@ func (c *compute) look(ctx context.Context, limit time.Duration, request lookReq
 		}
 	}
 	return v, nil
+}
+
+// hasNewProcess reports whether a nova-compute with unknown settings has started since the last call. It costs little
+// while the earlier ones run. Only one goroutine may call it.
+func (c *compute) hasNewProcess() (isNew bool) {
+	hasEnded := func(id processID) bool { return !id.runs(c.proc) }
+	if len(c.noticed) > 0 && !slices.ContainsFunc(c.noticed, hasEnded) {
+		return false
+	}
+	processes, _ := findProcesses(c.proc) // the next look reports why there is none
+	var running []processID
+	for _, p := range processes {
+		p.close()
+		_, isKnown := c.memory.settingsOf(p.id)
+		isNew = isNew || !isKnown && !slices.Contains(c.noticed, p.id)
+		running = append(running, p.id)
+	}
+	c.noticed = running
+	return isNew
 }
 
 // choose returns the only process with libvirt's driver. Another nova-compute may serve Ironic.

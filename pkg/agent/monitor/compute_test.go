@@ -218,6 +218,20 @@ func TestAForkIsNoNovaComputeEvenWithoutItsParent(t *testing.T) {
 	}
 }
 
+func TestEachNovaComputeIsNewOnce(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	got := []bool{m.hasNewProcess()}
+	stop := m.startCompute("compute-1", "")
+	got = append(got, m.hasNewProcess(), m.hasNewProcess())
+	stop()
+	m.startCompute("compute-1", "")
+	got = append(got, m.hasNewProcess(), m.hasNewProcess())
+	if want := []bool{false, true, false, true, false}; !slices.Equal(got, want) {
+		t.Errorf("before a start, after it, and after a restart: got %v, want %v", got, want)
+	}
+}
+
 func TestAConfigurationThatCannotBeFollowedGivesNoAnswer(t *testing.T) {
 	for conf, want := range map[string]string{
 		"instances_path = /no/such/directory": "look at /no/such/directory: No such file or directory",

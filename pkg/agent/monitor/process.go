@@ -63,6 +63,13 @@ func (id processID) started() time.Time {
 	return time.Now().Add(id.sinceBoot - time.Duration(uptime.Nano()))
 }
 
+// runs reports whether a proc file system still has the process.
+func (id processID) runs(proc string) bool {
+	r := &procReader{dir: filepath.Join(proc, id.pid)}
+	sinceBoot, _ := r.origin()
+	return r.err == nil && sinceBoot == id.sinceBoot
+}
+
 func (p process) close() {
 	if p.root != nil {
 		p.root.Close()

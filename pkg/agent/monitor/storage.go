@@ -20,16 +20,20 @@ const (
 	lookTimeout = 20 * time.Second
 	// questionTimeout is how long a question waits: for a look that has just begun, and then for its own.
 	questionTimeout = 2*lookTimeout + time.Second
-	// markRetryInterval is the pause after a failure. It is also how soon a nova-compute that has started is noticed.
+	// markRetryInterval is the pause after a failure.
 	markRetryInterval = 10 * time.Second
+	// startCheckInterval is how soon a nova-compute that has started is noticed. Its files must be read before somebody
+	// writes them again, as Juju's next hook does.
+	startCheckInterval = 2 * time.Second
 )
 
 // StorageWatch writes this host's mark, and answers questions about disks. It has one loop for each, and a loop has at
 // most one child. So neither starves the other, and a storage that hangs holds two children at most.
 type StorageWatch struct {
-	look      func(ctx context.Context, limit time.Duration, request lookRequest) (view, error)
-	noteMount func(view) error
-	log       *logrus.Entry
+	look          func(ctx context.Context, limit time.Duration, request lookRequest) (view, error)
+	hasNewCompute func() bool
+	noteMount     func(view) error
+	log           *logrus.Entry
 
 	questions chan pendingQuestion
 	// wake ends the pause between two marks.
@@ -37,9 +41,9 @@ type StorageWatch struct {
 
 	mu    sync.Mutex
 	marks protocol.Marks
-	// writingSince is zero between two attempts.
-	writingSince time.Time
-	retired      map[string]bool
+	// busySince is zero while the loop that writes the marks pauses.
+	busySince time.Time
+	retired   map[string]bool
 }
 
 // pendingQuestion waits for a look that begins after it has arrived.
@@ -52,13 +56,14 @@ type pendingQuestion struct {
 func NewStorageWatch(libvirt Libvirt, log *logrus.Entry) *StorageWatch {
 	c := &compute{proc: "/proc", memory: openMemory(MemoryDirectory, log), disksBuiltBy: libvirt.disksBuiltBy, log: log}
 	noter := &mountNoter{root: "/", file: cluster.MountsFile, log: log}
-	return newStorageWatch(c.look, noter.observe, log)
+	return newStorageWatch(c.look, c.hasNewProcess, noter.observe, log)
 }
 
-func newStorageWatch(look func(context.Context, time.Duration, lookRequest) (view, error), noteMount func(view) error,
-	log *logrus.Entry) *StorageWatch {
-	return &StorageWatch{look: look, noteMount: noteMount, log: log, questions: make(chan pendingQuestion),
-		wake: make(chan struct{}, 1), marks: protocol.Marks{Error: "its monitor has just started"},
+func newStorageWatch(look func(context.Context, time.Duration, lookRequest) (view, error), hasNewCompute func() bool,
+	noteMount func(view) error, log *logrus.Entry) *StorageWatch {
+	return &StorageWatch{look: look, hasNewCompute: hasNewCompute, noteMount: noteMount, log: log,
+		questions: make(chan pendingQuestion),
+		wake:      make(chan struct{}, 1), marks: protocol.Marks{Error: "its monitor has just started"},
 		retired: map[string]bool{}}
 }
 
@@ -75,7 +80,7 @@ func (w *StorageWatch) Marks() protocol.Marks {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	marks := w.marks
-	if !w.writingSince.IsZero() && time.Since(w.writingSince) > lookTimeout {
+	if !w.busySince.IsZero() && time.Since(w.busySince) > lookTimeout {
 		marks.Error = errTimeout.Error()
 	}
 	return marks
@@ -184,12 +189,34 @@ func (w *StorageWatch) writeMarks(ctx context.Context) {
 				w.log.Warn(err)
 			}
 		}
+		w.pause(ctx, pause)
+	}
+}
+
+// pause returns when the next mark is due.
+func (w *StorageWatch) pause(ctx context.Context, length time.Duration) {
+	end := time.After(length)
+	for {
 		select {
-		case <-time.After(pause):
+		case <-time.After(startCheckInterval):
+			w.setBusySince(time.Now()) // the command line of a process that hangs can block its reader
+			isDue := w.hasNewCompute()
+			w.setBusySince(time.Time{})
+			if !isDue {
+				continue
+			}
+		case <-end:
 		case <-w.wake:
 		case <-ctx.Done():
 		}
+		return
 	}
+}
+
+func (w *StorageWatch) setBusySince(since time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.busySince = since
 }
 
 // writeMark makes one attempt, and logs its result if that is news.
@@ -200,7 +227,7 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 	// A deletion gets one attempt. By a later one, Nova may list the host again.
 	request := lookRequest{Write: now.Unix(), Retired: slices.Sorted(maps.Keys(w.retired))}
 	clear(w.retired)
-	w.writingSince = now
+	w.busySince = now
 	w.mu.Unlock()
 
 	v, err := w.look(ctx, lookTimeout, request)
@@ -210,7 +237,7 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 		marks.Error = protocol.Printable(err.Error())
 	}
 	w.mu.Lock()
-	w.marks, w.writingSince = marks, time.Time{}
+	w.marks, w.busySince = marks, time.Time{}
 	w.mu.Unlock()
 
 	isNews := marks.Error != before.Error || marks.Storage != before.Storage

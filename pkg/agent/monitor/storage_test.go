@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,8 +22,9 @@ const lookTime = 300 * time.Millisecond
 // fakeStorage stands in for compute.look. It has a disk of each instance, and each look takes lookTime.
 type fakeStorage struct {
 	*StorageWatch
-	mu  sync.Mutex
-	err error
+	hasStarted atomic.Bool
+	mu         sync.Mutex
+	err        error
 	// delay is added to the looks that answer questions.
 	delay                 time.Duration
 	hangs                 func(lookRequest) bool
@@ -33,7 +35,8 @@ type fakeStorage struct {
 func watchFakeStorage(t *testing.T, hangs func(lookRequest) bool) *fakeStorage {
 	s := &fakeStorage{hangs: hangs}
 	logger, _ := test.NewNullLogger()
-	s.StorageWatch = newStorageWatch(s.look, func(view) error { return nil }, logrus.NewEntry(logger))
+	s.StorageWatch = newStorageWatch(s.look, func() bool { return s.hasStarted.Swap(false) },
+		func(view) error { return nil }, logrus.NewEntry(logger))
 	var running sync.WaitGroup
 	running.Go(func() { s.Run(t.Context()) })
 	t.Cleanup(running.Wait)
@@ -152,6 +155,19 @@ func TestTheMarkIsWrittenEveryMinuteAndSoonAfterAFailure(t *testing.T) {
 		expectError(t, err, "does not run")
 		s.locked(func() { s.err = nil })
 		expect(135*time.Second, "", 130*time.Second)
+	})
+}
+
+func TestANewNovaComputeIsLookedAtWithinSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := watchFakeStorage(t, never)
+		time.Sleep(5 * time.Second)
+		started := time.Now()
+		s.hasStarted.Store(true)
+		time.Sleep(startCheckInterval + lookTime)
+		if got := s.Marks().Written; got.Before(started) {
+			t.Errorf("the last mark is from %v before the start", started.Sub(got))
+		}
 	})
 }
 
