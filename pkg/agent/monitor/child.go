@@ -16,8 +16,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-
-	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file runs a Python script in nova-compute's place: with its interpreter, user, groups, environment and root
@@ -57,7 +55,7 @@ func (p process) run(ctx context.Context, script string, limit time.Duration, in
 	complaint := strings.TrimSpace(stderr.kept.String())
 	switch {
 	case err == nil:
-		return protocol.Decode(&stdout.kept, "the result of the look", output)
+		return json.Unmarshal(stdout.kept.Bytes(), output)
 	case ctx.Err() != nil || isEndedByAlarm(err):
 		return errTimeout
 	case complaint != "":
@@ -98,10 +96,10 @@ func isEndedByAlarm(err error) bool {
 	return errors.As(err, &exit) && exit.Sys().(syscall.WaitStatus).Signal() == syscall.SIGALRM
 }
 
-// boundedBuffer keeps as much of a child's output as a message can have.
+// boundedBuffer keeps the first maxOutputSize bytes of a child's output.
 type boundedBuffer struct{ kept bytes.Buffer }
 
 func (b *boundedBuffer) Write(text []byte) (int, error) {
-	b.kept.Write(text[:min(len(text), protocol.MaxMessageSize-b.kept.Len())])
+	b.kept.Write(text[:min(len(text), maxOutputSize-b.kept.Len())])
 	return len(text), nil
 }

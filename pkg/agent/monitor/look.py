@@ -69,8 +69,11 @@ class Directory:
         return True if os.access(directory, os.W_OK) else None
 
     def have_disks(self, instances: List[str]) -> List[Optional[bool]]:
+        found: List[Optional[bool]] = []
         with ThreadPoolExecutor(8) as threads:  # each costs some round trips
-            return list(threads.map(self.has_disk, instances))
+            for first in range(0, len(instances), 1000):  # map keeps 2 KB for each, until all are done
+                found += threads.map(self.has_disk, instances[first:first + 1000])
+        return found
 
 
 class Pool:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -14,14 +15,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-)
-
-const (
-	// maxConnections is how many clients are served at once. Others wait in the kernel's backlog.
-	maxConnections = 32
-	// maxQuestions is how many questions wait at once. They have places of their own, so that a storage that hangs
-	// keeps no report waiting.
-	maxQuestions = 512
 )
 
 // Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion or
@@ -48,8 +41,8 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer connections.Wait()
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
-	places, questions := make(chan struct{}, maxConnections), make(chan struct{}, maxQuestions)
-	var keys protocol.KeyCache
+	places := make(chan struct{}, maxConnections)
+	all := &serving{Server: s, questions: make(chan struct{}, maxQuestions)}
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
@@ -62,27 +55,26 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 		connections.Go(func() {
 			leave := sync.OnceFunc(func() { <-places })
 			defer leave()
-			err := s.exchange(ctx, conn, &keys, func(ctx context.Context, conn *tls.Conn) any {
-				switch conn.ConnectionState().NegotiatedProtocol {
-				case protocol.DisksProtocol:
-					leave()
-					return s.replyWithDisks(ctx, conn, questions)
-				case protocol.GuestsProtocol:
-					return s.replyWithGuests(ctx, conn)
-				}
-				return s.report(ctx)
-			})
-			if err != nil {
+			if err := all.exchange(ctx, conn, leave); err != nil {
 				s.Log.Debugf("answer %s: %v", conn.RemoteAddr(), err)
 			}
 		})
 	}
 }
 
-// exchange sends one message to a client that proves the key, and closes the connection.
-func (s Server) exchange(ctx context.Context, plain net.Conn, keys *protocol.KeyCache,
-	message func(context.Context, *tls.Conn) any) error {
-	config, err := keys.Load(s.KeyFile)
+// serving is what the connections of one call of Serve share.
+type serving struct {
+	Server
+	keys protocol.KeyCache
+	// questions has an element for each connection with a question.
+	questions                   chan struct{}
+	questionBytes, requestBytes budget
+}
+
+// exchange sends one message to a client that proves the key, and closes the connection. leave gives up the
+// connection's place among maxConnections.
+func (s *serving) exchange(ctx context.Context, plain net.Conn, leave func()) error {
+	config, err := s.keys.Load(s.KeyFile)
 	if err != nil {
 		s.Log.Warn(err) // the client sees only a closed connection
 		return plain.Close()
@@ -98,14 +90,54 @@ func (s Server) exchange(ctx context.Context, plain net.Conn, keys *protocol.Key
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err
 	}
-	limit := protocol.ExchangeTimeout
-	if conn.ConnectionState().NegotiatedProtocol == protocol.DisksProtocol {
+	kind, limit := conn.ConnectionState().NegotiatedProtocol, protocol.ExchangeTimeout
+	if kind == protocol.DisksProtocol {
 		limit = questionTimeout + time.Second
 	}
 	ctx, cancel = context.WithTimeout(ctx, limit)
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
-	return json.NewEncoder(conn).Encode(message(ctx, conn))
+	switch kind {
+	case protocol.DisksProtocol:
+		return s.takeQuestion(ctx, conn, leave)
+	case protocol.GuestsProtocol:
+		return sendReply(conn, s.replyWithGuests(ctx, conn))
+	}
+	return json.NewEncoder(conn).Encode(s.report(ctx))
+}
+
+// errClientLeft ends a question that nobody waits for any more.
+var errClientLeft = errors.New("the client has closed the connection")
+
+// takeQuestion is exchange for a question, which moves the connection to one of maxQuestions places.
+func (s *serving) takeQuestion(ctx context.Context, conn *tls.Conn, leave func()) error {
+	select {
+	case s.questions <- struct{}{}:
+		defer func() { <-s.questions }()
+	default:
+		return sendReply(conn, protocol.DiskReply{Error: errTooMany.Error()})
+	}
+	leave()
+	// A client that gives up asks again, and its old questions would fill the places.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watchClient := func() {
+		_, _ = io.Copy(io.Discard, conn) // it ends with the connection
+		cancel(errClientLeft)
+	}
+	return sendReply(conn, s.replyWithDisks(ctx, conn, func() { go watchClient() }))
+}
+
+// sendReply also discards what the client still sends, for a short time. A client reads no refusal before it has sent
+// its whole request, and closing a connection with unread data would reset it.
+func sendReply(conn *tls.Conn, reply any) error {
+	if err := json.NewEncoder(conn).Encode(reply); err != nil {
+		return err
+	}
+	if conn.CloseWrite() == nil && conn.SetReadDeadline(time.Now().Add(protocol.ExchangeTimeout)) == nil {
+		_, _ = io.Copy(io.Discard, conn) // the reply is sent either way
+	}
+	return nil
 }
 
 func (s Server) lacks(name string) bool {
@@ -118,9 +150,11 @@ func (s Server) lacks(name string) bool {
 	return true
 }
 
-func (s Server) replyWithGuests(ctx context.Context, from io.Reader) protocol.GuestReply {
+func (s *serving) replyWithGuests(ctx context.Context, from io.Reader) protocol.GuestReply {
 	var r protocol.GuestRequest
-	if err := protocol.Decode(from, "the request", &r); err != nil {
+	release, err := s.requestBytes.decode(from, &r)
+	defer release()
+	if err != nil {
 		return protocol.GuestReply{Error: err.Error()}
 	}
 	guests, err := s.Guests(ctx, r)
@@ -130,17 +164,15 @@ func (s Server) replyWithGuests(ctx context.Context, from io.Reader) protocol.Gu
 	return protocol.GuestReply{Host: r.Host, Guests: guests}
 }
 
-func (s Server) replyWithDisks(ctx context.Context, from io.Reader, places chan struct{}) protocol.DiskReply {
-	select {
-	case places <- struct{}{}:
-		defer func() { <-places }()
-	default:
-		return protocol.DiskReply{Error: "its monitor has too many questions"}
-	}
+// replyWithDisks calls onRead when it has read a whole question.
+func (s *serving) replyWithDisks(ctx context.Context, from io.Reader, onRead func()) protocol.DiskReply {
 	var q protocol.DiskQuestion
-	if err := protocol.Decode(from, "the question", &q); err != nil {
+	release, err := s.questionBytes.decode(from, &q)
+	defer release()
+	if err != nil {
 		return protocol.DiskReply{Error: err.Error()}
 	}
+	onRead()
 	answer, err := s.Answer(ctx, q)
 	if err != nil {
 		return protocol.DiskReply{Error: err.Error()}

@@ -171,7 +171,11 @@ func (w *StorageWatch) retire(hosts []string) {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	maps.Copy(w.retired, setOf(hosts))
+	for _, host := range hosts {
+		if len(w.retired) < maxRetired {
+			w.retired[host] = true
+		}
+	}
 	select {
 	case w.wake <- struct{}{}:
 	default:
