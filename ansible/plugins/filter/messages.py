@@ -11,6 +11,8 @@ from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Probl
 TOLERATED_TOPICS = ("watchdog", "pacemaker")
 # In check's findings and in status: instances would wait for their host, because nobody has chosen local_disks.
 DISKS_NOT_CHOSEN = "local_disks_not_chosen"
+# The subject of check's finding about the hosts whose monitors wait for a restart of nova-compute.
+RESTART_NEEDED = "restart-needed"
 # The causes in status that its --wait-protected ignores, although instances would stay down or lose their storage.
 DISK_CAUSES = {
     DISKS_NOT_CHOSEN: "instances whose disks no other host has would wait for it",
@@ -68,6 +70,8 @@ def check_verdict(findings: list[Any]) -> dict[str, list[str]]:
         if f["severity"] in ("warning", "broken"):
             subject = " ".join(filter(None, [f["check"], f.get("about")]))
             text = " -> ".join(filter(None, [f["found"], f.get("do")]))
+            if f.get("about") == RESTART_NEEDED and any(host not in f["found"] for host in f["hosts"]):
+                text += f". All of them: {', '.join(f['hosts'])}"
             is_tolerated = f["check"] in TOLERATED_TOPICS or f.get("cause") == DISKS_NOT_CHOSEN
             kind = "errors" if f["severity"] == "broken" and not is_tolerated else "warnings"
             result[kind].append(f"{f['severity'].upper()}: {subject}: {text}")

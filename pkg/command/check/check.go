@@ -145,8 +145,8 @@ const (
 	// paused or failing, or can get its host fenced.
 	Health Topic = "health"
 	// Monitors: no instance_monitor; with it, a connected host whose instance monitor does not run, cannot be reached,
-	// has another key, or gets no answer from libvirt; restart_rules without instance_monitor; how many instances
-	// restart_rules selects. The check asks each monitor from this machine.
+	// has another key, gets no answer from libvirt, or needs a restart of nova-compute; restart_rules without
+	// instance_monitor; how many instances restart_rules selects. The check asks each monitor from this machine.
 	Monitors Topic = "instance-monitor"
 	// Resources: an address or a service of the controllers that may also run on compute hosts, or that has no
 	// `resource-stickiness`, so that it moves while hosts are silent.
@@ -206,7 +206,7 @@ type Finding struct {
 	Remedy string `json:"do,omitempty"`
 	// Instances has all names of the instances that Found counts.
 	Instances []string `json:"instances,omitempty"`
-	// Hosts has all hosts of a finding about who shares a storage.
+	// Hosts has all hosts of a finding about who shares a storage, or who needs a restart of nova-compute.
 	Hosts []string `json:"hosts,omitempty"`
 	// Cause is set for a finding that a script may have to tell from the others of its topic.
 	Cause status.Cause `json:"cause,omitempty"`

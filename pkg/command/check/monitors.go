@@ -201,6 +201,7 @@ func (ck *checker) checkMonitors(f Facts) {
 				"Every controller and compute host needs the same key, also without remote nodes")
 	default:
 		ck.checkMonitorAnswers(f.Monitors.Errs)
+		ck.checkNewerSettings(*f.Monitors)
 	}
 }
 

@@ -180,6 +180,12 @@ class Messages(unittest.TestCase):
         self.assertEqual(messages.check_verdict(findings),
                          {"errors": ["BROKEN: level: x"], "warnings": ["BROKEN: watchdog: x"]})
 
+    def test_each_host_that_needs_a_restart_is_listed(self):
+        finding = {"severity": "warning", "check": "instance-monitor", "about": "restart-needed", "do": "restart it"}
+        for found, end in [("on c1, c2", "restart it"), ("on c1 and 1 more", "All of them: c1, c2")]:
+            only, = messages.check_verdict([{**finding, "found": found, "hosts": ["c1", "c2"]}])["warnings"]
+            self.assertTrue(only.endswith(end), only)
+
     def test_disks_without_a_choice_stop_no_playbook(self):
         broken = {"severity": "broken", "check": "disks"}
         findings = [{**broken, "found": "x", "cause": "local_disks_not_chosen"}, {**broken, "found": "y"}]
