@@ -26,7 +26,7 @@ type Census struct {
 	// Storages are the groups of hosts that share their disks, as the instance monitors find them now.
 	Storages []disks.Group `json:"storages,omitempty"`
 	// Pending are the hosts for which evidence is missing. Each is fine or has an entry within two minutes, or five
-	// after it has announced a reboot.
+	// after it has announced a reboot. The first verdict about its disks can take longer.
 	Pending []string `json:"pending,omitempty"`
 	// Maintenance are the hosts that are down or not monitored during a maintenance.
 	Maintenance []string `json:"maintenance,omitempty"`

@@ -54,6 +54,8 @@ type Facts struct {
 	Memory map[string]*Memory
 	// Acts is true if a monitor recovers hosts.
 	Acts bool
+	// WatchesDisks is as in Options.
+	WatchesDisks bool
 	// AbsenceTimeout is the parameter absence_timeout.
 	AbsenceTimeout time.Duration
 	// Final is true if no later poll follows, so that there is no grace period.
@@ -147,6 +149,9 @@ func Classify(f Facts) Account {
 func (a *Account) count(h host, c condition) bool {
 	a.Census.Hosts++
 	a.Census.Names = append(a.Census.Names, h.novaName())
+	if c == protected && h.awaitsDiskVerdict && h.isJudgedByDisks() {
+		c = pending // only here: nothing acts on it, so the condition need not change
+	}
 	switch c {
 	case protected:
 		if !h.vetoes.Has(permit.Disarmed) { // it would not be evacuated, and status has an entry that says so

@@ -47,6 +47,8 @@ type host struct {
 	absenceTimeout time.Duration          // as in Facts
 	// away is true if the host has been out of the cluster for a while: see cluster.Coverage.
 	away bool
+	// awaitsDiskVerdict is true until the host's disks have been judged for the first time.
+	awaitsDiskVerdict bool
 	// unparked is true if the host is in Facts.Unparked.
 	unparked bool
 	// disks is its entry in Facts.Disks, or zero.
@@ -116,6 +118,7 @@ func (f Facts) nodes() []host {
 		_, h.inMaintenance = hostname.Maintenance(chosen, record.Record{Host: h.cover.Plug, Node: node}, h.nova.Service.Host)
 		h.disarmed = isDisarmed(chosen, h.cover.Plug, node, h.nova.Service.Host)
 		h.disks = f.Disks.Troubles[h.nova.Service.Host]
+		h.awaitsDiskVerdict = f.WatchesDisks && !f.Final && !f.Disks.IsJudged[h.nova.Service.Host]
 		all = append(all, h)
 	}
 	return all

@@ -64,7 +64,8 @@ func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r finder.Req
 	}
 	found, err := m.FindDisks(ctx, r)
 	before := m.disks.Swap(&found)
-	if !maps.Equal(before.Troubles, found.Troubles) || !reflect.DeepEqual(before.Groups, found.Groups) {
+	hasNewVerdict := !maps.Equal(before.Troubles, found.Troubles) || !maps.Equal(before.IsJudged, found.IsJudged)
+	if hasNewVerdict || !reflect.DeepEqual(before.Groups, found.Groups) {
 		m.OnChange()
 	}
 	return err
@@ -90,9 +91,12 @@ var diskConditions = map[disks.TroubleKind]condition{
 
 func (c condition) isAboutDisks() bool { return c >= disksNotChosen && c <= cannotLook }
 
-// hasDiskTrouble reports whether the host is named for its disks. A maintenance or a drain has its own entry.
-func (h host) hasDiskTrouble() bool {
-	return h.disks.Kind != 0 && !h.disarmed && h.nova.Service.WhyDisabled() != nova.ForDrain
+// hasDiskTrouble reports whether the host is named for its disks.
+func (h host) hasDiskTrouble() bool { return h.disks.Kind != 0 && h.isJudgedByDisks() }
+
+// isJudgedByDisks is false during a maintenance or a drain, which has its own entry.
+func (h host) isJudgedByDisks() bool {
+	return !h.disarmed && h.nova.Service.WhyDisabled() != nova.ForDrain
 }
 
 // diskMessage returns the message about the host's disks. named are all hosts in its condition.

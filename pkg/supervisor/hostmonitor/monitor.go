@@ -105,6 +105,8 @@ type Options struct {
 	FindDisks func(context.Context, finder.Request) (finder.Findings, error)
 	// Marks returns what the hosts' instance monitors report. It is nil without instance_monitor.
 	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) disks.Reports
+	// WatchesDisks is true if WatchDisks will run. No host counts as protected before its verdict then.
+	WatchesDisks bool
 	// Recovery is nil in a survey, which only names hosts.
 	Recovery Recovery
 	// AbsenceTimeout is the parameter absence_timeout.
@@ -192,7 +194,7 @@ func New(o Options) *Monitor {
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		powerQueries: make(chan struct{}, queryConcurrency),
 		account:      Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil,
+		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, WatchesDisks: o.WatchesDisks,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
 	m.disks.Store(&finder.Findings{})

@@ -53,6 +53,8 @@ type Finder struct {
 	known map[suspect]finding
 	// judgedFrom is the time of the first request for which Nova has answered.
 	judgedFrom time.Time
+	// isJudged is the last value of Findings.IsJudged.
+	isJudged map[string]bool
 }
 
 // suspect is a host with a kind of trouble.
@@ -92,6 +94,8 @@ type Findings struct {
 	// IsComplete is false after a failed query, and while a trouble is still waited out that the Finder has found from
 	// the start. Such a trouble may have been reported before a restart.
 	IsComplete bool
+	// IsJudged has the hosts that have had their first verdict. A later doubt does not take that back.
+	IsJudged map[string]bool
 }
 
 // Find returns the troubles that have lasted. A host whose query fails keeps its last result, so the findings are valid
@@ -122,6 +126,7 @@ func (f *Finder) Find(ctx context.Context, r Request) (Findings, error) {
 		f.hasFailed = err != nil
 	}
 	found := Findings{Troubles: map[string]disks.Trouble{}, Groups: a.Groups(), IsComplete: f.isComplete()}
+	found.IsJudged = f.noteVerdicts(r)
 	for host, troubles := range lasting {
 		counts := func(t disks.Trouble) bool {
 			return !t.Kind.NeedsInstance() || f.known[suspect{host, t.Kind}].witness != ""
@@ -140,6 +145,26 @@ func (f *Finder) isComplete() bool {
 		}
 	}
 	return !f.hasFailed && !f.judgedFrom.IsZero()
+}
+
+// noteVerdicts adds the hosts that are up, and of which no trouble is still waited out.
+func (f *Finder) noteVerdicts(r Request) map[string]bool {
+	if f.hasFailed || f.judgedFrom.IsZero() {
+		return f.isJudged
+	}
+	isInDoubt := map[string]bool{}
+	for s, since := range f.since {
+		isInDoubt[s.host] = isInDoubt[s.host] || !since.IsZero()
+	}
+	isJudged := map[string]bool{} // callers keep the earlier map
+	maps.Copy(isJudged, f.isJudged)
+	for _, h := range r.Hosts {
+		if !isInDoubt[h.Host] && !r.Unsettled[h.Host] {
+			isJudged[h.Host] = true
+		}
+	}
+	f.isJudged = isJudged
+	return isJudged
 }
 
 // lasting returns, by host, the troubles that have outlasted their patience, and notes since when the others last.
