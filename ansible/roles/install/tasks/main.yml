@@ -24,9 +24,9 @@
   changed_when: false
   when: nova_evac_is_compute
 
-- name: Turn the instance monitor on
-  ansible.builtin.import_tasks: instance_monitor.yml
-  when: nova_evac_is_compute and nova_evac_site.asks_monitors
+- name: Turn the instance monitor on, where a record has deferred that
+  ansible.builtin.include_tasks: instance_monitor.yml
+  when: nova_evac_is_compute and nova_evac_site.asks_monitors and nova_evac_has_monitor is not defined
 
 - name: Turn the instance monitor off
   ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: no_instance_monitor}

@@ -1,5 +1,6 @@
 ---
 # Without the monitors' answers, a new supervisor would leave the instances of a failed host where they are.
+# It would also warn that their disks may be local, and no new host would count as protected for minutes.
 - name: Install the instance monitor's package
   when: not nova_evac_under_kolla
   block:
@@ -16,3 +17,7 @@
 
 - name: Turn the instance monitor on
   ansible.builtin.import_tasks: instance_monitor.yml
+
+# A second pass could restart it under Kolla, just before the check.
+- name: Note that the instance monitor is on
+  ansible.builtin.set_fact: {nova_evac_has_monitor: true}
