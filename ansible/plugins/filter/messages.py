@@ -85,6 +85,20 @@ def status_warnings(hosts: list[Any]) -> list[str]:
         for host in hosts if host.get("cause") in DISK_CAUSES])]
 
 
+def has_verdict(status: str) -> bool:
+    """Tells whether the headline of `nova-evac status` is final. It is not while the supervisor lacks a first result."""
+    headline = " ".join(status.partition("\n\n")[0].split())
+    return not any(gap in headline for gap in ("Not known yet", "Being checked", "have not been checked yet"))
+
+
+def status_causes(hosts: list[Any], findings: list[Any]) -> list[str]:
+    """Explains the entries of `nova-evac status` that ask for an operator, unless a warning of check has their cause."""
+    explained = {f["cause"] for f in findings if "cause" in f and f["severity"] in ("warning", "broken")}
+    return [f"WARNING: {line}" for line in merged([
+        f"{'all hosts' if host['host'] == '*' else host['host']}: {' '.join(host['waiting_for'].split())}"
+        for host in hosts if host["urgency"] != "none" and host.get("cause") not in explained])]
+
+
 def awaited_nodes(cluster: Any, wanted: list[str]) -> list[str]:
     """While fencing is off, all nodes count: once setup enables it, Pacemaker powers off those that it cannot reach."""
     return sorted({*wanted, *([] if cluster["fencing"] else cluster["nodes"])} - set(cluster["online"]))
@@ -113,6 +127,6 @@ def why_not_online(cluster: Any, wanted: list[str], under_kolla: bool) -> str:
 
 class FilterModule:
     def filters(self) -> dict[str, Any]:
-        filters: list[Any] = [problems_in, verdict, nfs_warnings, check_verdict, status_warnings, awaited_nodes,
-                              why_not_online]
+        filters: list[Any] = [problems_in, verdict, nfs_warnings, check_verdict, status_warnings, has_verdict,
+                              status_causes, awaited_nodes, why_not_online]
         return {f.__name__: f for f in filters}

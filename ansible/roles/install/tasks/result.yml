@@ -17,9 +17,21 @@
       failed_when: not ansible_check_mode
       when: nova_evac_found.errors | length > 0
 
+    # Supervisors that have just started wait a doubt out before they report it. The headline says so meanwhile.
     - name: Ask how many hosts are protected
       ansible.builtin.command: /usr/sbin/nova-evac status
       register: nova_evac_status
+      until: nova_evac_status.stdout | nova_evac.ha.has_verdict or ansible_check_mode or nova_evac_status.attempts > 36
+      retries: 37
+      delay: 5
+      failed_when: false
+      changed_when: false
+      check_mode: false
+      delegate_to: "{{ nova_evac_leader }}"
+
+    - name: Ask for the causes
+      ansible.builtin.command: /usr/sbin/nova-evac status --output json
+      register: nova_evac_entries
       failed_when: false
       changed_when: false
       check_mode: false
@@ -29,7 +41,9 @@
       ansible.builtin.set_fact:
         nova_evac_headline: "{{ nova_evac_status.stdout_lines[:1] }}"
         nova_evac_warnings: >-
-          {{ nova_evac_warnings + nova_evac_found.warnings
+          {{ nova_evac_entries.stdout | default('[]', true) | from_json
+             | nova_evac.ha.status_causes((nova_evac_check.stdout | from_json).findings)
+             + nova_evac_warnings + nova_evac_found.warnings
              + (nova_evac_setup.stdout | from_json).notes | select('search', 'not spared|--disarmed') | list
              + ([] if nova_evac_controllers == groups.hacluster else
              ['WARNING: run this playbook again when these are back, which may have old secrets: '

@@ -186,6 +186,23 @@ class Messages(unittest.TestCase):
             only, = messages.check_verdict([{**finding, "found": found, "hosts": ["c1", "c2"]}])["warnings"]
             self.assertTrue(only.endswith(end), only)
 
+    def test_the_summary_gives_each_cause_of_its_headline_once(self):
+        def entry(host, cause, urgency="deferred"):
+            return {"host": host, "cause": cause, "urgency": urgency, "waiting_for": f"Because of\n{cause}."}
+
+        hosts = [entry("a", "x"), entry("b", "x"), entry("c", "y"), entry("d", "z", "none"), entry("*", "w")]
+        findings = [{"severity": "warning", "cause": "y"}, {"severity": "hint", "cause": "x"}, {"severity": "warning"}]
+        self.assertEqual(messages.status_causes(hosts, findings),
+                         ["WARNING: a, b: Because of x.", "WARNING: all hosts: Because of w."])
+
+    def test_the_summary_waits_for_a_final_headline(self):
+        for status, want in [("Nothing to do. 3 of 3 hosts are protected.\n", True),
+                             ("WARNING for a.\n\nNot known yet is in another paragraph", True),
+                             ("Nothing to do. The hosts have not been checked yet.", False),
+                             ("No host is known to be protected yet. Being\nchecked: a.", False),
+                             ("No instances are down. Not known yet, or out of date: past failures.", False)]:
+            self.assertEqual(messages.has_verdict(status), want, status)
+
     def test_disks_without_a_choice_stop_no_playbook(self):
         broken = {"severity": "broken", "check": "disks"}
         findings = [{**broken, "found": "x", "cause": "local_disks_not_chosen"}, {**broken, "found": "y"}]
