@@ -3,10 +3,12 @@ package site
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/agent/monitor"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
@@ -120,4 +122,34 @@ func reinstallMonitor(s *site) {
 	s.expectNoMonitor(host)
 	s.run(host, "systemctl enable --now "+monitorUnit)
 	s.expectMonitorsOn()
+}
+
+// expectCalmFirstStart: no supervisor of a new, sound site has logged a doubt about disks, and no monitor a warning.
+func expectCalmFirstStart(s *site) {
+	doubt := regexp.MustCompile(`(?im)^.*(level=(warning|error).*(disk|monitor)|blank|wait for their (disks|host)).*$`)
+	for _, node := range controllers {
+		log := s.run(node, "cat /var/log/nova-evac.log")
+		if found := doubt.FindAllString(log, -1); len(found) > 0 || !strings.Contains(log, "level=info") {
+			s.Errorf("%s has logged %q in:\n%s", node, found, log)
+		}
+	}
+	for _, host := range computes {
+		log := s.run(host, "journalctl --output cat --unit "+monitorUnit)
+		if strings.Contains(log, "level=warning") || !strings.Contains(log, "keeps its disks") {
+			s.Errorf("the monitor of %s has logged:\n%s", host, log)
+		}
+	}
+}
+
+// restartBesideNewerFile: under its unit, a monitor knows its nova-compute after a stop and a start, although the
+// configuration has been written again. Without that memory it needs a restart of nova-compute, and check says so.
+func restartBesideNewerFile(s *site) {
+	const host, forgetful = "compute-1", "compute-2"
+	s.runOnAll([]string{host, forgetful}, "touch /etc/nova/*.conf; systemctl stop "+monitorUnit)
+	s.run(forgetful, "rm "+monitor.MemoryDirectory+"/*")
+	s.runOnAll([]string{host, forgetful}, "systemctl start "+monitorUnit)
+	s.awaitMonitorFindings("warning restart-needed: The configuration is newer than nova-compute on compute-2.", "fine")
+	s.run(forgetful, "systemctl restart nova-compute")
+	s.awaitMonitorFindings("fine")
+	s.awaitService(computes...)
 }

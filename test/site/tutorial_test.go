@@ -30,6 +30,8 @@ func TestTutorial(t *testing.T) {
 		}, nil},
 		{"the inventory", describeSite, nil},
 		{"the playbooks", withListeners(runFirstPlaybooks), nil},
+		{"the monitors came first", expectCalmFirstStart, nil},
+		{"a restart of the monitors", restartBesideNewerFile, nil},
 		{"the ACLs", expectACLs, nil},
 		{"the drill", runFirstDrill, []string{"compute-1"}},
 		{"a reboot", rebootUnannounced, nil},
