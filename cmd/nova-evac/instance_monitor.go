@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"runtime/debug"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -56,6 +57,7 @@ func runInstanceMonitor(c *cli.Context) error {
 	}
 	logger, flush := daemon.NewLogger(c.App.ErrWriter, c.Bool("verbose"))
 	defer flush()
+	debug.SetMemoryLimit(monitor.MemoryLimit)
 	logger.Infof("the instance monitor listens at %s", listener.Addr())
 	libvirt := monitor.Libvirt{Socket: c.String("socket")}
 	log := logrus.NewEntry(logger)

@@ -27,6 +27,10 @@ const (
 	maxRetired = 1000
 )
 
+// MemoryLimit is the value of debug.SetMemoryLimit for a monitor's process. The other limits bound what is in use, and
+// this one its garbage. The program's code takes 25 MB more.
+const MemoryLimit = 48 << 20
+
 var (
 	errTooMany  = fmt.Errorf("its monitor has too many questions: more than %d wait", maxQuestions)
 	errTooLarge = fmt.Errorf("the request is larger than its monitor's limit of %d KiB", maxRequestSize>>10)
