@@ -24,7 +24,7 @@
   changed_when: false
   when: nova_evac_is_compute
 
-- name: Turn the instance monitor on, where a record has deferred that
+- name: Turn the instance monitor on, where that was deferred
   ansible.builtin.include_tasks: instance_monitor.yml
   when: nova_evac_is_compute and nova_evac_site.asks_monitors and nova_evac_has_monitor is not defined
 

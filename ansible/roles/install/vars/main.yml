@@ -20,6 +20,10 @@ nova_evac_has_kolla_cluster: >-
   {{ 'hacluster_pacemaker' in ansible_play_hosts | map('extract', hostvars, ['nova_evac_containers', 'stdout_lines']) | flatten }}
 nova_evac_shared_disks_by_node: "{{ nova_evac_computes | items2dict(key_name='node', value_name='shared_disks') }}"
 nova_evac_has_other_supervisors: "{{ nova_evac_cluster.versions | difference([nova_evac_version.stdout.split()[1]]) | length > 0 }}"
+# Kolla's role turns fencing off until setup runs. A monitor that already suits the supervisors must not delay that.
+nova_evac_restores_fencing_first: >-
+  {{ nova_evac_kolla_run is defined and nova_evac_site.is_installed and not nova_evac_has_other_supervisors
+     and nova_evac_survey.containers | select('match', 'hacluster_') | list | length > 0 }}
 nova_evac_surveys: "{{ ansible_play_hosts_all | map('extract', hostvars, 'nova_evac_survey') | list }}"
 nova_evac_open_ports: "{{ ansible_play_hosts_all | map('extract', hostvars, ['nova_evac_opened', 'ports']) | flatten }}"
 nova_evac_blocked_ports: "{{ nova_evac_controllers | map('extract', hostvars, ['nova_evac_probed', 'ports']) | flatten }}"
