@@ -86,13 +86,13 @@ def status_warnings(hosts: list[Any]) -> list[str]:
 
 
 def has_verdict(status: str) -> bool:
-    """Tells whether the headline of `nova-evac status` is final. It is not while the supervisor lacks a first result."""
+    """Tells whether the headline of `nova-evac status` is final. It is not while a first result is missing."""
     headline = " ".join(status.partition("\n\n")[0].split())
     return not any(gap in headline for gap in ("Not known yet", "Being checked", "have not been checked yet"))
 
 
 def status_causes(hosts: list[Any], findings: list[Any]) -> list[str]:
-    """Explains the entries of `nova-evac status` that ask for an operator, unless a warning of check has their cause."""
+    """Explains the entries of `nova-evac status` that concern an operator, unless check warns of their cause."""
     explained = {f["cause"] for f in findings if "cause" in f and f["severity"] in ("warning", "broken")}
     return [f"WARNING: {line}" for line in merged([
         f"{'all hosts' if host['host'] == '*' else host['host']}: {' '.join(host['waiting_for'].split())}"

@@ -66,7 +66,7 @@ def last_change(conf: Any) -> Dict[str, Any]:
     """Returns a change: see belief.go. Call it after the files are read, so that it shows a write in between."""
     sources = [*conf.config_file, *conf.config_dirs]
     sources += [path for directory in conf.config_dirs for path in glob.glob(os.path.join(directory, "*.conf"))]
-    states = [(path, stat(path)) for path in sources for stat in (os.stat, os.lstat)]
+    states = [(path, state) for path in sources for state in (os.stat(path), os.lstat(path))]
     changed_at, changed_file = max(((state.st_ctime_ns, path) for path, state in states), default=(0, ""))
     return {"changed_file": changed_file, "changed_at": changed_at,
             "written_at": max((state.st_mtime_ns for _, state in states), default=0),

@@ -194,7 +194,8 @@ func New(o Options) *Monitor {
 		Options: o, urgent: make(chan struct{}, 1), changed: make(chan struct{}, 1),
 		powerQueries: make(chan struct{}, queryConcurrency),
 		account:      Account{Census: status.Census{Starting: true}}, polled: make(chan struct{}),
-		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil, WatchesDisks: o.WatchesDisks,
+		facts: Facts{Began: o.Now(), Memory: map[string]*Memory{}, Acts: o.Recovery != nil,
+			WatchesDisks:   o.WatchesDisks,
 			HealthSettings: o.Health, AbsenceTimeout: o.AbsenceTimeout, Machine: o.Machine},
 	}
 	m.disks.Store(&finder.Findings{})
