@@ -1,6 +1,7 @@
 package novasim
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -57,6 +58,19 @@ func (c *Cloud) StartBehindNova(id, host string) {
 	if i, h := c.byID[id], c.host(host); i != nil && h != nil && h.power {
 		c.run(i, h)
 	}
+}
+
+// LeaveOldDomain gives a host a domain of an instance that is shut off, as a move does whose cleanup has failed. created
+// is the time in its definition, or zero if that has none.
+func (c *Cloud) LeaveOldDomain(id, host string, created time.Time) error {
+	return c.ask(id, "", "", func(i *instance) error {
+		h := c.host(host)
+		if h == nil || h.disks[id] {
+			return fmt.Errorf("there is no host %s, or it has a domain of %s", host, id)
+		}
+		h.disks[id], h.defined[id] = true, seconds(created).UTC()
+		return nil
+	})
 }
 
 func with(set map[string]bool, id string) map[string]bool {

@@ -68,6 +68,7 @@ type host struct {
 	arrivalFault             ArrivalFault
 	address                  string
 	translates, cleanupFails bool
+	asksRebuilder            bool
 
 	storage storage
 	monitor MonitorState
@@ -175,6 +176,9 @@ type HostChange struct {
 	CleanupFails *bool `json:"cleanup_fails,omitempty"`
 	// Translates is true if nova-compute words its own exceptions in another language than English.
 	Translates *bool `json:"translates,omitempty"`
+	// AsksRebuilder is true if nova-compute asks an evacuation's destination before it deletes an instance's files, as
+	// Nova 31 does. Zed asks the instance's present host.
+	AsksRebuilder *bool `json:"asks_rebuilder,omitempty"`
 	// Uplink is false while the host has no connection to the tenants' networks. Its guests send, and receive only ARP.
 	Uplink *bool `json:"uplink,omitempty"`
 	// NetworkAgent is false while the host's network agent is stopped, also across a boot. Its guests receive only ARP.
@@ -269,6 +273,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	}
 	if change.Translates != nil {
 		h.translates = *change.Translates
+	}
+	if change.AsksRebuilder != nil {
+		h.asksRebuilder = *change.AsksRebuilder
 	}
 	if change.NetworkAgent != nil {
 		c.setNetworkAgent(h, *change.NetworkAgent)
@@ -476,7 +483,7 @@ func (c *Cloud) destroyEvacuated(h *host) map[string]*migration {
 			continue
 		}
 		c.deleteCopy(m.of, h)
-		c.deleteOldDisk(m.of, h)
+		c.deleteOldDisk(m, h)
 		if !m.of.deleted { // for a deleted instance, Nova does not get this far
 			delete(h.allocated, m.of.id)
 			c.set(m, nova.StatusCompleted)

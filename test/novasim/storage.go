@@ -179,12 +179,16 @@ func (h *host) hasOtherDisk(i *instance, from *host) bool {
 }
 
 // deleteOldDisk is what a returning host does with the files of an instance that was evacuated. It keeps them if the
-// instance's host finds a file that it puts beside them, or does not answer. It leaves Ceph alone
-// (nova/compute/manager.py, _is_instance_storage_shared).
-func (c *Cloud) deleteOldDisk(i *instance, h *host) {
+// host that it asks finds a file that it puts beside them, or does not answer. It leaves Ceph alone
+// (nova/compute/manager.py, _is_instance_storage_shared). For an instance that has not left, deleteCopy records the harm.
+func (c *Cloud) deleteOldDisk(evacuation *migration, h *host) {
+	i := evacuation.of
 	s, present := h.storage.visible(), c.host(i.host)
-	d := s.disks[i.id]
-	isKept := present != nil && (!present.compute || present.sharesWith(h))
+	d, asked := s.disks[i.id], present
+	if h.asksRebuilder && present != h {
+		asked = cmp.Or(c.host(evacuation.Dest), present)
+	}
+	isKept := present != nil && (!asked.compute || asked.sharesWith(h))
 	if d == nil || s.kind == instancemonitor.Ceph || isKept {
 		return
 	}
