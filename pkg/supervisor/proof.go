@@ -27,9 +27,19 @@ const proofPatience = 3 * time.Second
 
 func (s *Supervisor) newProver() *verify.Prover {
 	return &verify.Prover{
-		Nova: s.Nova, Store: s.Records, Monitors: s.monitors, IsOutside: s.isOutside,
+		Nova: s.Nova, Store: s.Records, Monitors: s.monitors, PeersOf: s.peersOf, IsOutside: s.isOutside,
 		EnsureQuorum: s.facts.EnsureQuorum, Now: s.Now,
 	}
+}
+
+// peersOf returns the hosts that have last reported the mark of a source.
+func (s *Supervisor) peersOf(source string) (peers []string) {
+	for host, marks := range s.guestFindings().LastMarks {
+		if host != source && !marks.Seen[source].IsZero() {
+			peers = append(peers, host)
+		}
+	}
+	return peers
 }
 
 // isOutside reports whether a host is known to be no node of the cluster. Only the account knows the nodes that a host
@@ -89,7 +99,8 @@ func (e *evacuator) proveAll(host string) bool {
 	if !subject.Storage.HasMarked() {
 		return true
 	}
-	subject.IsOver = true
+	// A command in a shell releases the host itself. Otherwise the watch asks again, right before the start.
+	subject.IsOver, subject.IsAboutToStart = true, !e.s.role.outlastsBoots() && e.s.keepsOldDisks(e.current())
 	ctx, cancel := context.WithTimeout(e.ctx, proofPatience+writeTimeout)
 	defer cancel()
 	unproven, err := e.s.prover.Prove(ctx, subject) // after an error, the watch and the verifier ask again

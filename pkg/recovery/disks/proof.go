@@ -6,11 +6,17 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file has the facts of proofRules. verify.Prover gathers them, and stores the proofs.
+//
+// A nova-compute that starts puts a file beside each evacuated instance's old files, and asks another host for it. It
+// deletes them all after a no, even on a shared storage and under a running guest. It keeps them after an error. Zed asks
+// the instance's present host. Nova 31 asks its rebuilder, and so do late releases of 28 to 30 (nova/compute/manager.py,
+// _destroy_evacuated_instances and _is_instance_storage_shared). So both hosts count.
 
 // Proof says whether an evacuated instance's new host shows the mark of its old one. If so, both have the same storage,
 // and the guest runs on its old disk. Only the arrivals from a host that has written a mark get a Proof.
@@ -56,9 +62,17 @@ type MarkAnswer struct {
 	HasAnswered bool
 	// Mark is zero if the host finds none.
 	Mark time.Time
+	// Absent are the instances that it was asked for, and of which its storage certainly has no disk.
+	Absent []string
 }
 
-func (m MarkAnswer) isNo() bool { return m.HasAnswered && m.Mark.IsZero() }
+// MarkAnswerOf returns the MarkAnswer in a monitor's answer to a question.
+func MarkAnswerOf(q instancemonitor.DiskQuestion, answer instancemonitor.DiskAnswer) MarkAnswer {
+	absent := slices.DeleteFunc(slices.Clone(q.Instances), func(id string) bool {
+		return slices.Contains(answer.Found, id) || slices.Contains(answer.Unknown, id)
+	})
+	return MarkAnswer{HasAnswered: true, Mark: answer.Mark, Absent: absent}
+}
 
 // Arrival is what is known of one evacuated instance.
 type Arrival struct {
@@ -70,6 +84,8 @@ type Arrival struct {
 	Rules   rules.Set
 	// Proof is the one that it has so far.
 	Proof Proof
+	// WasInDoubt is the IsInDoubt of its last Verdict. Silence does not end a doubt.
+	WasInDoubt bool
 	// Server is zero if Nova has not shown the instance.
 	Server    nova.Server
 	IsDeleted bool
@@ -92,6 +108,9 @@ type Arrival struct {
 type Verdict struct {
 	// Proof is ProofAwaited for any silence. The caller times that.
 	Proof Proof
+	// IsInDoubt is true if it has arrived with its disk, and has moved on. One of its hosts lacks the mark, and nobody has
+	// shown that its old files are gone. The source has to wait, even if the arrival is Proven.
+	IsInDoubt bool
 	// Needs is rules.RootDisk or rules.Aggregates if the caller has to set Arrival.HasDisk or Arrival.IsDeclared, and
 	// to judge again.
 	Needs rules.Fact
@@ -100,59 +119,114 @@ type Verdict struct {
 // Judge returns what follows for the arrival's proof.
 func (a Arrival) Judge() Verdict { return proofRules.first(a) }
 
-// HostsToAsk returns the hosts to ask for the source's mark: those on which the instance may have a disk, or may have
-// got one.
+// HostsToAsk returns the hosts to ask for the source's mark: the rebuilder and the present host of an instance that may
+// have a disk.
 func (a Arrival) HostsToAsk() []string {
 	mayHaveDisk, _ := rules.HostFacts{}.HasDiskOf(a.Server)
-	isElsewhere := a.Server.Host != "" && a.Server.Host != a.Source
-	switch {
-	case !mayHaveDisk, !isElsewhere, a.wasMissing():
+	if !mayHaveDisk || a.Server.Host == a.Source || a.wasMissing() {
 		return nil
-	case a.rebuilder() == "":
-		return []string{a.Server.Host}
 	}
-	return []string{a.Server.Host, a.rebuilder()}
+	hosts := slices.Compact([]string{a.rebuilder(), a.Server.Host})
+	return slices.DeleteFunc(hosts, func(host string) bool { return host == "" })
 }
 
-// rebuilder returns RebuiltOn while the proof is open. After that, the host may lose the storage without harm.
-func (a Arrival) rebuilder() string {
-	if !a.Proof.IsOpen() {
+// HasMovedOn reports whether the instance has left its rebuilder. Ask the hosts for its disk too, then.
+func (a Arrival) HasMovedOn() bool { return a.rebuilder() != a.Server.Host }
+
+// NeedsWitness reports whether only a third host can show that the old files of a proven instance are gone, by the
+// answers so far. Add the answers of the hosts that have had the source's storage, then.
+func (a Arrival) NeedsWitness() bool {
+	isContested := a.WasInDoubt || a.isDenied(a.first()) || a.isDenied(a.present())
+	hasWitness := a.counts(a.first()) || a.counts(a.present())
+	return a.Proof == Proven && a.HasMovedOn() && !a.hasNoHost() && isContested && !hasWitness
+}
+
+// LackingRebuilder returns the rebuilder if the instance has moved on, and that host has answered without the mark.
+// Otherwise it returns "".
+func (a Arrival) LackingRebuilder() string {
+	if !a.HasMovedOn() || !a.isDeniedByRebuilder() {
 		return ""
 	}
-	return a.RebuiltOn
+	return a.rebuilder()
 }
 
-// said returns the answer of the instance's present host, unless the host that has rebuilt it lacks the mark. A
-// migration has then taken a blank disk along.
-func (a Arrival) said() MarkAnswer {
-	if first := a.Answers[a.rebuilder()]; first.isNo() {
-		return first
+func (a Arrival) rebuilder() string { return cmp.Or(a.RebuiltOn, a.Server.Host) }
+
+// first returns the rebuilder's answer. It says nothing about an instance that Nova has on the source.
+func (a Arrival) first() MarkAnswer {
+	if a.Server.Host == a.Source {
+		return MarkAnswer{}
 	}
-	return a.Answers[a.Server.Host]
+	return a.Answers[a.rebuilder()]
 }
 
-func (a Arrival) isProvenAndSilent() bool    { return a.Proof == Proven && !a.said().HasAnswered }
-func (a Arrival) isDeleted() bool            { return a.IsDeleted }
-func (a Arrival) wasMissing() bool           { return a.Proof == ProofMissing }
-func (a Arrival) isUnread() bool             { return a.Server.ID == "" }
-func (a Arrival) isInDeadCell() bool         { return a.Server.Partial }
-func (a Arrival) hasNotLeft() bool           { return a.Server.Host == a.Source && a.Proof == "" }
-func (a Arrival) isRootDiskUnknown() bool    { return a.HasDisk == nil }
-func (a Arrival) hasOnlyVolumes() bool       { return !*a.HasDisk }
-func (a Arrival) isDeclarationUnknown() bool { return a.IsDeclared == nil }
-func (a Arrival) hasAnswer() bool            { return a.said().HasAnswered }
-func (a Arrival) isDeclaredOutside() bool    { return *a.IsDeclared && a.IsOutside }
+func (a Arrival) present() MarkAnswer { return a.Answers[a.Server.Host] }
 
-// hasFreshMark falls back on the evacuation's time. A host on Ceph returns without the proofs, and its record takes the
-// time of its last mark along.
-func (a Arrival) hasFreshMark() bool {
-	return isFresh(a.said().Mark, cmp.Or(a.Storage.LastMark, a.Since))
+// isFresh falls back on the evacuation's time. A host on Ceph returns without the proofs, and its record takes the time
+// of its last mark along.
+func (a Arrival) isFresh(m MarkAnswer) bool {
+	return isFresh(m.Mark, cmp.Or(a.Storage.LastMark, a.Since))
 }
 
-// hasOldMarkThatCounts reports whether a mark counts as it does for a destination: under a declaration. It may be in a
-// copy beneath a mount that has vanished, so a storage in which a host has found a fresh one is the true one.
-func (a Arrival) hasOldMarkThatCounts() bool {
-	return !a.said().Mark.IsZero() && *a.IsDeclared && !a.Storage.IsShared
+// counts reports whether an answer shows the source's storage. An old mark counts as it does for a destination: under
+// a declaration. It may be in a copy beneath a mount that has vanished, so a storage in which a host has found a fresh
+// one is the true one.
+func (a Arrival) counts(m MarkAnswer) bool {
+	isDeclared := a.IsDeclared != nil && *a.IsDeclared
+	return a.isFresh(m) || (!m.Mark.IsZero() && isDeclared && !a.Storage.IsShared)
+}
+
+func (a Arrival) isDenied(m MarkAnswer) bool { return m.HasAnswered && !a.counts(m) }
+
+// isAgreed reports whether one of the two hosts has given such an answer, and the other has too or is silent.
+func (a Arrival) isAgreed(isYes func(MarkAnswer) bool) bool {
+	first, present := a.first(), a.present()
+	if first.HasAnswered && present.HasAnswered {
+		return isYes(first) && isYes(present)
+	}
+	return !a.WasInDoubt && (isYes(first) || isYes(present))
+}
+
+func (a Arrival) isSilent() bool              { return !a.first().HasAnswered && !a.present().HasAnswered }
+func (a Arrival) isProvenAndSilent() bool     { return a.Proof == Proven && a.isSilent() && !a.WasInDoubt }
+func (a Arrival) isDeleted() bool             { return a.IsDeleted }
+func (a Arrival) wasMissing() bool            { return a.Proof == ProofMissing }
+func (a Arrival) isUnread() bool              { return a.Server.ID == "" }
+func (a Arrival) isInDeadCell() bool          { return a.Server.Partial }
+func (a Arrival) hasNotLeft() bool            { return a.Server.Host == a.Source && a.Proof == "" }
+func (a Arrival) hasNoHost() bool             { return a.Server.Host == "" }
+func (a Arrival) hasOnlyFreshMarks() bool     { return a.isAgreed(a.isFresh) }
+func (a Arrival) isRootDiskUnknown() bool     { return a.HasDisk == nil }
+func (a Arrival) hasOnlyVolumes() bool        { return !*a.HasDisk }
+func (a Arrival) isDeclarationUnknown() bool  { return a.IsDeclared == nil }
+func (a Arrival) hasOnlyMarksThatCount() bool { return a.isAgreed(a.counts) }
+func (a Arrival) isDeniedByRebuilder() bool   { return a.isDenied(a.first()) }
+func (a Arrival) isSilentOutside() bool       { return *a.IsDeclared && a.IsOutside && a.isSilent() }
+
+// hasArrivedWithItsDisk reports whether the rebuild is known to have found the old disk.
+func (a Arrival) hasArrivedWithItsDisk() bool {
+	return a.Proof == Proven || a.WasInDoubt || a.counts(a.first())
+}
+
+// hasTakenItsDiskAway reports whether the old files are no longer the disk of an instance that has arrived with it: it
+// is shelved, or a host with the source's storage finds none of them. The word of its present host would not do. That
+// host may have lost the mount, and have a stale copy beneath it.
+func (a Arrival) hasTakenItsDiskAway() bool {
+	if !a.hasArrivedWithItsDisk() || !a.HasMovedOn() {
+		return false
+	}
+	for _, m := range a.Answers {
+		if a.counts(m) && slices.Contains(m.Absent, a.Server.ID) {
+			return true
+		}
+	}
+	return a.hasNoHost()
+}
+
+// hasLapsed reports whether the rebuilder has lost the storage in which a proven instance still has its disk.
+func (a Arrival) hasLapsed() bool {
+	usesOldFiles := !a.HasMovedOn() || a.counts(a.present())
+	return a.hasArrivedWithItsDisk() && a.isDeniedByRebuilder() && usesOldFiles
 }
 
 // wasGivenUp reports whether the disk was lost on purpose. local_disks=evacuate gives up no disk that is believed to be

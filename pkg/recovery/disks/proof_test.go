@@ -6,23 +6,22 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 func TestProofRules(t *testing.T) {
 	type facts struct {
-		was  Proof
-		said MarkAnswer
-		// first is the answer of the host that has rebuilt it, from which it has moved on.
-		first                                                MarkAnswer
+		was                                                  Proof
+		said                                                 MarkAnswer
 		rules                                                rules.Set
 		isDeclared, isShared, isOutside, isVolume, isDeleted bool
 		hasNoRecord, isUnread, isInDeadCell, isOnSource      bool
 	}
 	lastMark := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
-	mark, noMark := MarkAnswer{true, lastMark.Add(-MarkLifetime)}, MarkAnswer{HasAnswered: true}
-	oldMark := MarkAnswer{true, mark.Mark.Add(-time.Second)}
+	mark, noMark := MarkAnswer{HasAnswered: true, Mark: lastMark.Add(-MarkLifetime)}, MarkAnswer{HasAnswered: true}
+	oldMark := MarkAnswer{HasAnswered: true, Mark: mark.Mark.Add(-time.Second)}
 	evacuates, waived := rules.Set{LocalDisks: rules.Evacuate}, rules.Set{GivesUpDisks: true}
 	for name, c := range map[string]struct {
 		facts
@@ -57,13 +56,11 @@ func TestProofRules(t *testing.T) {
 		"Nova has not shown it":             {facts{said: mark, isUnread: true}, ""},
 		"its cell is down":                  {facts{said: mark, isInDeadCell: true}, ProofAwaited},
 		"it has not left":                   {facts{isOnSource: true}, ""},
-		"the first host lacks the mark":     {facts{was: ProofAwaited, first: noMark, said: mark}, ProofMissing},
-		"it has lost it after the proof":    {facts{was: Proven, first: noMark, said: mark}, Proven},
 	} {
-		a := Arrival{Source: "source", Rules: c.rules, Proof: c.was, IsDeleted: c.isDeleted, RebuiltOn: "first",
+		a := Arrival{Source: "source", Rules: c.rules, Proof: c.was, IsDeleted: c.isDeleted, RebuiltOn: "present",
 			Storage: record.Storage{LastMark: lastMark, Kind: "files", IsShared: c.isShared},
 			Server:  nova.Server{ID: "a", Host: "present", Partial: c.isInDeadCell},
-			Answers: map[string]MarkAnswer{"first": c.first, "present": c.said}}
+			Answers: map[string]MarkAnswer{"present": c.said}}
 		switch {
 		case c.hasNoRecord:
 			a.Storage, a.Since = record.Storage{}, lastMark
@@ -84,9 +81,78 @@ func TestProofRules(t *testing.T) {
 	}
 }
 
+func TestProofRulesForAnInstanceThatHasMovedOn(t *testing.T) {
+	type facts struct {
+		was                     Proof
+		first, present, witness MarkAnswer
+		wasInDoubt, isShelved   bool
+	}
+	var (
+		no      = MarkAnswer{HasAnswered: true, Absent: []string{"a"}}
+		yes     = MarkAnswer{HasAnswered: true, Mark: noon}
+		gone    = MarkAnswer{HasAnswered: true, Mark: noon, Absent: []string{"a"}}
+		stale   = MarkAnswer{HasAnswered: true, Mark: noon.Add(-2 * MarkLifetime)}
+		proven  = Verdict{Proof: Proven}
+		missing = Verdict{Proof: ProofMissing}
+		awaited = Verdict{Proof: ProofAwaited}
+		doubt   = Verdict{Proof: ProofAwaited, IsInDoubt: true}
+	)
+	for name, c := range map[string]struct {
+		facts
+		want         Verdict
+		needsWitness bool
+	}{
+		"both have the mark":                  {facts: facts{first: yes, present: yes}, want: proven},
+		"only the first answers":              {facts: facts{first: yes}, want: proven},
+		"only the present one answers":        {facts: facts{present: yes}, want: proven},
+		"the first lacks the mark":            {facts: facts{first: no, present: yes}, want: missing},
+		"the first has a stale copy":          {facts: facts{first: stale, present: yes}, want: missing},
+		"it has taken its disk along":         {facts: facts{first: gone, present: no}, want: proven},
+		"its files are still there":           {facts: facts{first: yes, present: no}, want: doubt},
+		"the first is silent":                 {facts: facts{present: no}, want: awaited},
+		"it is shelved":                       {facts: facts{first: yes, isShelved: true}, want: proven},
+		"it is shelved with a blank disk":     {facts: facts{first: no, isShelved: true}, want: missing},
+		"it is shelved, and nobody answers":   {facts: facts{isShelved: true}, want: awaited},
+		"proven, and both are silent":         {facts: facts{was: Proven}},
+		"proven, and moved to local disks":    {facts: facts{was: Proven, first: gone, present: no}, want: proven},
+		"proven, and the first has lost it":   {facts: facts{was: Proven, first: no, present: yes}, want: missing},
+		"the same, while a resize renames it": {facts: facts{was: Proven, first: no, present: gone}, want: missing},
+		"proven, and the present one has":     {facts: facts{was: Proven, first: yes, present: no}, want: doubt},
+		"proven, and that has a stale copy":   {facts: facts{was: Proven, first: yes, present: stale}, want: doubt},
+		"proven, shelved, and the first lost": {facts: facts{was: Proven, first: no, isShelved: true}, want: proven},
+		"the mount is back":                   {facts: facts{was: Proven, wasInDoubt: true, first: yes, present: yes}, want: proven},
+		"the doubted host falls silent":       {facts: facts{was: Proven, wasInDoubt: true, first: yes}, want: doubt},
+
+		"all fall silent":             {facts{was: Proven, wasInDoubt: true}, doubt, true},
+		"nobody can see its files":    {facts{was: Proven, present: no}, doubt, true},
+		"only the first says no":      {facts{was: Proven, first: no}, doubt, true},
+		"a witness finds no files":    {facts{was: Proven, present: no, witness: gone}, proven, true},
+		"a witness finds them":        {facts{was: Proven, first: no, present: no, witness: yes}, doubt, true},
+		"a witness lacks the storage": {facts{was: Proven, present: no, witness: no}, doubt, true},
+	} {
+		a := Arrival{Source: "source", Since: noon, Proof: c.was, WasInDoubt: c.wasInDoubt, RebuiltOn: "first",
+			Server: nova.Server{ID: "a", Host: "present"}, HasDisk: new(true), IsDeclared: new(false),
+			Answers: map[string]MarkAnswer{"first": c.first, "present": c.present, "witness": c.witness}}
+		if c.isShelved {
+			a.Server.Host = ""
+		}
+		if got := a.Judge(); got != c.want || a.NeedsWitness() != c.needsWitness {
+			t.Errorf("%s: got %+v, and needs a witness: %t; want %+v", name, got, a.NeedsWitness(), c.want)
+		}
+	}
+}
+
+func TestADiskThatCannotBeReadIsNotAbsent(t *testing.T) {
+	q := instancemonitor.DiskQuestion{Instances: []string{"found", "unknown", "gone"}}
+	got := MarkAnswerOf(q, instancemonitor.DiskAnswer{Found: []string{"found"}, Unknown: []string{"unknown"}})
+	if !slices.Equal(got.Absent, []string{"gone"}) {
+		t.Errorf("absent: got %q, want only the one that is gone", got.Absent)
+	}
+}
+
 func TestAFreshMarkNeedsNoQuery(t *testing.T) {
 	a := Arrival{Source: "source", Since: noon, Server: nova.Server{ID: "a", Host: "present"},
-		Answers: map[string]MarkAnswer{"present": {true, noon}}}
+		Answers: map[string]MarkAnswer{"present": {HasAnswered: true, Mark: noon}}}
 	if got := a.Judge(); got != (Verdict{Proof: Proven}) {
 		t.Errorf("got %+v, want it proven at once", got)
 	}
@@ -99,11 +165,12 @@ func TestProofAsksTheHostsThatMayHaveADisk(t *testing.T) {
 		proof  Proof
 		want   []string
 	}{
-		"its proof is open":    {moved, ProofAwaited, []string{"present", "first"}},
-		"it is proven":         {moved, Proven, []string{"present"}},
+		"its proof is open":    {moved, ProofAwaited, []string{"first", "present"}},
+		"it is proven":         {moved, Proven, []string{"first", "present"}},
+		"it has stayed":        {nova.Server{Host: "first", FromImage: true}, Proven, []string{"first"}},
 		"its proof is missing": {moved, ProofMissing, nil},
 		"it has only volumes":  {nova.Server{Host: "present"}, "", nil},
-		"it has no host":       {nova.Server{FromImage: true}, "", nil},
+		"it has no host":       {nova.Server{FromImage: true}, "", []string{"first"}},
 		"it has not left":      {nova.Server{Host: "source", FromImage: true}, "", nil},
 	} {
 		a := Arrival{Source: "source", RebuiltOn: "first", Server: c.server, Proof: c.proof}

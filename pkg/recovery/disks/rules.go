@@ -27,7 +27,8 @@
 //	sight       whether one host has one disk: Yes, Declared, No or Unknown
 //	reach       the usable hosts, by their sights of one disk
 //	arrival     an instance that an evacuation has moved
-//	proof       whether an arrival's new host shows the source's mark
+//	rebuilder   the host to which it was evacuated; it may have moved on since
+//	proof       whether an arrival's rebuilder, or else its present host, shows the source's mark
 //	trouble     what would keep the disks of a running host from moving
 package disks
 
@@ -63,23 +64,26 @@ var timeoutRules = table[Wait, time.Duration]{
 	{otherwise[Wait], answerTimeout},
 }
 
-// proofRules decide whether an evacuated instance is proven to run on its old disk. A rule may read a fact that costs a
-// query only below the rule that Needs it.
+// proofRules decide whether an evacuated instance is proven to run on its old disk, and whether a start of its old host
+// would still spare that disk. A rule may read a fact that costs a query only below the rule that Needs it.
 var proofRules = table[Arrival, Verdict]{
-	{Arrival.isProvenAndSilent, Verdict{}}, // Nova keeps the files if that host does not answer it either
+	{Arrival.isProvenAndSilent, Verdict{}}, // Nova keeps the files if those hosts do not answer it either
 	{Arrival.isDeleted, Verdict{Proof: ProofWaived}},
 	{Arrival.wasMissing, Verdict{}},
 	{Arrival.isUnread, Verdict{}},
 	{Arrival.isInDeadCell, Verdict{Proof: ProofAwaited}},
 	{Arrival.hasNotLeft, Verdict{}}, // its evacuation is open
-	{Arrival.hasFreshMark, Verdict{Proof: Proven}},
+	{Arrival.hasOnlyFreshMarks, Verdict{Proof: Proven}},
 	{Arrival.isRootDiskUnknown, Verdict{Needs: rules.RootDisk}},
 	{Arrival.hasOnlyVolumes, Verdict{Proof: ProofNeedless}},
 	{Arrival.isDeclarationUnknown, Verdict{Needs: rules.Aggregates}},
-	{Arrival.hasOldMarkThatCounts, Verdict{Proof: Proven}},
+	{Arrival.hasOnlyMarksThatCount, Verdict{Proof: Proven}},
+	{Arrival.hasLapsed, Verdict{Proof: ProofMissing}},
+	{Arrival.hasTakenItsDiskAway, Verdict{Proof: Proven}},
+	{Arrival.hasArrivedWithItsDisk, Verdict{Proof: ProofAwaited, IsInDoubt: true}}, // a migration may just be ending
 	{Arrival.wasGivenUp, Verdict{Proof: ProofNeedless}},
-	{Arrival.hasAnswer, Verdict{Proof: ProofMissing}},
-	{Arrival.isDeclaredOutside, Verdict{Proof: ProofNeedless}},
+	{Arrival.isDeniedByRebuilder, Verdict{Proof: ProofMissing}}, // a migration takes a blank disk along
+	{Arrival.isSilentOutside, Verdict{Proof: ProofNeedless}},
 	{otherwise[Arrival], Verdict{Proof: ProofAwaited}},
 }
 

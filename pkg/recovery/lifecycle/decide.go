@@ -153,6 +153,9 @@ func (h *State) planForget() Step {
 		if wait, blocked := h.awaitEmptyQueue(provenStopped); blocked {
 			return wait
 		}
+		if wait, blocked := h.awaitProofs(QueryLapsedProofs); blocked {
+			return wait
+		}
 	}
 	return h.claimFor(Forget)
 }

@@ -44,7 +44,7 @@ func TestNoComputeStartsWhileAProofIsLacking(t *testing.T) {
 			QueryEvacuations:  {Evacuations: []nova.Migration{done}},
 		}, func(s Step) bool { return s.Next.Restart.Number > 0 }},
 	} {
-		decide := func(proofs Result, isCellDown bool) Step {
+		decideWith := func(facts map[Query]Result, isCellDown bool) Step {
 			h := State{
 				Record: record.NewlyFenced("compute-1", "", record.Stamp{At: t0}).Finished(t0),
 				Self:   "ctl1", HasPower: true, Now: t0, FencedAt: t0, Ownership: Ownership{State: Claimable},
@@ -55,16 +55,24 @@ func TestNoComputeStartsWhileAProofIsLacking(t *testing.T) {
 						DisabledReason: record.ReasonPrefix}},
 			}
 			c.known(&h)
-			facts := map[Query]Result{QueryUnprovenDisks: proofs}
 			maps.Copy(facts, c.facts)
 			s, _ := decided(h, facts)
 			return s
+		}
+		decide := func(proofs Result, isCellDown bool) Step {
+			return decideWith(map[Query]Result{QueryUnprovenDisks: proofs}, isCellDown)
 		}
 		if s := decide(Result{OK: true}, false); !c.starts(s) {
 			t.Errorf("%s, with all proofs: got action %d, %s", name, s.Action, s.Next.Encode())
 		}
 		if s := decide(Result{OK: true}, true); c.starts(s) {
 			t.Errorf("%s: it goes ahead while Nova cannot list the evacuations", name)
+		}
+		lapsed := Result{OK: true, Unproven: []verify.Result{{Instance: "a", Proof: disks.ProofMissing}}}
+		s := decideWith(map[Query]Result{QueryUnprovenDisks: {OK: true}, QueryLapsedProofs: lapsed}, false)
+		// That advice may stand for months. The hosts are asked again when the gate waits.
+		if c.starts(s) && s.Next.Status.Reason != record.ReasonPowerOn {
+			t.Errorf("%s: it goes ahead although a proof has lapsed", name)
 		}
 		for proof, want := range map[disks.Proof]record.Urgency{
 			disks.ProofAwaited: record.NoAction, disks.ProofUnanswered: record.ActionRequired,

@@ -110,7 +110,7 @@ func (v Verification) split() (detailed, brief []Result) {
 	hasWritten := func(r Result) bool { return !r.AliveAt.IsZero() }
 	if at := slices.IndexFunc(brief, hasWritten); at >= 0 && !slices.ContainsFunc(detailed, hasWritten) {
 		r := brief[at]
-		r.Instance, r.Name, r.Host, r.Subject = "", "", "", ""
+		r.Instance, r.Name, r.Host, r.Subject, r.LackedOn = "", "", "", "", ""
 		detailed, brief = append(detailed, r), slices.Delete(brief, at, at+1)
 	}
 	return detailed, brief
@@ -126,7 +126,7 @@ func (v Verification) pair(r Result) string {
 	}
 	r = r.stored()
 	fields := []string{string(r.State), string(r.Cause), seconds(r.SilentAt), seconds(r.AliveAt),
-		r.Instance, r.Name, r.Host, r.Subject}
+		r.Instance, r.Name, r.Host, r.Subject, r.LackedOn}
 	for n, field := range fields {
 		fields[n] = url.QueryEscape(field)
 	}
@@ -139,7 +139,7 @@ func (r Result) stored() Result {
 		r.SilentAt = time.Time{}
 	}
 	if r.State != NeedsLook && !r.DiskMayBeReplaced() && !r.Proof.IsLacking() {
-		r.Instance, r.Name, r.Host, r.Subject = "", "", "", ""
+		r.Instance, r.Name, r.Host, r.Subject, r.LackedOn = "", "", "", "", ""
 	}
 	r.Name = strings.ToValidUTF8(r.Name[:min(len(r.Name), maxName)], "")
 	return r
@@ -224,6 +224,7 @@ func (v Verification) Adds(stored Verification) bool {
 		}
 		if r.Instance == "" {
 			r.Instance, r.Name, r.Host, r.Subject = theirs.Instance, theirs.Name, theirs.Host, theirs.Subject
+			r.LackedOn = theirs.LackedOn
 		}
 		return !r.equal(theirs)
 	}
@@ -274,14 +275,14 @@ func Parse(key, value string) (Verification, error) {
 			brief = append(brief, parseBriefList(key, text)...)
 			continue
 		}
-		var f [8]string
+		var f [9]string
 		for n, field := range strings.Split(text, ",") {
 			if n < len(f) {
 				f[n], _ = url.QueryUnescape(field)
 			}
 		}
 		results = append(results, Result{Evacuation: id, State: State(f[0]), Cause: Cause(f[1]),
-			SilentAt: at(f[2]), AliveAt: at(f[3]), Instance: f[4], Name: f[5], Host: f[6], Subject: f[7]})
+			SilentAt: at(f[2]), AliveAt: at(f[3]), Instance: f[4], Name: f[5], Host: f[6], Subject: f[7], LackedOn: f[8]})
 	}
 	unknown := func(r Result) bool {
 		return !slices.Contains([]State{Starting, Working, NeedsLook, Unverified, Exempt}, r.State)

@@ -85,6 +85,7 @@ func (v Verification) WithProofs(other Verification) Verification {
 			ours.Host = cmp.Or(theirs.Host, ours.Host)
 		}
 		ours.Instance, ours.Name = cmp.Or(ours.Instance, theirs.Instance), cmp.Or(ours.Name, theirs.Name)
+		ours.LackedOn = cmp.Or(ours.LackedOn, theirs.LackedOn)
 		ours.Proof, ours.Disk = ours.Proof.Later(theirs.Proof), ours.Disk.later(theirs.Disk)
 		changed = append(changed, ours)
 	}
@@ -124,7 +125,7 @@ func parseProofLists(pairs map[string]string) map[int]disks.Proof {
 
 // WhyUnproven says in a sentence why an instance from source may run on a blank disk. r.Proof must be lacking.
 func (r Result) WhyUnproven(source string) string {
-	host := cmp.Or(r.Host, "its new host")
+	host := cmp.Or(r.LackedOn, r.Host, "its new host")
 	if r.Proof == disks.ProofMissing {
 		return fmt.Sprintf("The storage of %s was not on %s after the instance had arrived.", source, host)
 	}
@@ -144,7 +145,8 @@ func (r Result) SaveOldDisk(source string) string {
 	copyDisk := "copy its old disk from the instance storage of " + source + "."
 	if r.Proof == disks.ProofMissing {
 		// A copy beneath a missing mount would be hidden when that returns, with all that the guest has written since.
-		return "Stop the instance, and do not migrate it. If its host has lost the mount, repair that. Otherwise " + copyDisk
+		return fmt.Sprintf("Stop the instance, and do not migrate it. If %s has lost the mount, repair that. Otherwise %s",
+			cmp.Or(r.LackedOn, "its host"), copyDisk)
 	}
 	return "Start that monitor, or check the instance's data. If that is lost, " + copyDisk
 }

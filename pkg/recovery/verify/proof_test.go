@@ -42,3 +42,16 @@ func TestAnOpenEvacuationThatALaterOneHasReplacedIsNoArrival(t *testing.T) {
 		}
 	}
 }
+
+func TestTheRebuilderThatLacksTheMarkSurvivesTheStoreAndASupervisorThatDropsIt(t *testing.T) {
+	missing := Result{Evacuation: 1, State: Working, Instance: "a", Host: "present", LackedOn: "first"}
+	ours := Verification{Host: "compute-1", Source: "compute-1", Since: time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)}.
+		with([]Result{missing.withProof(disks.ProofMissing)})
+	stored, _ := Parse(ours.Host, ours.Encode())
+	older, _ := Parse(ours.Host, strings.Replace(ours.Encode(), ",,first", "", 1)) // as release 0.9.0 writes it
+	for name, v := range map[string]Verification{"stored": stored, "merged": ours.Merge(older)} {
+		if why := v.Results[0].WhyUnproven("compute-1"); !strings.Contains(why, "not on first") || !v.Adds(older) {
+			t.Errorf("%s: got %q, want it to name the first host, and to be stored again", name, why)
+		}
+	}
+}

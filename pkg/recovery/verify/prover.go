@@ -30,6 +30,8 @@ type Prover struct {
 	Store Store
 	// Monitors is nil if they are not asked. A record may still await proofs then, and all hosts count as silent.
 	Monitors instancemonitor.Monitors
+	// PeersOf returns the hosts that have last reported a source's mark, all by their names in Nova.
+	PeersOf func(source string) []string
 	// IsOutside reports whether a host, by its name in Nova, is known to be no node of the cluster.
 	IsOutside func(host string) bool
 	// EnsureQuorum returns an error unless this node may write.
@@ -37,9 +39,16 @@ type Prover struct {
 	Now          func() time.Time
 
 	mu sync.Mutex
-	// found has only the proofs, by the key of the old host's record. awaitedSince is by that key and the evacuation.
-	found        map[string]Verification
-	awaitedSince map[string]map[int]time.Time
+	// found has only the proofs, by the key of the old host's record. waits is by that key and the evacuation.
+	found map[string]Verification
+	waits map[string]map[int]proofWait
+}
+
+// proofWait is the wait for the answer that decides about an arrival.
+type proofWait struct {
+	since time.Time
+	// isInDoubt is as in disks.Verdict.
+	isInDoubt bool
 }
 
 // Subject is an evacuation whose arrivals are to be proven.
@@ -54,14 +63,16 @@ type Subject struct {
 	// is, because each write delays Pacemaker's scheduler.
 	IsOver bool
 	// IsAboutToStart has the proven instances' hosts asked again. A nova-compute that starts deletes an instance's
-	// files if its present host does not see them then, even on a shared storage, and under a running guest.
+	// files if its rebuilder or its present host does not see them then.
 	IsAboutToStart bool
-	// Patience, unless zero, limits the wait for the monitors.
+	// Patience, unless zero, limits the wait for the monitors. It does not apply to a doubt, which a slow storage would
+	// otherwise turn into an alert.
 	Patience time.Duration
 }
 
 // Prove seeks the proofs that a subject lacks. It returns those of Verification.Unproven whose old disks a start of the
-// old host's nova-compute would delete. With an error, there may be more.
+// old host's nova-compute would delete. A proven instance that is in doubt is among them, as awaited. With an error,
+// there may be more.
 func (p *Prover) Prove(ctx context.Context, s Subject) ([]Result, error) {
 	stored, _, err := p.load(ctx, s.Host)
 	if err != nil {
@@ -85,13 +96,23 @@ func (p *Prover) Prove(ctx context.Context, s Subject) ([]Result, error) {
 	due := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool {
 		m, isListed := listed[r.Evacuation]
 		mayBeDeleted := r.Proof == disks.ProofMissing && r.Instance != "" && !isListed
-		mayHaveLapsed := r.Proof == disks.Proven && s.IsAboutToStart && m.AwaitsSource()
+		isAskedAgain := s.IsAboutToStart || p.isInDoubt(s.Host, r)
+		mayHaveLapsed := r.Proof == disks.Proven && isAskedAgain && m.AwaitsSource()
 		return !r.isToBeProven(s.Storage.HasMarked()) && !mayBeDeleted && !mayHaveLapsed
 	})
 	judged, judgeErr := p.judge(ctx, s, due, evacuations)
 	found := p.remember(s.Verification, judged)
 	err = errors.Join(judgeErr, p.save(ctx, s, stored, found))
-	return v.WithProofs(found).atStake(evacuations), err
+	v = v.WithProofs(found)
+	var doubted []Result
+	for _, r := range due {
+		r, _ = v.Find(r.Evacuation)
+		if r.Proof == disks.Proven && p.isInDoubt(s.Host, r) {
+			r.Proof = disks.ProofAwaited
+			doubted = append(doubted, r)
+		}
+	}
+	return v.with(doubted).atStake(evacuations), err
 }
 
 // withArrivals adds a result for each instance whose evacuation has ended, and that the old host has yet to complete.
@@ -131,7 +152,7 @@ func (v Verification) atStake(evacuations []nova.Migration) []Result {
 	})
 }
 
-// judge asks the present hosts of some results' instances. It returns the results that it has got a Proof for, also
+// judge asks the hosts of some results' instances. It returns the results that it has got a Proof for, also
 // with an error.
 func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations []nova.Migration) ([]Result, error) {
 	arrivals := make([]arrival, len(due))
@@ -141,6 +162,7 @@ func (p *Prover) judge(ctx context.Context, s Subject, due []Result, evacuations
 	for n, r := range due {
 		reading.Go(func() error {
 			arrivals[n] = arrival{r, s.arrivalOf(r, evacuations)}
+			arrivals[n].facts.WasInDoubt = p.isInDoubt(s.Host, r)
 			return arrivals[n].read(ctx, cloud)
 		})
 	}
@@ -224,23 +246,46 @@ func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) ma
 		return nil
 	}
 	var hosts []string
+	q := instancemonitor.DiskQuestion{Source: s.Source}
 	for _, a := range arrivals {
-		hosts = append(hosts, a.facts.HostsToAsk()...)
+		toAsk := a.facts.HostsToAsk()
+		hosts = append(hosts, toAsk...)
+		if len(toAsk) > 0 && a.facts.HasMovedOn() {
+			q.Instances = append(q.Instances, a.Instance)
+		}
+		if a.facts.WasInDoubt && a.Proof == disks.Proven {
+			s.Patience = 0
+		}
 	}
-	slices.Sort(hosts)
-	hosts = slices.Compact(hosts)
-	if s.Patience > 0 {
+	answers := p.ask(ctx, s.Patience, hosts, q)
+	needsWitness := func(a arrival) bool {
+		a.facts.Answers = answers
+		return a.facts.NeedsWitness()
+	}
+	if slices.ContainsFunc(arrivals, needsWitness) {
+		isAsked := func(host string) bool { return slices.Contains(hosts, host) }
+		maps.Copy(answers, p.ask(ctx, s.Patience, slices.DeleteFunc(p.PeersOf(s.Source), isAsked), q))
+	}
+	return answers
+}
+
+// ask asks some hosts at once, and returns their answers by host. patience is as in Subject.
+func (p *Prover) ask(
+	ctx context.Context, patience time.Duration, hosts []string, q instancemonitor.DiskQuestion,
+) map[string]disks.MarkAnswer {
+	hosts = slices.Compact(slices.Sorted(slices.Values(hosts)))
+	if patience > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.Patience)
+		ctx, cancel = context.WithTimeout(ctx, patience)
 		defer cancel()
 	}
 	answers := make([]disks.MarkAnswer, len(hosts))
 	var asking sync.WaitGroup
 	for n, host := range hosts {
 		asking.Go(func() {
-			answer, err := p.Monitors.Disks(ctx, host, instancemonitor.DiskQuestion{Source: s.Source})
+			answer, err := p.Monitors.Disks(ctx, host, q)
 			if err == nil {
-				answers[n] = disks.MarkAnswer{HasAnswered: true, Mark: answer.Mark}
+				answers[n] = disks.MarkAnswerOf(q, answer)
 			}
 		})
 	}
@@ -273,10 +318,11 @@ func (p *Prover) proofOf(ctx context.Context, host string, a arrival, judge *Dis
 	if hasOnlyVolumes := facts.HasDisk != nil && !*facts.HasDisk; hasOnlyVolumes {
 		r.Disk = r.Disk.later(DiskKept)
 	}
-	if verdict.Proof == disks.ProofAwaited {
-		return p.awaiting(host, r), nil
+	r = r.withProof(p.timeVerdict(host, r, verdict))
+	if r.Proof == disks.ProofMissing {
+		r.LackedOn = facts.LackingRebuilder()
 	}
-	return r.withProof(verdict.Proof), nil
+	return r, nil
 }
 
 // addFact queries the fact that a verdict needs.
@@ -291,22 +337,45 @@ func (p *Prover) addFact(ctx context.Context, a *disks.Arrival, needed rules.Fac
 	return err
 }
 
-// awaiting returns a result for which no answer has come.
-func (p *Prover) awaiting(host string, r Result) Result {
+// timeVerdict returns the proof of a verdict, after the time for which its result has been awaited. A doubt about a proven
+// instance ends as ProofMissing: only that replaces Proven in the store, where an operator can waive it.
+func (p *Prover) timeVerdict(host string, r Result, verdict disks.Verdict) disks.Proof {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.awaitedSince == nil {
-		p.awaitedSince = map[string]map[int]time.Time{}
+	isProven := r.Proof == disks.Proven
+	switch {
+	case verdict.Proof != disks.ProofAwaited:
+		delete(p.waits[host], r.Evacuation)
+		return verdict.Proof
+	case isProven && !verdict.IsInDoubt:
+		return disks.Proven
 	}
-	if p.awaitedSince[host] == nil {
-		p.awaitedSince[host] = map[int]time.Time{}
+	if p.waits == nil {
+		p.waits = map[string]map[int]proofWait{}
 	}
-	since := cmp.Or(p.awaitedSince[host][r.Evacuation], p.Now())
-	p.awaitedSince[host][r.Evacuation] = since
-	if p.Now().Sub(since) >= ProofTimeout {
-		return r.withProof(disks.ProofUnanswered)
+	if p.waits[host] == nil {
+		p.waits[host] = map[int]proofWait{}
 	}
-	return r.withProof(disks.ProofAwaited)
+	wait := p.waits[host][r.Evacuation]
+	if isProven && !wait.isInDoubt { // another supervisor has ended that wait
+		wait = proofWait{}
+	}
+	wait = proofWait{since: cmp.Or(wait.since, p.Now()), isInDoubt: wait.isInDoubt || verdict.IsInDoubt}
+	p.waits[host][r.Evacuation] = wait
+	switch {
+	case p.Now().Sub(wait.since) < ProofTimeout:
+		return disks.ProofAwaited
+	case isProven:
+		return disks.ProofMissing
+	}
+	return disks.ProofUnanswered
+}
+
+// isInDoubt returns the value of disks.Arrival.WasInDoubt.
+func (p *Prover) isInDoubt(host string, r Result) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.waits[host][r.Evacuation].isInDoubt
 }
 
 // remember adds the proofs in some results to those of v's host, and returns all.
@@ -342,7 +411,7 @@ func (p *Prover) Forget(host string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.found, host)
-	delete(p.awaitedSince, host)
+	delete(p.waits, host)
 }
 
 // load returns a host's stored verification, which is zero if there is none, and the number of all.

@@ -116,6 +116,9 @@ type Result struct {
 	// Instance and Name identify the instance, Host is where it runs, and Subject is the port, volume or host that
 	// Cause is about. They are stored only for the first findings and disks at risk; see Verification.Encode.
 	Instance, Name, Host, Subject string
+	// LackedOn is the host that has rebuilt the instance, if its proof is missing there, and the instance has moved on.
+	// It is stored with Host.
+	LackedOn string
 	// The first sign of life, which is the guest's first write, came after SilentAt and no later than AliveAt, by Nova's
 	// clock. SilentAt is zero if the first probe already found it, and AliveAt while no probe has.
 	SilentAt, AliveAt time.Time
@@ -235,6 +238,8 @@ func (v Verification) Merge(stored Verification) Verification {
 	for _, theirs := range stored.Results {
 		ours, known := v.Find(theirs.Evacuation)
 		disk, proof := ours.Disk.later(theirs.Disk), ours.Proof.Later(theirs.Proof)
+		ours.LackedOn = cmp.Or(theirs.LackedOn, ours.LackedOn)
+		theirs.LackedOn = ours.LackedOn
 		if known && ours.State.progress() > theirs.State.progress() &&
 			(ours.State != Unverified || theirs.State != NeedsLook) {
 			ours.Disk, ours.Proof = disk, proof
