@@ -237,7 +237,7 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, faultLeavesGuest bool) b
 	ended := faultLeavesGuest || i.Server.VMState == vmError
 	switch e.Status {
 	case nova.StatusFailed:
-		return faultLeavesGuest || i.failedWithGuest(e.Dest)
+		return !i.HasOldDomainOn(e.Dest) && (faultLeavesGuest || i.failedWithGuest(e.Dest))
 	case nova.StatusPreMigrating:
 		// The instance need not be in error: the database may fail after the task is cleared and before the host is
 		// changed.
@@ -257,7 +257,7 @@ func (r *reader) mayHaveGuest(e Evacuation, i Instance, faultLeavesGuest bool) b
 // and the next failure replaces it. Nor are the events of the failed record's own request, because records cross.
 func (i Instance) failedWithGuest(host string) bool {
 	there := func(e Evacuation) bool { return slices.Contains(e.rebuildHosts(), host) }
-	return slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
+	return !i.HasOldDomainOn(host) && slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		disproves := func(later Evacuation) bool {
 			isLater := later.Events.Started.After(cmp.Or(e.Events.LastStarted, e.Events.Started))
 			hasFoundNoGuest := later.Events.Exception.Guest == nova.FoundNoGuest

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
@@ -40,6 +41,8 @@ type Snapshot struct {
 	Dropped        map[QueuedRebuild]bool
 	// GuestReports are what the instance monitors show.
 	GuestReports GuestReports
+	// Domains holds, by instance and host, the domains that monitors have shown. See Instance.DomainHosts.
+	Domains map[string]map[string]instancemonitor.Guest
 	// FencedControllers and Gap are what is known of the recent losses of controllers.
 	FencedControllers []ControllerFencing
 	Gap               Gap
@@ -144,6 +147,10 @@ type Instance struct {
 	StaleRequestOn string
 	// Guest is where the instance may have a guest. It is set only if no evacuation is in progress.
 	Guest Guest
+	// OldDomains are the hosts, in order, whose domain of the instance is shut off and older than the failure. It is no
+	// guest, but each rebuild there fails. HasMetOldDomain is true if the last one has failed for that.
+	OldDomains      []string
+	HasMetOldDomain bool
 	// MigratedTo is the host on which a live migration may have left its guest, or "". Unlike Guest.LiveMigrating, it
 	// remains after an evacuation to that host has failed.
 	MigratedTo string

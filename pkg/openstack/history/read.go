@@ -124,6 +124,7 @@ func (r *reader) instance(server nova.Server) Instance {
 		e.Target = cmp.Or(e.Dest, r.allocatedHost(server.ID))
 		e.Outcome = r.outcome(*e, i)
 	}
+	i.discountOldDomains()
 	i.ArrivedAfterFencing = slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
 		return r.arrivedAfterFencing(e) && !r.leavingSince(e, i.Evacuations)
 	})

@@ -234,6 +234,10 @@ func RemoveGuestCommand(instance string) string {
 	return fmt.Sprintf("virsh destroy %s; virsh undefine --nvram %[1]s", instance)
 }
 
+// UndefineCommand returns the command that removes an instance's domain which is shut off. It deletes no disk, and keeps
+// the variables of a UEFI guest, whose file may be on a shared storage.
+func UndefineCommand(instance string) string { return "virsh undefine --keep-nvram " + instance }
+
 // FindGuestAdvice returns the steps for an instance whose guest a live migration may have left on dest. That guest may
 // be serving its users, and may have the only current copy of a local disk, so no step destroys it.
 func FindGuestAdvice(dest, instance string) string {

@@ -57,7 +57,7 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 	send.IsBound = send.Dest != ""
 	if !send.IsBound {
 		send.Dest = r.destination(i, inst)
-		send.FailedHosts = r.s.failedHosts(inst, send.Dest)
+		send.FailedHosts, send.OldDomains = r.s.failedHosts(inst, send.Dest), inst.OldDomains
 	}
 	if send.HasDiskCheck() && send.Stopped { // no microversion has both
 		send.Stopped, send.Stop = false, true
@@ -71,7 +71,7 @@ func (r *router) route(send Send, i Verdict, inst history.Instance) Send {
 
 // destination returns the host that a request names, or "" to let the scheduler choose. The first case that applies wins.
 func (r *router) destination(i Verdict, inst history.Instance) string {
-	healthy := r.healthyChoices(i, inst)
+	healthy := withoutOldDomains(inst, r.healthyChoices(i, inst))
 	switch {
 	case len(healthy) > 0:
 		return r.best(inst, healthy)
@@ -88,9 +88,9 @@ func (r *router) destination(i Verdict, inst history.Instance) string {
 // candidates returns the hosts that a request may name.
 func (r *router) candidates(i Verdict, inst history.Instance) []string {
 	if i.SharedDisk {
-		return r.s.peers(inst.Server)
+		return avoidingOldDomains(inst, r.s.peers(inst.Server))
 	}
-	return r.usable
+	return avoidingOldDomains(inst, r.usable)
 }
 
 // healthyChoices returns the candidates among Situation.healthyChoices. For an instance that keeps its disk, a host that
@@ -188,7 +188,7 @@ func (s Situation) peersFull(inst history.Instance, since time.Time) int {
 		return 0
 	}
 	tries, n := s.tries(inst, since), 1
-	for _, host := range s.peers(inst.Server) {
+	for _, host := range avoidingOldDomains(inst, s.peers(inst.Server)) {
 		if tries[host] == 0 {
 			return 0
 		}

@@ -22,7 +22,8 @@
 //
 // Retries try each host in turn, because the scheduler prefers the emptiest host, on which every rebuild may fail. If a
 // failed rebuild may have left a guest, the instance is retried on that host until its hypervisor has found none. The
-// host's monitor is asked too, because a fault may hide the guest.
+// host's monitor is asked too, because a fault may hide the guest. A domain that is shut off and older than the failure
+// is no guest: see old_domains.go.
 //
 // If a destination is forced down, the evacuation is retried. One that is merely unreachable may still be rebuilding,
 // so the engine waits for it. It also waits until a probe has found the fenced machine off or, if there is no address,

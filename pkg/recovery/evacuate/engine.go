@@ -208,6 +208,8 @@ type Engine struct {
 	sighting    context.Context
 	proofs      Proofs
 	interrupted map[string]bool // whether each has a volume, by instance; see Verdict.IsInterrupted
+	// domainAsker is nil unless the monitors are asked.
+	domainAsker *domainAsker
 	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
 	purging context.Context
 	purges  map[string]*purge
@@ -327,6 +329,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	defer e.beginPurges(ctx)()
 	defer e.beginLooks(ctx)()
 	defer e.beginSightings(ctx, maxSilence)()
+	defer e.beginDomainQuestions(ctx)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
 	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
 	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {

@@ -31,7 +31,10 @@ func (e *Engine) findDomain(ctx context.Context, send Send) string {
 	for n, host := range send.FailedHosts {
 		asking.Go(func() {
 			report, _ := e.Monitors.Report(ctx, host) // without a report, the fault decides
-			hasDomain[n] = slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool { return d.ID == send.ID })
+			isOld := slices.Contains(send.OldDomains, host)
+			hasDomain[n] = slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool {
+				return d.ID == send.ID && (d.IsActive() || !isOld)
+			})
 		})
 	}
 	asking.Wait()

@@ -242,7 +242,7 @@ func (a Attempt) guest(inst history.Instance, h history.History) history.Guest {
 		guest = history.Guest{}
 	}
 	host := a.GuestOn
-	if guest.State != history.NoGuest || host == "" {
+	if guest.State != history.NoGuest || host == "" || inst.HasOldDomainOn(host) {
 		return guest
 	}
 	g := history.Guest{State: history.GuestHostUnusable, Host: host, Exists: true}

@@ -509,6 +509,8 @@ func explainRebuildFailure(m record.Message, i Verdict, inst history.Instance, s
 		m = explainLock(m, s.History.Host)
 	case !inst.Guest.Exists && s.guest(inst).MayRun() && inst.MayHaveStartedGuest():
 		m.Next = fmt.Sprintf("Its guest may run on %s, so nova-evac retries only there.", s.guest(inst).Host)
+	case inst.HasMetOldDomain:
+		m = explainOldDomain(m, name, inst)
 	case !inst.Guest.Exists || inst.Last.Dest == "":
 	case inst.Last.Dest == inst.MigratedTo: // that guest is no leftover: it may be serving its users
 		m.Problem = mayHaveMigrated(name, inst.MigratedTo) // Nova cannot tell it from an incomplete copy

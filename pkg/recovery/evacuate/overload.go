@@ -55,7 +55,8 @@ func mayBeOverload(inst history.Instance, s Situation) bool {
 			e.Guest == nova.FoundGuest
 	}
 	isBackendDown := s.Obstacles[inst.Server.ID].DownBackend != ""
-	return !hasOwnCause(inst.Server.Exception) && !hasOwnCause(inst.Last.Events.Exception) && !isBackendDown
+	isExplained := hasOwnCause(inst.Server.Exception) || hasOwnCause(inst.Last.Events.Exception)
+	return !isExplained && !isBackendDown && !inst.HasOldDomainOn(inst.Last.Dest)
 }
 
 // isOfBrokenHost reports whether a rebuild has failed quickly, on a host where none has succeeded. Broken hosts are

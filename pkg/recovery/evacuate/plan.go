@@ -138,6 +138,8 @@ type Send struct {
 	// FailedHosts are the other hosts on which a rebuild of the instance has failed. If one has a domain of it, the request
 	// is not sent, and the retries go only there.
 	FailedHosts []string
+	// OldDomains is as in history.Instance. Those domains do not count while they are shut off.
+	OldDomains []string
 	// Retry is not nil if the request replaces a lost one.
 	Retry *Retry
 	// CheckStopped is true if the instance may have been stopped before an earlier evacuation (see mayHaveBeenStopped).

@@ -93,6 +93,7 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 // runQueries runs the follow-up queries for a situation, and returns it updated with the results. A failed query blocks
 // only its own instance.
 func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Situation) (Situation, error) {
+	e.addDomains(&snapshot, &s)
 	e.addPowers(ctx, &s)
 	e.addResizes(ctx, &s)
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
@@ -111,6 +112,9 @@ func (e *Engine) runQueries(ctx context.Context, snapshot history.Snapshot, s Si
 		return s, err
 	}
 	s.History = history.Read(snapshot)
+	if e.hasNewDomains(s) { // only the events have shown them
+		e.addDomains(&snapshot, &s)
+	}
 	e.hasRefusal = s.hasRefusal()
 	s.QueryErrors, s.QueryTimedOut = e.queryErrors()
 	s.Attempts = UpdateAttempts(s, e.Policy)

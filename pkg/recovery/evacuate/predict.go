@@ -86,6 +86,7 @@ func observer(n Nova, host string, fencing record.NovaMarker, p settings.Policy,
 func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
 	e.addClusterFacts(&snapshot)
 	defer e.beginLooks(ctx)()
+	defer e.beginDomainQuestions(ctx)()
 	e.renewLooks(snapshot.Services, snapshot.Servers)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
 	if err := e.fetchDetails(ctx, &snapshot); err != nil {

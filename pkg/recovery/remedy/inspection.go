@@ -238,6 +238,7 @@ func (in Inspection) diagnoseOff(ctx context.Context, i nova.Server, requestLost
 	if err != nil {
 		return Instance{}, err
 	}
+	evacuateActions = in.GuestReports().DiscountIdleDomains(i.ID, evacuateActions)
 	off.guestOn = history.GuestElsewhere(in.Host, evacuateActions)
 	if off.requested {
 		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
