@@ -145,8 +145,9 @@ const (
 	// paused or failing, or can get its host fenced.
 	Health Topic = "health"
 	// Monitors: no instance_monitor; with it, a connected host whose instance monitor does not run, cannot be reached,
-	// has another key, gets no answer from libvirt, or needs a restart of nova-compute; restart_rules without
-	// instance_monitor; how many instances restart_rules selects. The check asks each monitor from this machine.
+	// has another key, gets no answer from libvirt, or needs a restart of nova-compute; an old domain of an instance
+	// that Nova has on another host; restart_rules without instance_monitor; how many instances restart_rules selects.
+	// The check asks each monitor from this machine.
 	Monitors Topic = "instance-monitor"
 	// Resources: an address or a service of the controllers that may also run on compute hosts, or that has no
 	// `resource-stickiness`, so that it moves while hosts are silent.

@@ -27,6 +27,8 @@ type InstanceMonitors struct {
 	Errs map[string]error
 	// Marks are by Nova's name of the host.
 	Marks disks.Reports
+	// ShutOff has the IDs of the domains that are shut off, by Nova's name of the host.
+	ShutOff map[string][]string
 }
 
 // libvirtError is the answer of a monitor that libvirt does not answer.
@@ -60,7 +62,7 @@ func (all listedHypervisors) Hypervisor(_ context.Context, host string) (nova.Hy
 func queryReports(
 	ctx context.Context, monitors instancemonitor.Monitors, nodes []instancemonitor.Node,
 ) InstanceMonitors {
-	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}}
+	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}, ShutOff: map[string][]string{}}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for _, node := range nodes {
@@ -74,6 +76,7 @@ func queryReports(
 			}
 			if node.Host != "" {
 				all.Marks[node.Host] = disks.ReportOf(report, err)
+				all.ShutOff[node.Host] = shutOffIn(report)
 			}
 		})
 	}
@@ -202,6 +205,7 @@ func (ck *checker) checkMonitors(f Facts) {
 	default:
 		ck.checkMonitorAnswers(f.Monitors.Errs)
 		ck.checkNewerSettings(*f.Monitors)
+		ck.checkOldDomains(f)
 	}
 }
 
