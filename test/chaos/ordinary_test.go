@@ -41,6 +41,8 @@ var ordinaryFaults = []struct {
 	{"libvirt", (*world).firstLosesLibvirt},
 	{"monitors", (*world).guestsCrash},
 	{"storage", (*world).storageFails},
+	{"rebuilder", (*world).hostsAskRebuilder},
+	{"domains", (*world).leaveOldDomains},
 	{"arrivals", func(*world, injector) {}}, // see bootGuests and arrivalsFail
 	{"plane", func(*world, injector) {}},    // see runsControlPlane
 	{"wrapper", func(*world, injector) {}},  // it is part of the cloud: see wrapComputes

@@ -151,7 +151,7 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	for _, c := range storageCommands {
+	for _, c := range slices.Concat(storageCommands, movedSiteCommands, oldDomainCommands) {
 		if parts := match(c.pattern); parts != nil {
 			st.layout.storage = append(st.layout.storage, func(s *stage) { c.do(s, parts[1]) })
 			return true

@@ -20,7 +20,7 @@ import (
 const someInstances = `(vm-\d+(?:\.\.\d+)?)`
 
 // rebuildCommands are more storyCommands.
-var rebuildCommands = []storyCommand{
+var rebuildCommands = slices.Concat(movedCommands, []storyCommand{
 	{`Nova will lose the result of the rebuilds? of ` + someInstances, false, losingWrite(leavesGuest)},
 	{`Nova will lose the arrival of ` + someInstances, false, losingWrite(arrivesInError)},
 	{`the guest of ` + someInstances + ` ignores its power button`, true, func(s *stage, names string) {
@@ -39,7 +39,7 @@ var rebuildCommands = []storyCommand{
 			}
 		}
 	}},
-}
+})
 
 func (s *stage) idsOf(names string) (ids []string) {
 	for _, i := range s.cloud.State().Instances {
@@ -65,7 +65,14 @@ func (p storyProcess) askGuests(
 	for _, id := range slices.Sorted(maps.Keys(r.Remove)) {
 		p.asks("the monitor of PLACE to remove the guest of SUBJECT", p.Cloud.Instance(id).Name, r.Host)
 	}
-	return p.siteProcess.askGuests(ctx, r)
+	guests, err := p.siteProcess.askGuests(ctx, r)
+	if p.s.guards.noDomainAge {
+		for id, guest := range guests {
+			guest.Created = time.Time{}
+			guests[id] = guest
+		}
+	}
+	return guests, err
 }
 
 // hideStuckHosts shows the hosts whose nova-compute is stuck as offline, if the guard for those is off.

@@ -119,7 +119,8 @@ func newStage(site *site) *stage {
 		s.reporters.Store(p, reporter{observer, announcer})
 		watched := storyProcess{p, s}
 		o.Observer, o.Members, o.Cluster, o.Nova, o.Broker = observer, watched, watched, watched, watched
-		p.monitors.OnGuests = watched.askGuests
+		p.monitors.OnGuests, p.monitors.OnDisks = watched.askGuests, watched.askDisks
+		o.Policy.Rules.Instances = leaveTagged
 		if s.guards.noFencingAge {
 			o.Records = recentFencings{o.Records}
 		}
