@@ -234,10 +234,13 @@ func (r *reader) guestState(e Evacuation) GuestState {
 // mayHaveGuest reports whether an evacuation may have left a guest on its destination. faultLeavesGuest is true if the
 // instance's fault indicates that a failed evacuation did.
 func (r *reader) mayHaveGuest(e Evacuation, i Instance, faultLeavesGuest bool) bool {
+	if i.HasOldDomainOn(e.Dest) {
+		return false
+	}
 	ended := faultLeavesGuest || i.Server.VMState == vmError
 	switch e.Status {
 	case nova.StatusFailed:
-		return !i.HasOldDomainOn(e.Dest) && (faultLeavesGuest || i.failedWithGuest(e.Dest))
+		return faultLeavesGuest || i.failedWithGuest(e.Dest)
 	case nova.StatusPreMigrating:
 		// The instance need not be in error: the database may fail after the task is cleared and before the host is
 		// changed.

@@ -31,7 +31,7 @@ func (i Instance) DomainHosts(reportedOn string) []string {
 	slices.Sort(hosts)
 	return slices.DeleteFunc(slices.Compact(hosts), func(host string) bool {
 		service, isListed := i.reader.services.Find(host)
-		return !isListed || service.ForcedDown || i.mayHaveRunOn(host)
+		return !isListed || service.ForcedDown || (!i.HasOldDomainOn(host) && i.mayHaveRunOn(host))
 	})
 }
 
@@ -50,7 +50,7 @@ func (i *Instance) discountOldDomains() {
 		}
 	}
 	for n, e := range i.Evacuations {
-		if !i.hasMetDomain(e) || !i.HasOldDomainOn(e.Dest) {
+		if !i.hasMetDomain(e) || !i.HasOldDomainOn(e.rebuildHosts()[0]) {
 			continue
 		}
 		if i.hasFaultOfDomain(e) {
@@ -75,7 +75,8 @@ func (i Instance) hasMetDomain(e Evacuation) bool {
 
 // hasFaultOfDomain is hasMetDomain by the instance's fault, which Nova writes before it ends the event.
 func (i Instance) hasFaultOfDomain(e Evacuation) bool {
-	return i.isLast(e) && e.Status == nova.StatusFailed && i.Server.Exception.Guest == nova.FoundGuest
+	hasFailed := e.Status == nova.StatusFailed || e.Events.Failed
+	return i.isLast(e) && hasFailed && i.Server.Exception.Guest == nova.FoundGuest
 }
 
 func (i Instance) isLast(e Evacuation) bool { return i.Last != nil && i.Last.ID == e.ID }
@@ -95,27 +96,37 @@ func (i Instance) mayHaveSpawned(e Evacuation) bool {
 	switch {
 	case e.destinationRejected(), e.Outcome.InProgress() && i.reader.sinceFencing(e):
 		return false
-	case e.Status != nova.StatusFailed, e.Events.isDoubled(), e.rebuildHosts()[0] != e.Dest:
+	case e.Events.isDoubled(), e.Dest != "" && e.Dest != e.rebuildHosts()[0]:
+		return true
+	case e.Events.Exception.Guest == nova.FoundGuest: // a poll reads the record first, so that may still be open
+		return false
+	case e.Status != nova.StatusFailed:
 		return true
 	case e.Events.Exception.Guest == nova.MayHaveStartedGuest, i.isLast(e) && i.MayHaveStartedGuest():
 		return true
 	case !e.Events.Fetched:
 		return e.BeforeFencing
 	}
-	return e.Events.unfinished() && !i.hasMetDomain(e) && !i.HasOldDomainOn(e.Dest)
+	return e.Events.unfinished() && !i.hasMetDomain(e)
 }
 
-// DiscountIdleDomains returns an instance's evacuations for GuestElsewhere. A rebuild that was refused for a domain has
-// started no guest. So it shows none while its host's monitor reports that domain as shut off, or as gone.
-func (r GuestReports) DiscountIdleDomains(id string, actions []nova.EvacuateAction) []nova.EvacuateAction {
+// DiscountRefusals returns an instance's evacuations for GuestElsewhere. A rebuild that was refused for a domain has
+// started no guest. So it shows none if isIdle is true of its host.
+func DiscountRefusals(actions []nova.EvacuateAction, isIdle func(host string) bool) []nova.EvacuateAction {
 	actions = slices.Clone(actions)
 	for n, a := range actions {
-		report := r.Of(a.Dest)
-		domain, isDefined := report.Domains[id]
-		isIdle := report.IsCurrent && (!isDefined || !domain.IsActive())
-		if a.Exception.Guest == nova.FoundGuest && isIdle {
+		if a.Exception.Guest == nova.FoundGuest && isIdle(a.Dest) {
 			actions[n].Exception.Guest = nova.NoEvidence
 		}
 	}
 	return actions
+}
+
+// IsIdle returns the test whether a host's monitor reports an instance's domain as shut off, or as gone.
+func (r GuestReports) IsIdle(id string) func(host string) bool {
+	return func(host string) bool {
+		report := r.Of(host)
+		domain, isDefined := report.Domains[id]
+		return report.IsCurrent && (!isDefined || !domain.IsActive())
+	}
 }

@@ -21,8 +21,13 @@ func TestADomainIsNotOldIfAMoveMayHaveStartedIt(t *testing.T) {
 		change func(*Snapshot)
 		isOld  bool
 	}{
-		"it has only refused a rebuild":            {func(*Snapshot) {}, true},
-		"the scheduler has rejected its host":      {earlier(nova.StatusError), true},
+		"it has only refused a rebuild":       {func(*Snapshot) {}, true},
+		"the scheduler has rejected its host": {earlier(nova.StatusError), true},
+		"the poll has read its record too early": {func(s *Snapshot) {
+			s.Evacuations[0].Status = nova.StatusPreMigrating
+			s.Events = map[int]nova.RebuildEvents{
+				2: {Host: "d1", Started: s.Evacuations[0].Created, Failed: true, Exception: s.Servers[0].Exception}}
+		}, true},
 		"a live migration keeps the time":          {func(s *Snapshot) { s.LiveMigrations = map[string]string{"a": "d1"} }, false},
 		"an earlier evacuation has no result":      {earlier(nova.StatusPreMigrating), false},
 		"an earlier one was completed by a boot":   {earlier(nova.StatusCompleted), false},
@@ -61,7 +66,7 @@ func TestARefusedRebuildShowsNoGuestWhileItsDomainIsReportedAsIdle(t *testing.T)
 	} {
 		failed := nova.EvacuateAction{Dest: "d1", Failed: true, Finished: time.Unix(1, 0),
 			Exception: nova.Exception{Guest: c.evidence}}
-		actions := GuestReports{Hosts: []HostReport{c.report}}.DiscountIdleDomains("a", []nova.EvacuateAction{failed})
+		actions := DiscountRefusals([]nova.EvacuateAction{failed}, GuestReports{Hosts: []HostReport{c.report}}.IsIdle("a"))
 		if got := GuestElsewhere("d2", actions); got != c.want {
 			t.Errorf("%s: got a guest on %q, want %q", name, got, c.want)
 		}

@@ -1,6 +1,7 @@
 package evacuate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -172,11 +173,10 @@ func avoidingOldDomains(inst history.Instance, hosts []string) []string {
 
 // explainOldDomain completes the message about an instance whose last rebuild has met an old domain.
 func explainOldDomain(m record.Message, name string, inst history.Instance) record.Message {
-	m.Problem = fmt.Sprintf("%s could not be started on %s, which has an old domain of it that is shut off.",
-		name, inst.Last.Dest)
+	host := cmp.Or(inst.Last.Dest, inst.Last.Events.Host)
+	m.Problem = fmt.Sprintf("%s could not be started on %s, which has an old domain of it that is shut off.", name, host)
 	if m.NeedsOperator() {
-		m.Action = fmt.Sprintf("If no other host can take it, on %s: %s",
-			inst.Last.Dest, nova.UndefineCommand(inst.Server.ID))
+		m.Action = fmt.Sprintf("If no other host can take it, on %s: %s", host, nova.UndefineCommand(inst.Server.ID))
 	}
 	return m
 }

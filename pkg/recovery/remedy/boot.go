@@ -40,7 +40,8 @@ const (
 func NewBoot(n Nova, host string, outage history.FencingTime, now func() history.Time) *Boot {
 	return &Boot{findings: map[instanceVersion]finding{}, in: Inspection{
 		Nova: n, Host: host, Fencing: outage, recorded: outage, Now: now, AllGuests: true, RetryNow: true,
-		resumed: func() (bool, error) { return false, nil }, // LeftOff sees that by itself
+		startsNothing: true,
+		resumed:       func() (bool, error) { return false, nil }, // LeftOff sees that by itself
 	}}
 }
 

@@ -60,6 +60,8 @@ type Inspection struct {
 	RetryNow bool
 	// GuestReports returns what the instance monitors show now.
 	GuestReports func() history.GuestReports
+	// startsNothing is true for the inspection of a Boot, which has no GuestReports.
+	startsNothing bool
 	// Now returns the time by Nova's clock.
 	Now func() history.Time
 
@@ -238,10 +240,10 @@ func (in Inspection) diagnoseOff(ctx context.Context, i nova.Server, requestLost
 	if err != nil {
 		return Instance{}, err
 	}
-	evacuateActions = in.GuestReports().DiscountIdleDomains(i.ID, evacuateActions)
-	off.guestOn = history.GuestElsewhere(in.Host, evacuateActions)
+	server, discounted := in.discountIdleDomains(i, evacuateActions)
+	off.guestOn = history.GuestElsewhere(in.Host, discounted)
 	if off.requested {
-		off.guestOn = history.GuestAfterFailure(i, evacuateActions)
+		off.guestOn = history.GuestAfterFailure(server, discounted)
 	}
 	if off.started || mayHaveMovedBindings(evacuateActions, in.Host) { // that may have been under an earlier record
 		off.misplaced, off.misplacedErr = in.Nova.StaleBindings(ctx, i)

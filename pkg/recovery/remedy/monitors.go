@@ -1,6 +1,25 @@
 package remedy
 
-import "github.com/nova-evac/nova-evac/pkg/record"
+import (
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
+)
+
+// discountIdleDomains keeps an old domain that has once refused a rebuild from counting as a guest for ever. A Boot has
+// to notice that the instance is off, whatever that domain does: the inspection that follows asks the monitors.
+func (in Inspection) discountIdleDomains(
+	i nova.Server, actions []nova.EvacuateAction,
+) (nova.Server, []nova.EvacuateAction) {
+	isIdle := func(string) bool { return true }
+	if !in.startsNothing {
+		isIdle = in.GuestReports().IsIdle(i.ID)
+	}
+	if n := len(actions); n > 0 && i.Exception.Guest == nova.FoundGuest && isIdle(actions[n-1].Dest) {
+		i.Exception.Guest = nova.NoEvidence
+	}
+	return i, history.DiscountRefusals(actions, isIdle)
+}
 
 // heedMonitors withdraws the start of each instance for which the instance monitors report a guest on another host, and
 // its reset if it has arrived in error. It follows all other decisions, so that no way to these remedies avoids it.

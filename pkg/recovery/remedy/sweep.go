@@ -229,7 +229,7 @@ func (in Inspection) startObstacle(ctx context.Context, i nova.Server, wasStoppe
 	if err != nil {
 		return record.Message{}, err
 	}
-	evacuations = in.GuestReports().DiscountIdleDomains(i.ID, evacuations)
+	_, evacuations = in.discountIdleDomains(i, evacuations)
 	if guestOn := history.GuestElsewhere(i.Host, evacuations); guestOn != "" {
 		return mayRunOn(i, guestOn, wasStopped), nil
 	}

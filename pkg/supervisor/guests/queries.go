@@ -211,7 +211,7 @@ func (w *Watcher) guestMayBeOn(ctx context.Context, server nova.Server) (string,
 	if err != nil {
 		return "", err
 	}
-	evacuations = w.memory.guestReports().DiscountIdleDomains(server.ID, evacuations)
+	evacuations = history.DiscountRefusals(evacuations, w.memory.guestReports().IsIdle(server.ID))
 	now := w.memory.clock.Time(w.memory.now).Timestamp()
 	migrations, err := w.Nova.LiveMigrations(ctx, server.Host, []nova.Server{server}, now)
 	return cmp.Or(history.GuestElsewhere(server.Host, evacuations), migrations[server.ID].Dest), err
