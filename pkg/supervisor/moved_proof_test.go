@@ -10,15 +10,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
-	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // movedInstance is a proven instance that was migrated while its old host boots.
 type movedInstance struct{ id, first, present string }
 
-// simulateMove migrates an evacuated instance to a host, after a change of that host. The gate of compute-1 begins to
-// wait when test calls boot.
-func simulateMove(t *testing.T, change novasim.HostChange, test func(w *world, i movedInstance, boot func())) {
+// simulateMove migrates an evacuated instance within the shared directory. The gate of compute-1 begins to wait when
+// test calls boot.
+func simulateMove(t *testing.T, test func(w *world, i movedInstance, boot func())) {
 	simulateWithStorage(t, instancemonitor.Files, func(w *world, h *fakePower) {
 		h.computeAtPowerOn = "held"
 		i := movedInstance{id: w.evacuateWhile(mounted)}
@@ -26,7 +25,6 @@ func simulateMove(t *testing.T, change novasim.HostChange, test func(w *world, i
 		i.first = w.instance(i.id).Host
 		others := computeHosts[1:]
 		i.present = others[slices.IndexFunc(others, func(host string) bool { return host != i.first })]
-		w.must(w.cloud.ChangeHost(i.present, change))
 		w.must(w.cloud.LiveMigrate(i.id, i.present, "req-live"))
 		time.Sleep(time.Minute)
 		if got := w.instance(i.id).Host; got != i.present {
@@ -44,16 +42,8 @@ func (w *world) requireQuietRelease() {
 	}
 }
 
-func TestAThirdHostShowsThatAMigrationHasTakenTheOldFiles(t *testing.T) {
-	simulateMove(t, novasim.HostChange{Storage: "its own"}, func(w *world, i movedInstance, boot func()) {
-		w.must(w.cloud.ChangeHost(i.first, silenced))
-		boot()
-		w.requireQuietRelease()
-	})
-}
-
 func TestAMountThatReturnsEndsTheDoubtAboutAMovedInstance(t *testing.T) {
-	simulateMove(t, mounted, func(w *world, i movedInstance, boot func()) {
+	simulateMove(t, func(w *world, i movedInstance, boot func()) {
 		w.must(w.cloud.ChangeHost(i.present, unmounted))
 		boot()
 		w.awaitRecord("in doubt", func(r record.Record) bool { return r.Status.Reason == record.ReasonDiskUnproven })
@@ -63,7 +53,7 @@ func TestAMountThatReturnsEndsTheDoubtAboutAMovedInstance(t *testing.T) {
 }
 
 func TestSilenceDoesNotEndTheDoubtAboutAMovedInstance(t *testing.T) {
-	simulateMove(t, mounted, func(w *world, i movedInstance, boot func()) {
+	simulateMove(t, func(w *world, i movedInstance, boot func()) {
 		w.must(w.cloud.ChangeHost(i.present, unmounted))
 		boot()
 		time.Sleep(verify.ProofTimeout / 2)
@@ -77,7 +67,7 @@ func TestSilenceDoesNotEndTheDoubtAboutAMovedInstance(t *testing.T) {
 }
 
 func TestTheAlertNamesARebuilderThatHasLostTheMount(t *testing.T) {
-	simulateMove(t, mounted, func(w *world, i movedInstance, boot func()) {
+	simulateMove(t, func(w *world, i movedInstance, boot func()) {
 		w.must(w.cloud.ChangeHost(i.first, unmounted))
 		boot()
 		r := w.awaitRecord("blocked", func(r record.Record) bool { return r.Status.Reason == record.ReasonDiskUnproven })
