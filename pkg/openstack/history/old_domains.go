@@ -82,32 +82,43 @@ func (i Instance) hasFaultOfDomain(e Evacuation) bool {
 func (i Instance) isLast(e Evacuation) bool { return i.Last != nil && i.Last.ID == e.ID }
 
 // mayHaveRunOn reports whether Nova's records allow that a move has started a guest of the instance on a host. A live
-// migration keeps the time in the definition.
+// migration keeps the time in the definition. Records cross, so an evacuation's events and its record may be those of
+// different rebuilds.
 func (i Instance) mayHaveRunOn(host string) bool {
 	return host == i.MigratedTo || slices.ContainsFunc(i.Evacuations, func(e Evacuation) bool {
-		isThere := e.Dest == host || slices.Contains(e.rebuildHosts(), host)
-		return isThere && i.mayHaveSpawned(e)
+		hasBegunThere := !e.Events.Started.IsZero() && slices.Contains(e.rebuildHosts(), host)
+		return (hasBegunThere && i.mayHaveSpawnedByEvents(e)) || (e.Dest == host && i.mayHaveSpawnedByRecord(e))
 	})
 }
 
-// mayHaveSpawned reports whether an evacuation that has ended may have started a guest. The events of one that has just
-// failed may be unread. They are read before the next request, and its guest would have a new time.
-func (i Instance) mayHaveSpawned(e Evacuation) bool {
+// mayHaveSpawnedByEvents reports whether a rebuild that has begun may have started a guest, and is over.
+func (i Instance) mayHaveSpawnedByEvents(e Evacuation) bool {
 	switch {
-	case e.destinationRejected(), e.Outcome.InProgress() && i.reader.sinceFencing(e):
+	case e.Events.isDoubled():
+		return true
+	case i.hasMetDomain(e):
 		return false
-	case e.Events.isDoubled(), e.Dest != "" && e.Dest != e.rebuildHosts()[0]:
-		return true
-	case e.Events.Exception.Guest == nova.FoundGuest: // a poll reads the record first, so that may still be open
-		return false
-	case e.Status != nova.StatusFailed:
-		return true
-	case e.Events.Exception.Guest == nova.MayHaveStartedGuest, i.isLast(e) && i.MayHaveStartedGuest():
-		return true
-	case !e.Events.Fetched:
-		return e.BeforeFencing
+	case e.Events.unfinished():
+		return !i.isUnderWay(e)
 	}
-	return e.Events.unfinished() && !i.hasMetDomain(e)
+	return !e.Events.Failed || e.Events.Exception.Guest == nova.MayHaveStartedGuest
+}
+
+// mayHaveSpawnedByRecord is mayHaveSpawnedByEvents for the destination in a record. The events of a rebuild that has
+// just failed may be unread. They are read before the next request, and its guest would have a new time.
+func (i Instance) mayHaveSpawnedByRecord(e Evacuation) bool {
+	switch {
+	case e.destinationRejected(), i.isUnderWay(e):
+		return false
+	case e.Status == nova.StatusFailed:
+		return (e.BeforeFencing && !e.Events.Fetched) || (i.isLast(e) && i.MayHaveStartedGuest())
+	}
+	// A poll reads the record first, so that may still be open.
+	return !i.hasMetDomain(e) || e.rebuildHosts()[0] != e.Dest
+}
+
+func (i Instance) isUnderWay(e Evacuation) bool {
+	return e.Outcome.InProgress() && i.reader.sinceFencing(e)
 }
 
 // DiscountRefusals returns an instance's evacuations for GuestElsewhere. A rebuild that was refused for a domain has

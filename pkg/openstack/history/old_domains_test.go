@@ -28,6 +28,12 @@ func TestADomainIsNotOldIfAMoveMayHaveStartedIt(t *testing.T) {
 			s.Events = map[int]nova.RebuildEvents{
 				2: {Host: "d1", Started: s.Evacuations[0].Created, Failed: true, Exception: s.Servers[0].Exception}}
 		}, true},
+		"a later rebuild has claimed its record": {func(s *Snapshot) {
+			s.Services = append(s.Services, nova.Service{Host: "d2", Up: true, Enabled: true})
+			s.Evacuations[0].Dest = "d2"
+			s.Events = map[int]nova.RebuildEvents{
+				2: {Host: "d1", Started: s.Evacuations[0].Created, Failed: true, Exception: s.Servers[0].Exception}}
+		}, true},
 		"a live migration keeps the time":          {func(s *Snapshot) { s.LiveMigrations = map[string]string{"a": "d1"} }, false},
 		"an earlier evacuation has no result":      {earlier(nova.StatusPreMigrating), false},
 		"an earlier one was completed by a boot":   {earlier(nova.StatusCompleted), false},
