@@ -3,6 +3,8 @@ package chaos
 import (
 	"testing"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // ---- definitions of instances that moves have left on other hosts long ago
@@ -26,6 +28,17 @@ func (w *world) leaveOldDomains(injector) {
 		if w.chance("old domain of "+i.ID) < 0.3 {
 			w.log("%s has an old domain of %.8s: %v", host, i.ID,
 				w.cloud.LeaveOldDomain(i.ID, host, w.cloud.Now().Add(-oldDomainAge)))
+		}
+	}
+}
+
+// undefineOldDomain follows an alert, unless that has been done: the alert stays until the next retry.
+func (w *world) undefineOldDomain(_ record.Stored, _ string, match []string) {
+	host, id := match[1], match[2]
+	for _, domain := range w.cloud.Leftovers(id) {
+		if domain.Host == host && w.cloud.Now().Sub(domain.Created) > oldDomainAge/2 {
+			w.log("an operator undefines the old domain of %.8s on %s", id, host)
+			w.cloud.Undefine(id, host)
 		}
 	}
 }
