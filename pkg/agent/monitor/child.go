@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
 // This file runs a Python script in nova-compute's place: with its interpreter, user, groups, environment and root
@@ -31,7 +33,7 @@ signal.alarm(%d)
 `
 
 // errTimeout means that a script has not ended in time.
-var errTimeout = errors.New("the storage does not answer")
+var errTimeout error = protocol.ErrStorageHangs
 
 // run gives a script its input as JSON, and decodes its output. It returns only when the child has ended. That can be
 // long after the limit, if the child hangs in the kernel.

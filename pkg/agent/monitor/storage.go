@@ -15,11 +15,7 @@ import (
 )
 
 const (
-	// lookTimeout is how long a child may take, for the mark and for questions alike. The supervisors watch only the
-	// marks, so a storage that takes its mark in time must also answer in time.
-	lookTimeout = 20 * time.Second
-	// questionTimeout is how long a question waits: for a look that has just begun, and then for its own.
-	questionTimeout = 2*lookTimeout + time.Second
+	lookTimeout, questionTimeout = protocol.LookTimeout, protocol.QuestionTimeout
 	// markRetryInterval is the pause after a failure.
 	markRetryInterval = 10 * time.Second
 	// startCheckInterval is how soon a nova-compute that has started is noticed. Its files must be read before somebody

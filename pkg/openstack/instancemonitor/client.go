@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net"
 	"syscall"
+	"time"
 )
 
 // Client asks the instance monitor at an address. Supervisors and commands use a HostClient, which finds the address.
@@ -30,20 +31,22 @@ var (
 // Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most,
 // and two if the machine is off.
 func (c *Client) Ask(ctx context.Context, address string) (report Report, err error) {
-	err = c.exchange(ctx, address, nil, func(conn *tls.Conn) (err error) {
+	err = c.exchange(ctx, address, nil, ExchangeTimeout, func(conn *tls.Conn) (err error) {
 		report, err = readReport(conn)
 		return err
 	})
 	return report, err
 }
 
-// AskDisks puts a question to the monitor at an address, within the limits of Ask. An error means that nothing is
-// known. The caller must compare the answer's Host with the host that it has meant to ask.
+// AskDisks puts a question to the monitor at an address. It connects within the limits of Ask, and then waits for as
+// long as the monitor may look. An error means that nothing is known. The caller must compare the answer's Host with
+// the host that it has meant to ask.
 func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (answer DiskAnswer, err error) {
 	if err := q.Check(); err != nil {
 		return DiskAnswer{}, err
 	}
-	err = c.exchange(ctx, address, []string{DisksProtocol}, func(conn *tls.Conn) (err error) {
+	const limit = ExchangeTimeout + QuestionTimeout
+	err = c.exchange(ctx, address, []string{DisksProtocol}, limit, func(conn *tls.Conn) (err error) {
 		if conn.ConnectionState().NegotiatedProtocol != DisksProtocol {
 			return ErrTooOld
 		}
@@ -62,7 +65,7 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
-	err = c.exchange(ctx, address, []string{GuestsProtocol}, func(conn *tls.Conn) (err error) {
+	err = c.exchange(ctx, address, []string{GuestsProtocol}, ExchangeTimeout, func(conn *tls.Conn) (err error) {
 		if conn.ConnectionState().NegotiatedProtocol != GuestsProtocol {
 			return ErrTooOldForGuests
 		}
@@ -75,14 +78,17 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 	return guests, err
 }
 
-// exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake.
-func (c *Client) exchange(ctx context.Context, address string, protocols []string, talk func(*tls.Conn) error) error {
+// exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake. limit is
+// for all of that.
+func (c *Client) exchange(
+	ctx context.Context, address string, protocols []string, limit time.Duration, talk func(*tls.Conn) error,
+) error {
 	config, err := c.keys.Load(c.KeyFile)
 	if err != nil {
 		return err
 	}
 	config.NextProtos = protocols
-	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	plain, err := (&net.Dialer{Timeout: HandshakeTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
@@ -91,8 +97,11 @@ func (c *Client) exchange(ctx context.Context, address string, protocols []strin
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	conn := tls.Client(plain, config)
-	if err := conn.Handshake(); err != nil {
-		return withoutAddress(ctx, err)
+	// The kernel accepts connections for a monitor that is frozen. That must not take as long as a look.
+	handshake, cancelHandshake := context.WithTimeout(ctx, ExchangeTimeout)
+	defer cancelHandshake()
+	if err := conn.HandshakeContext(handshake); err != nil {
+		return withoutAddress(handshake, err)
 	}
 	return withoutAddress(ctx, talk(conn))
 }

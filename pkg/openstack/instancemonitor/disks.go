@@ -69,8 +69,32 @@ type DiskAnswer struct {
 	Unknown []string `json:"unknown,omitempty"`
 }
 
-// AskTimeout limits a DiskQuestion or a GuestRequest to a host, with the search for its address.
-const AskTimeout = 10 * time.Second
+const (
+	// LookTimeout is how long a monitor's look may take, for its mark and for questions alike. The supervisors watch only
+	// the marks, so a storage that takes its mark in time must also answer in time.
+	LookTimeout = 20 * time.Second
+	// QuestionTimeout is how long a monitor may take to answer a DiskQuestion: for a look that has just begun, and then
+	// for its own.
+	QuestionTimeout = 2*LookTimeout + time.Second
+	// AskTimeout limits a GuestRequest to a host, with the search for its address. A DiskQuestion gets QuestionTimeout
+	// more.
+	AskTimeout = 10 * time.Second
+)
+
+// LookError is a monitor's own reason why it cannot look. Unlike other errors, it shows that the host has a monitor.
+type LookError string
+
+// Error returns the reason.
+func (e LookError) Error() string { return string(e) }
+
+// ErrStorageHangs means that a look has taken longer than LookTimeout. Its text is part of the protocol.
+const ErrStorageHangs LookError = "the storage does not answer"
+
+// IsLookError reports whether err wraps a LookError.
+func IsLookError(err error) bool {
+	_, isOwn := errors.AsType[LookError](err)
+	return isOwn
+}
 
 // ErrTooOld means that the monitor is that of 0.8.0, which takes no question.
 var ErrTooOld = errors.New("its instance monitor is too old to look for disks")

@@ -16,7 +16,7 @@ import (
 type Monitors interface {
 	// Report returns the host's domains, and its marks as in Report.Of.
 	Report(ctx context.Context, host string) (Report, error)
-	// Disks returns the answer of the host's own nova-compute, within AskTimeout.
+	// Disks returns the answer of the host's own nova-compute, within AskTimeout and QuestionTimeout.
 	Disks(ctx context.Context, host string, q DiskQuestion) (DiskAnswer, error)
 	// Guests returns the requested instances that have a domain on the host, within AskTimeout. It sets the request's
 	// Host. After an error it is unknown whether a removal has begun.
@@ -90,7 +90,7 @@ func (c *HostClient) Report(ctx context.Context, host string) (Report, error) {
 
 // Disks implements Monitors.
 func (c *HostClient) Disks(ctx context.Context, host string, q DiskQuestion) (DiskAnswer, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, AskTimeout, ErrSilent)
+	ctx, cancel := context.WithTimeoutCause(ctx, AskTimeout+QuestionTimeout, ErrSilent)
 	defer cancel()
 	answer, err := askNode(ctx, c, c.locate.Node(ctx, host), func(address string) (DiskAnswer, error) {
 		return c.client.AskDisks(ctx, address, q)

@@ -25,7 +25,7 @@ const (
 	HandshakeTimeout = 2 * time.Second
 	// LibvirtTimeout is how long libvirt may take to list or inspect its domains.
 	LibvirtTimeout = 5 * time.Second
-	// ExchangeTimeout limits a whole connection, at both ends.
+	// ExchangeTimeout limits a whole connection, at both ends. A DiskQuestion takes longer: see QuestionTimeout.
 	ExchangeTimeout = HandshakeTimeout + LibvirtTimeout + time.Second
 )
 
@@ -162,7 +162,7 @@ func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
 		return DiskAnswer{}, err
 	}
 	if reply.Error != "" {
-		return DiskAnswer{}, errors.New(Printable(reply.Error))
+		return DiskAnswer{}, LookError(Printable(reply.Error))
 	}
 	storage, err := reply.Storage.Checked()
 	if err != nil {
