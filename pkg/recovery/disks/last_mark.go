@@ -49,7 +49,22 @@ func ReportedStorage(reports map[string]instancemonitor.Marks, host string) reco
 type Silences map[string]silence
 
 // silence is the last heartbeat of a host that Nova had as down at seenAt.
-type silence struct{ lastHeartbeat, seenAt time.Time }
+type silence struct {
+	lastHeartbeat, seenAt time.Time
+	// service is the host as Nova listed it then. It is zero once the host is forced down.
+	service nova.Service
+}
+
+// goesOnIn reports whether a later listing of a host that is down shows no new heartbeat. Disabling or enabling a host
+// also overwrites that time. After a long time without listings, the host may have run meanwhile.
+func (before silence) goesOnIn(s nova.Service, now time.Time) bool {
+	if before.service.Host == "" {
+		return false
+	}
+	wasEdited := s.Enabled != before.service.Enabled || s.DisabledReason != before.service.DisabledReason
+	isRecent := now.Sub(before.seenAt) < MarkLifetime
+	return s.Updated.Equal(before.service.Updated) || wasEdited && isRecent
+}
 
 // After returns the silences after a list of Nova's services.
 func (all Silences) After(services []nova.Service, now time.Time) Silences {
@@ -58,9 +73,12 @@ func (all Silences) After(services []nova.Service, now time.Time) Silences {
 		before, wasSilent := all[s.Host]
 		switch isHidden := s.ForcedDown || s.Partial; {
 		case isHidden && wasSilent:
-			next[s.Host] = before
-		case !isHidden && !s.Up && !s.Updated.IsZero():
-			next[s.Host] = silence{s.Updated, now}
+			next[s.Host] = silence{lastHeartbeat: before.lastHeartbeat, seenAt: before.seenAt}
+		case isHidden, s.Up, s.Updated.IsZero():
+		case before.goesOnIn(s, now):
+			next[s.Host] = silence{before.lastHeartbeat, now, s}
+		default:
+			next[s.Host] = silence{s.Updated, now, s}
 		}
 	}
 	return next
