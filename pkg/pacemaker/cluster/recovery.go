@@ -31,6 +31,8 @@ const (
 	ShutDownNodes NodeList = "nova-evac-shut-down"
 	// ReachedNodes are those that the cluster has reached since its start.
 	ReachedNodes NodeList = "nova-evac-reached"
+	// HeardMonitors has one host whose instance monitor has answered the supervisor, for as long as any monitor does.
+	HeardMonitors NodeList = "nova-evac-heard-monitor"
 )
 
 // Lists holds each controller's lists. Recovery implements it.
