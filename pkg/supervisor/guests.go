@@ -22,7 +22,8 @@ func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	return guests.New(guests.Options{
 		State:    guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
 		Monitors: s.monitors, Nova: s.Nova, Rules: s.Policy.Rules.Restarts, MayLackMonitors: !s.ExpectsMonitors(),
-		OnStart: s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
+		BetterSupervisor: s.betterSupervisor,
+		OnStart:          s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }
 

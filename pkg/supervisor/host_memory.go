@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
@@ -19,6 +20,8 @@ type hostMemory struct {
 	stranded          lifecycle.Result
 	strandedCheckedAt time.Time
 	strandedClaim     string
+	// nextStranded is nil unless renewStranded is at work.
+	nextStranded chan evacuate.Stranded
 	// since is when each query first ran, provided that every poll since has run it too; see pendingFor.
 	since map[lifecycle.Query]time.Time
 	// down is the result of QueryDownInstances as of downCheckedAt.

@@ -5,10 +5,12 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/earshot"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
-// This file tells the client of the instance monitors which node each host is.
+// This file tells the client of the instance monitors which node each host is, and whether others reach them better.
 
 // connectMonitors returns the supervisor's client, or nil if the monitors are not asked.
 func (s *Supervisor) connectMonitors() instancemonitor.Monitors {
@@ -16,6 +18,27 @@ func (s *Supervisor) connectMonitors() instancemonitor.Monitors {
 		return nil
 	}
 	return s.ConnectMonitors(s.locate)
+}
+
+func (s *Supervisor) newComparer() *earshot.Comparer {
+	return &earshot.Comparer{
+		Node: s.Owner, Lists: s.Cluster, Reports: func() disks.Reports { return s.guestFindings().Marks },
+		View: s.facts.Views.Last, Now: s.Now, Log: s.Log,
+	}
+}
+
+// compareEarshot runs the earshot.Comparer from the monitors' first reports on.
+func (s *Supervisor) compareEarshot(ctx context.Context) {
+	s.awaitMonitors(ctx)
+	s.earshot.Run(ctx)
+}
+
+// betterSupervisor returns earshot.Comparer.Better, or "" if the monitors are not watched.
+func (s *Supervisor) betterSupervisor() string {
+	if s.earshot == nil {
+		return ""
+	}
+	return s.earshot.Better()
 }
 
 // locate implements instancemonitor.Locate. The account lacks Nova's names while Nova is unavailable, and the watcher

@@ -53,10 +53,29 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 
 // disksOf returns what is known of the disks of r's host, for an observer of its evacuation.
 func (s *Supervisor) disksOf(r record.Record) evacuate.Disks {
-	return evacuate.Disks{KnownGroup: s.knownGroup, LastMark: func() (time.Time, bool) {
-		known := s.storageOf(r)
-		return known.LastMark, known.HasMarked()
-	}}
+	return evacuate.Disks{
+		KnownGroup: s.knownGroup, Mute: s.muteHosts,
+		LastMark: func() (time.Time, bool) {
+			known := s.storageOf(r)
+			return known.LastMark, known.HasMarked()
+		},
+		IsFullMember: func() bool { return s.isFullMember(r) },
+	}
+}
+
+// muteHosts is the value of evacuate.Disks.Mute.
+func (s *Supervisor) muteHosts(source string, asked []string) map[string]bool {
+	reports, mute := s.guestFindings().Marks, map[string]bool{}
+	for _, host := range asked {
+		_, isNode := reports[host]
+		mute[host] = reports.HasNeverMarked(host, source) || !isNode && s.isOutside(host)
+	}
+	return mute
+}
+
+func (s *Supervisor) isFullMember(r record.Record) bool {
+	node, isKnown := s.facts.Views.Last().Nodes[r.NodeName()]
+	return isKnown && !node.Remote
 }
 
 // completeStorages adds to the records what their owners do not know: those may have just started, or run in a shell.
@@ -109,7 +128,9 @@ func (m notingMonitors) Disks(
 // disks returns what is known of the disks of the claimed host, and the means to store more.
 func (e *evacuator) disks() evacuate.Disks {
 	return evacuate.Disks{
-		KnownGroup: e.s.knownGroup,
+		KnownGroup: e.s.knownGroup, Mute: e.s.muteHosts,
+		HasHadYes: e.claimed.Storage.IsShared, WasSilent: e.claimed.Silent > 0,
+		IsFullMember: func() bool { return e.s.isFullMember(e.claimed) },
 		LastMark: func() (time.Time, bool) {
 			r := e.stored().Record
 			return e.s.storageOf(r).LastMark, r.Storage.HasMarked()

@@ -25,6 +25,9 @@ const (
 	claimConcurrency = 8
 	// claimHeadStart is how long the other supervisors wait for a host's first claimant; see firstClaimant.
 	claimHeadStart = time.Second
+	// monitorsHeadStart is how long a supervisor that reaches no instance monitor waits for one that does. With its next
+	// round, that is less than ten seconds.
+	monitorsHeadStart = 9 * time.Second
 )
 
 var errQuorumGoing = errors.New("quorum was lost while it claimed a host")
@@ -100,6 +103,9 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	all := slices.SortedFunc(maps.Values(t.free), func(a, b freeRecord) int {
 		return cmp.Compare(a.record.Host, b.record.Host)
 	})
+	if t.s.betterSupervisor() != "" {
+		return slices.DeleteFunc(all, func(f freeRecord) bool { return t.s.Now().Sub(f.since) < monitorsHeadStart })
+	}
 	if len(all) == 1 || !t.s.role.takesTurns() {
 		return all
 	}

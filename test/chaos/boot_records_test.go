@@ -79,9 +79,13 @@ func (p *process) reportedBoots() (map[string]string, error) {
 }
 
 // Publish and Published have only the list cluster.AnsweredBoots. The others belong to omitted duties.
-func (c processCluster) Publish(_ context.Context, _ cluster.NodeList, boots []string) error {
+func (c processCluster) Publish(_ context.Context, list cluster.NodeList, boots []string) error {
 	if err := c.awaitRunnable(); err != nil {
 		return err
+	}
+	if list == cluster.HeardMonitors {
+		c.w.silences.heard.Store(c.node.name, boots)
+		return nil
 	}
 	c.w.mu.Lock()
 	defer c.w.mu.Unlock()
@@ -92,7 +96,10 @@ func (c processCluster) Publish(_ context.Context, _ cluster.NodeList, boots []s
 	return nil
 }
 
-func (c processCluster) Published(context.Context, cluster.NodeList) (map[string][]string, error) {
+func (c processCluster) Published(_ context.Context, list cluster.NodeList) (map[string][]string, error) {
+	if list == cluster.HeardMonitors {
+		return c.w.silences.heardMonitors(), c.awaitRunnable()
+	}
 	return c.w.answeredBoots(), c.awaitRunnable()
 }
 

@@ -4,9 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
@@ -21,8 +19,8 @@ import (
 type mixedDisks struct {
 	// evacuatesLocal: the site has set local_disks=evacuate.
 	evacuatesLocal bool
-	// blind has the controllers that reach no monitor.
-	blind sync.Map
+	// options are a story's further settings.
+	options []func(*supervisor.Options)
 }
 
 const givesUpSharedDisk = "gives up the shared disk"
@@ -32,33 +30,15 @@ func (s *site) chooseLocalDisks(o *supervisor.Options) {
 	if s.mixed.evacuatesLocal {
 		o.Policy.Rules.LocalDisks = rules.Evacuate
 	}
+	for _, set := range s.mixed.options {
+		set(o)
+	}
 }
 
 // givesUpDisksOf reports whether the operator has accepted that a host's failure costs its disks.
 func (s *site) givesUpDisksOf(host string) bool {
 	isLocal := !s.isStory && !slices.Contains(s.sharingHosts(), s.compute(host))
 	return !s.recommended || s.mixed.evacuatesLocal && isLocal
-}
-
-// stalledStorageOr replaces a fourth of the faults of a site with local_disks=evacuate.
-func (s *site) stalledStorageOr(other siteFault, about string) siteFault {
-	if !s.mixed.evacuatesLocal || s.chance("storage stalls "+about) >= 0.25 {
-		return other
-	}
-	return siteFault{"a host crashes, and the shared storage stalls", (*site).crashInStalledStorage}
-}
-
-// crashInStalledStorage keeps a failed host's peers from answering, mostly for longer than they are awaited.
-func (s *site) crashInStalledStorage(about string, failed *siteHost) {
-	stall := func(hangs bool) {
-		for _, h := range s.sharingHosts() {
-			_ = s.cloud.ChangeHost(h.name, novasim.HostChange{StorageHangs: &hangs})
-		}
-	}
-	stall(true)
-	s.crash(about, failed)
-	s.pause("stall "+about, time.Minute, 4*time.Minute)
-	stall(false)
 }
 
 // checkSchedulerMayChoose notes a violation if a request without Nova's check may send a shared disk anywhere. That the
@@ -116,7 +96,7 @@ func (s sharings) ReplaceSharing(ctx context.Context, old, value string) error {
 
 var sharingSiteCommands = []storyCommand{
 	{`the site has set (local_disks=evacuate)`, false, func(s *stage, _ string) { s.mixed.evacuatesLocal = true }},
-	{`(ctl[1-3]) has never reached a monitor`, false, func(s *stage, node string) { s.mixed.blind.Store(node, true) }},
+	{`(ctl[1-3]) has never reached a monitor`, false, func(s *stage, node string) { s.silences.blind.Store(node, true) }},
 }
 
 var sharingCommands = []storyCommand{

@@ -121,8 +121,7 @@ func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.For
 // reachesMonitor reports whether the process reaches a host's monitor over the cluster's network.
 func (p *siteProcess) reachesMonitor(host string) (reaches bool) {
 	p.s.locked(func() { h := p.s.compute(host); reaches = h.daemonRuns() && !h.cut.cluster })
-	_, isBlind := p.s.mixed.blind.Load(p.node)
-	return reaches && !isBlind && !p.dead.Load()
+	return reaches && !p.s.silences.isBlind(p.node) && !p.dead.Load()
 }
 
 func (p *siteProcess) askMonitor(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {

@@ -25,8 +25,8 @@ type sharing struct {
 }
 
 const (
-	// silentTime and hungTime are how long a question takes if the monitor is silent, or its storage hangs.
-	silentTime, hungTime = 2 * time.Second, 6 * time.Second
+	// silentTime is how long a question takes if the monitor is silent.
+	silentTime = 2 * time.Second
 	// staleAge is the age of a stale copy.
 	staleAge = 3 * time.Hour
 )
@@ -155,6 +155,7 @@ func (w *world) storageFails(some injector) {
 	}
 	anyHost := func(about string) string { return w.hosts[int(w.chance("whose "+about)*float64(len(w.hosts)))] }
 	some("hung storage", 0.3, 1, 2, func(about string) { w.hangStorage(about, anyHost(about)) })
+	w.monitorsFallSilent(some)
 	if w.disks.kind != instancemonitor.Files || !w.config.gate {
 		return
 	}
@@ -222,22 +223,20 @@ func (p *process) askDisks(
 	if err := p.awaitRunnable(); err != nil {
 		return instancemonitor.DiskAnswer{}, err
 	}
-	return w.answerDisks(ctx, host, q, w.isMonitorSilent(host))
+	return w.answerDisks(ctx, host, q, w.isMonitorSilent(host) || w.silences.isBlind(p.node.name))
 }
 
 // answerDisks returns a monitor's answer as a supervisor with the run's guards takes it. An error takes its time.
 func (w *world) answerDisks(
 	ctx context.Context, host string, q instancemonitor.DiskQuestion, isSilent bool,
 ) (instancemonitor.DiskAnswer, error) {
-	answer, err := w.cloud.AskDisks(host, q)
-	if isSilent {
-		answer, err = instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
+	answer, err := instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
+	if !isSilent {
+		answer, err = w.look(ctx, host, q)
 	}
 	switch {
 	case errors.Is(err, instancemonitor.ErrSilent):
 		sleep(ctx, silentTime)
-	case errors.Is(err, novasim.ErrStorageHangs):
-		sleep(ctx, hungTime)
 	case err != nil:
 	case w.guards.noAsking:
 		answer.Found, answer.Mark = q.Instances, w.cloud.Now()

@@ -2,7 +2,6 @@ package novasim
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"time"
 
@@ -30,10 +29,11 @@ const (
 
 var monitorStates = []MonitorState{"", MonitorRuns, MonitorUnreachable, MonitorStopped, MonitorAbsent, MonitorOld}
 
-// ErrStorageHangs is the error of a monitor whose look has not ended. The real one says so after six seconds.
-var ErrStorageHangs = errors.New("its instance storage does not answer")
+// ErrStorageHangs is the error of a monitor whose look has not ended. The real one says so after
+// instancemonitor.LookTimeout.
+const ErrStorageHangs = instancemonitor.ErrStorageHangs
 
-var errNoCompute = errors.New("its nova-compute does not run")
+const errNoCompute = instancemonitor.LookError("its nova-compute does not run")
 
 // instancesPath is the same on all hosts, whatever is mounted there.
 const instancesPath = "/var/lib/nova/instances"

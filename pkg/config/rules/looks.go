@@ -18,6 +18,8 @@ type Look struct {
 	Mark time.Time
 	// Found has an entry for each instance about whose disk it is sure.
 	Found map[string]bool
+	// IsPending is true while the monitor is at work on a question, and no earlier answer stands in for the result.
+	IsPending bool
 }
 
 // LookOf returns the Look that a question has yielded.
@@ -52,6 +54,11 @@ type Looks struct {
 	// KnownGroup has the hosts that were known to share the source's storage before anybody was asked, with the source.
 	// It names no destination: only a yes does.
 	KnownGroup []string
+	// HasHadYes is true if a host has said yes to any disk of the source since its failure.
+	HasHadYes bool
+	// Mute has the hosts from which no yes is expected: those outside the cluster, and those whose monitors have never
+	// left a mark. They are asked, but their silence delays nothing.
+	Mute map[string]bool
 }
 
 // IsKnownShared reports whether the source's disks were known to be shared before anybody was asked.

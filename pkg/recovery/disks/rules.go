@@ -25,6 +25,7 @@
 //	declared    a host in an aggregate with nova-evac:shared_disks=true
 //	look        what one host has answered about the source's mark and disks
 //	sight       whether one host has one disk: Yes, Declared, No or Unknown
+//	silence     anything but a yes or a no, from a host that may have the disk
 //	reach       the usable hosts, by their sights of one disk
 //	arrival     an instance that an evacuation has moved
 //	rebuilder   the host to which it was evacuated; it may have moved on since
@@ -40,6 +41,7 @@ import (
 
 // sightRules decide whether a host has an instance's disk. If none holds, that is Unknown.
 var sightRules = table[answer, Sight]{
+	{answer.isStillLooking, Unknown}, // its no would outrank a declaration
 	{answer.isSilentAndDeclared, Declared},
 	{answer.isSilent, Unknown},
 	{answer.lacksDisk, No},
@@ -53,15 +55,18 @@ var waitRules = table[waitingDisk, bool]{
 	{waitingDisk.lacksFirstAnswers, true},
 	{waitingDisk.isNobodyAsked, false},
 	{waitingDisk.isSourceOn, false}, // it would be fenced for the sake of an instance that most likely cannot move
-	{waitingDisk.IsOverdue, false},
+	{waitingDisk.isAnswerPending, true},
+	{waitingDisk.isOverdue, false},
 	{waitingDisk.isInGap, true},
 	{waitingDisk.haveAllSaidNo, false},
 	{otherwise[waitingDisk], true},
 }
 
 // timeoutRules decide how long it waits at most. The engine's timers and messages follow them.
-var timeoutRules = table[Wait, time.Duration]{
-	{otherwise[Wait], answerTimeout},
+var timeoutRules = table[waitingDisk, time.Duration]{
+	{waitingDisk.isSourceFullMember, answerTimeout}, // it may be the missing storage
+	{waitingDisk.isSharedInSilence, sharedTimeout},
+	{otherwise[waitingDisk], answerTimeout},
 }
 
 // proofRules decide whether an evacuated instance is proven to run on its old disk, and whether a start of its old host

@@ -26,7 +26,7 @@ const (
 
 // answer is what one host has said about one disk.
 type answer struct {
-	isSure, isFound bool
+	isSure, isFound, isPending bool
 	// isDeclared is true if the host is declared together with the source.
 	isDeclared bool
 	// mark is the source's mark that the host has found. lastMark and sourceHasMarked are from rules.Looks.
@@ -37,11 +37,12 @@ type answer struct {
 func answerOf(looks rules.Looks, id, host string, isDeclared bool) answer {
 	look := looks.By[host]
 	isFound, isSure := look.Found[id]
-	return answer{isSure: isSure, isFound: isFound, isDeclared: isDeclared,
+	return answer{isSure: isSure, isFound: isFound, isPending: look.IsPending, isDeclared: isDeclared,
 		mark: look.Mark, lastMark: looks.LastMark, sourceHasMarked: looks.HasMarked}
 }
 
 func (a answer) isSilent() bool            { return !a.isSure }
+func (a answer) isStillLooking() bool      { return a.isSilent() && a.isPending }
 func (a answer) isSilentAndDeclared() bool { return a.isSilent() && a.isDeclared }
 func (a answer) lacksDisk() bool           { return !a.isFound }
 func (a answer) hasFreshMark() bool        { return isFresh(a.mark, a.lastMark) }
@@ -81,13 +82,14 @@ func (r Reach) Destinations() []string {
 	return r.Hosts[Yes]
 }
 
-// HasOtherPool reports whether a host on Ceph says no to an instance's disk. Nova's check passes on every such host, so
-// it counts even while it is disabled: a reserved one may be enabled before the scheduler chooses.
-func HasOtherPool(source rules.HostFacts, id string) bool {
+// MayHaveOtherPool reports whether a host on Ceph says no to an instance's disk, or a host is still looking. Nova's
+// check passes on every host with Ceph, so one counts even while it is disabled: a reserved one may be enabled before
+// the scheduler chooses.
+func MayHaveOtherPool(source rules.HostFacts, id string) bool {
 	for host, look := range source.Looks.By {
 		if look.Kind == instancemonitor.Ceph && sightRules.first(answerOf(source.Looks, id, host, false)) == No {
 			return true
 		}
 	}
-	return false
+	return IsAnswerPending(source, id)
 }

@@ -10,6 +10,14 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
+func TestADeclarationDoesNotCountForAHostThatIsStillLooking(t *testing.T) {
+	facts := rules.HostFacts{Looks: rules.Looks{By: map[string]rules.Look{"dest": {IsPending: true}}}}
+	facts.Aggregates = []nova.Aggregate{{Hosts: []string{"dest"}, Metadata: map[string]string{rules.SharedDisks: "true"}}}
+	if got := SightOf(facts, "a", "dest"); got != Unknown {
+		t.Errorf("got %v, want %v", got, Unknown)
+	}
+}
+
 func TestSightFollowsFromTheAnswerAndTheDeclaration(t *testing.T) {
 	last := time.Date(2027, 1, 4, 3, 0, 0, 0, time.UTC)
 	type reply = instancemonitor.DiskAnswer

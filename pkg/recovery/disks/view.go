@@ -38,9 +38,9 @@ func ReportOf(report instancemonitor.Report, err error) Report {
 	case marks == nil:
 		return Report{Answers: true, Err: instancemonitor.ErrTooOld}
 	case marks.Error != "" && marks.Written.IsZero():
-		return Report{Answers: true, Err: errors.New(marks.Error)}
+		return Report{Answers: true, Err: instancemonitor.LookError(marks.Error)}
 	case marks.Error != "":
-		return Report{Answers: true, Err: errors.New(marks.Error), Marks: *marks}
+		return Report{Answers: true, Err: instancemonitor.LookError(marks.Error), Marks: *marks}
 	case marks.Written.IsZero() && marks.Kind != instancemonitor.LVM:
 		return Report{Answers: true, Err: errNotYet}
 	}
@@ -64,6 +64,26 @@ func (all Reports) ShowMonitors() bool {
 func (all Reports) IsCurrent(host string) bool {
 	r, wasAsked := all[host]
 	return wasAsked && r.Err == nil
+}
+
+// LookError returns why the monitor of one of the hosts cannot look, or "" if none has given a reason.
+func (all Reports) LookError(hosts []string) string {
+	for _, host := range hosts {
+		if err := all[host].Err; instancemonitor.IsLookError(err) {
+			return err.Error()
+		}
+	}
+	return ""
+}
+
+// HasNeverMarked reports whether a host is shown to have no monitor that could find a source's disks: it does not
+// answer, and neither its own reports nor the source's storage have had its mark. Without a report of the source,
+// nothing is shown.
+func (all Reports) HasNeverMarked(host, source string) bool {
+	report, wasAsked := all[host]
+	isUnheard := wasAsked && !report.Answers && report.Marks.Written.IsZero()
+	storage := all[source].Marks
+	return isUnheard && !storage.Written.IsZero() && storage.Seen[host].IsZero()
 }
 
 // AreCurrent reports whether there are reports, and each monitor has succeeded in its last look.

@@ -185,3 +185,28 @@ func TestOnlyTheMarkOfAHostThatIsGoneIsRetired(t *testing.T) {
 		})
 	}
 }
+
+func TestOnlyTheSourcesStorageShowsThatAHostHasNeverMarked(t *testing.T) {
+	marks := func(seen ...string) instancemonitor.Marks {
+		m := instancemonitor.Marks{Written: noon, Seen: map[string]time.Time{}}
+		for _, host := range seen {
+			m.Seen[host] = noon
+		}
+		return m
+	}
+	unheard := Report{Err: instancemonitor.ErrSilent}
+	for name, c := range map[string]struct {
+		source, host Report
+		want         bool
+	}{
+		"no mark anywhere":           {Report{Marks: marks("source")}, unheard, true},
+		"the source finds its mark":  {Report{Marks: marks("source", "host")}, unheard, false},
+		"it has reported a mark":     {Report{Marks: marks("source")}, Report{Marks: marks("host")}, false},
+		"its monitor answers":        {Report{Marks: marks("source")}, Report{Answers: true}, false},
+		"the source was never heard": {unheard, unheard, false},
+	} {
+		if got := (Reports{"source": c.source, "host": c.host}).HasNeverMarked("host", "source"); got != c.want {
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
+		}
+	}
+}

@@ -171,11 +171,11 @@ func until(plan Plan, s Situation) time.Time {
 		return time.Time{}
 	}
 	first := plan.TierBegins
-	for _, i := range plan.Instances {
+	for n, i := range plan.Instances {
 		var t time.Time
 		switch {
 		case i.Reason == DiskInDoubt:
-			t = s.diskWait().Deadline()
+			t = s.diskWait(s.History.Instances[n].Server).Deadline()
 		case i.State == record.InstanceFailed:
 			t = s.Attempts[i.ID].NotBefore
 		case i.State == record.InstanceUnconfirmed:

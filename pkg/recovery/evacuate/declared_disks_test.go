@@ -127,9 +127,8 @@ func TestAfterTheLastRefusalTheAlertSaysHowToTryARepairedMount(t *testing.T) {
 		first := time.Now()
 		w.run(nil)
 		says := statusText(w.latestReport())
-		retry := strings.Index(says, "nova-evac host --fence "+dead)
-		if retry < 0 || retry > strings.Index(says, "--give-up-disks") {
-			w.Errorf("want another fencing before the disks are given up, got: %s", says)
+		if !strings.Contains(says, "nova-evac host --fence "+dead) || strings.Contains(says, "--give-up-disks") {
+			w.Errorf("want another fencing, and no advice to give the disks up, got: %s", says)
 		}
 
 		w.changeHost("d3", novasim.HostChange{Storage: "nfs"})
@@ -226,7 +225,7 @@ func TestDiskCheckKeepsFalselyDeclaredDisksUntilTheyAreGivenUp(t *testing.T) {
 		w.declareAll("true")
 		w.run(nil)
 		w.expectDisksOn(map[string]int{dead: 3})
-		w.expectAlert("Nova has not found it", "resume --give-up-disks "+dead)
+		w.expectAlert("Nova has not found it", "nova-evac check")
 		if got := len(w.cloud.Migrations(dead)); got != 3*4 {
 			w.Errorf("requests: got %d, want four for each", got)
 		}

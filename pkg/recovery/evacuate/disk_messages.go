@@ -23,14 +23,19 @@ func (s Situation) whoSaidWhat(server nova.Server, hosts []string) string {
 	refusing, byAnswer := s.History.RefusingHosts(), map[string][]string{}
 	for _, host := range hosts {
 		look, sight, answer := s.Facts.Looks.By[host], disks.SightOf(s.Facts, server.ID, host), "finds it"
+		service, _ := s.History.ServiceOf(host)
 		switch {
 		case sight == disks.No:
 			answer = "does not find it"
+		case !service.Up:
+			answer = "its nova-compute is down"
 		case slices.Contains(refusing, host):
 			answer = "Nova has not found it"
 		case sight == disks.Yes:
 		case look.Found[server.ID]:
 			answer = "finds a disk, but no fresh mark of " + s.History.Host
+		case look.IsPending:
+			answer = errLate.Error()
 		case look.Err != nil:
 			answer = record.Foreign(look.Err.Error())
 		case look.Kind != "":
@@ -54,17 +59,18 @@ func (s Situation) whoSaidWhat(server nova.Server, hosts []string) string {
 // diskDoubtMessage reports that instances wait for a host to say that it has their disks.
 func diskDoubtMessage(plan Plan, s Situation) record.Message {
 	first := slices.IndexFunc(plan.Instances, func(i Verdict) bool { return i.Reason == DiskInDoubt })
-	if first < 0 || plan.Held > 0 {
+	if first < 0 || plan.Held > 0 || s.isKeptBySilence(plan.Instances[first]) { // see silenceMessage
 		return record.Message{}
 	}
+	server := s.History.Instances[first].Server
 	whose := screen.Plural(plan.countFor(DiskInDoubt), "instance", "instances")
 	if s.AwaitsLooks {
 		return record.NoActionNeeded(record.ReasonInProgress, "The hosts are looking for the disks of "+whose+".", "")
 	}
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("No host is known to have the disks of %s (%s).",
-			whose, s.whoSaidWhat(s.History.Instances[first].Server, s.History.Destinations())),
-		fmt.Sprintf("nova-evac keeps asking until %s.", formatClock(s.diskWait().Deadline())))
+			whose, s.whoSaidWhat(server, s.History.Destinations())),
+		fmt.Sprintf("nova-evac keeps asking until %s.", formatClock(s.diskWait(server).Deadline())))
 }
 
 // refusalMessage asks an operator to look at the hosts that have refused an instance, also if others have taken it.
@@ -84,26 +90,25 @@ func refusalMessage(plan Plan, s Situation) record.Message {
 
 // localDiskMessage completes the message of an instance that is LocalDisk. stays is that of any instance that is skipped.
 func localDiskMessage(i Verdict, inst history.Instance, s Situation, stays record.Message) record.Message {
-	host, name := s.History.Host, displayName(i)
-	reach := s.reach(inst.Server)
+	name, isSilent := displayName(i), len(s.silentHosts(inst.Server)) > 0
 	if s.Facts.Looks.IsKnownShared() {
 		return knownSharedMessage(name, inst, s, stays)
 	}
 	if !s.asksMonitors() {
 		stays.Problem = name + " stays, because an evacuation might lose its local disk."
-		return withWaysOut(stays, host)
+		return s.withWaysOut(stays)
 	}
 	stays.Problem = fmt.Sprintf("%s stays, because no other host is known to have its disk (%s).",
 		name, s.whoSaidWhat(inst.Server, s.History.Destinations()))
 	switch {
-	case len(reach.Hosts[disks.Unknown]) == 0 && stays.NeedsOperator():
-		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))
-	case len(reach.Hosts[disks.Unknown]) == 0:
-		return orGiveUpDisks(stays, "wait for the host", host)
-	case s.Facts.Looks.HasMarked: // the site has monitors, so a silent one is a fault
-		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
+	case !isSilent && stays.NeedsOperator():
+		return stays.Requiring(record.Steps(stays.Action, s.ifDeadForGood()))
+	case !isSilent:
+		return s.orGiveUpDisks(stays, "wait for the host")
+	case s.hasMonitors():
+		return stays.Requiring(record.Steps(checkMonitors, stays.Action, s.ifDeadForGood()))
 	}
-	return withWaysOut(stays, host)
+	return s.withWaysOut(stays)
 }
 
 // knownSharedMessage is localDiskMessage for a host whose disks are known to be shared. It quotes the known peers,
@@ -129,19 +134,20 @@ func knownSharedMessage(name string, inst history.Instance, s Situation, stays r
 	}
 	stays.Problem = fmt.Sprintf("%s stays, because its host has shared its storage, and no peer can take its disk (%s).",
 		name, cmp.Or(strings.Join(said, "; "), "none is left"))
-	switch {
-	case s.asksMonitors() && len(disks.ReachOf(s.Facts, inst.Server.ID, asked).Hosts[disks.Unknown]) > 0:
-		return stays.Requiring(record.Steps(checkMonitors, stays.Action, ifDeadForGood(host)))
-	case stays.NeedsOperator():
-		return stays.Requiring(record.Steps(stays.Action, ifDeadForGood(host)))
+	if len(s.silentHosts(inst.Server)) > 0 {
+		return stays.Requiring(record.Steps(checkMonitors, stays.Action))
 	}
-	return orGiveUpDisks(stays, "wait for the host", host)
+	return stays
 }
 
 const checkMonitors = "Check the storage and the instance monitors of those hosts: nova-evac check"
 
-func ifDeadForGood(host string) string {
-	return "If the host is dead for good, to evacuate with blank disks: " + giveUpDisksCommand(host)
+// ifDeadForGood returns the step that gives the disks up, or "" unless they may be local.
+func (s Situation) ifDeadForGood() string {
+	if !disks.MaySeemLocal(s.Facts) {
+		return ""
+	}
+	return "If the host is dead for good, to evacuate with blank disks: " + giveUpDisksCommand(s.History.Host)
 }
 
 // unseenDiskMessage is the message of an instance that is DiskUnseen or DiskAtRisk.
@@ -167,7 +173,7 @@ func unseenDiskMessage(i Verdict, inst history.Instance, s Situation) record.Mes
 	switch {
 	case !s.asksMonitors():
 		remedy = "Check their mounts, or install the instance monitors: nova-evac check"
-	case !s.Facts.Looks.HasMarked && !s.Facts.SharesDisks() && !s.Facts.Looks.IsKnownShared():
+	case !s.hasMonitors():
 		remedy = "If they share its storage, declare that: " + rules.DeclareShared
 	}
 	if i.Reason == DiskUnseen && s.isDisproved(inst) { // no monitor would notice the repair
@@ -177,12 +183,14 @@ func unseenDiskMessage(i Verdict, inst history.Instance, s Situation) record.Mes
 	case i.Reason == DiskAtRisk:
 		m.Reason = record.ReasonInstancesFailed
 		m.Next = fmt.Sprintf("%s stays off, because its nova-compute may delete that disk.", host)
-		m.Action = record.Steps(remedy, "Or return a host that has the disk to service.",
-			"Or save its files, and evacuate with blank disks: "+giveUpDisksCommand(host))
+		m.Action = record.Steps(remedy, s.returnKnownPeer())
+		if disks.MaySeemLocal(s.Facts) {
+			m.Action = record.Steps(m.Action, "Or save its files, and evacuate with blank disks: "+giveUpDisksCommand(host))
+		}
 	case s.CanReturn:
-		m.Action = record.Steps(remedy, ifDeadForGood(host))
+		m.Action = record.Steps(remedy, s.ifDeadForGood())
 	default:
-		m.Action = record.Steps(remedy, "To start it there: nova-evac admit "+host, ifDeadForGood(host))
+		m.Action = record.Steps(remedy, "To start it there: nova-evac admit "+host, s.ifDeadForGood())
 	}
 	return m
 }
@@ -199,10 +207,29 @@ func noPeer(name string, inst history.Instance, s Situation) string {
 // may be kept off because of this very instance, if the request to rebuild it is in that peer's queue. It may also be
 // waiting for a peer itself, so the advice names several.
 func providePeer(inst history.Instance, s Situation) string {
+	steps := s.returnSteps(s.absentPeers(inst.Server))
+	if steps == "" || len(s.peers(inst.Server)) > 0 {
+		return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
+	}
+	return steps
+}
+
+// returnKnownPeer is providePeer for the hosts that are known to share the storage, and cannot be asked.
+func (s Situation) returnKnownPeer() string {
+	isNoPeer := func(host string) bool { return !slices.Contains(s.Facts.Looks.KnownGroup, host) }
+	steps := s.returnSteps(slices.DeleteFunc(slices.Clone(s.History.UnusableHosts()), isNoPeer))
+	if steps == "" {
+		return "Or return a host that has the disk to service."
+	}
+	return record.Steps("Other hosts have shared its storage.", steps)
+}
+
+// returnSteps returns the commands that return some of the hosts to service, or "" if none would help.
+func (s Situation) returnSteps(hosts []string) string {
 	var steps []string
-	for _, host := range s.absentPeers(inst.Server) {
+	for _, host := range hosts {
 		service, _ := s.History.ServiceOf(host)
-		if command := returnCommand(service); command != "" && len(s.peers(inst.Server)) == 0 {
+		if command := returnCommand(service); command != "" {
 			purpose := "Return one of them to service"
 			if len(steps) > 0 {
 				purpose = "If that one cannot return"
@@ -211,7 +238,7 @@ func providePeer(inst history.Instance, s Situation) string {
 		}
 	}
 	if len(steps) == 0 {
-		return "Free capacity on one of them, or enable one. To list the hosts: openstack compute service list"
+		return ""
 	}
 	steps = steps[:min(len(steps), 3)]
 	if s.AdmitRequested { // perhaps for a peer's instance, and then each host waits for the other

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file decides whether an instance with a disk that is not a volume can move. A destination that lacks the disk
@@ -69,7 +70,7 @@ func (s Situation) peers(server nova.Server) []string {
 func (s Situation) needsPeer(inst history.Instance) bool {
 	reach := s.reach(inst.Server)
 	return !reach.IsEverywhere() || len(reach.Destinations()) == 0 || s.isDisproved(inst) ||
-		disks.HasOtherPool(s.Facts, inst.Server.ID)
+		disks.MayHaveOtherPool(s.Facts, inst.Server.ID)
 }
 
 // isDisproved reports whether Nova's refusals have ended the declarations for an instance, until the next fencing.
@@ -89,24 +90,29 @@ func (s Situation) boundHost(inst history.Instance) string {
 	return ""
 }
 
-// diskWait returns the facts of the wait for a yes. Its time counts only while Nova hears all hosts.
-func (s Situation) diskWait() disks.Wait {
-	return disks.Wait{Since: s.CapacitySince, Now: s.Now, AsksMonitors: s.asksMonitors(),
-		LacksFirstAnswers: s.AwaitsLooks, IsSourceOn: s.Source.On(), IsInGap: s.Gap.IsOpen()}
+// diskWait returns the facts of an instance's wait for a yes. Its time counts only while Nova hears all hosts.
+func (s Situation) diskWait(server nova.Server) disks.Wait {
+	return disks.Wait{Source: s.Facts, ID: server.ID, Reach: s.reach(server), IsSilent: len(s.silentHosts(server)) > 0,
+		Since: timing.Later(s.CapacitySince, s.Silences[server.ID]), Now: s.Now,
+		AsksMonitors: s.asksMonitors(), LacksFirstAnswers: s.AwaitsLooks,
+		IsSourceOn: s.Source.On(), IsSourceFullMember: s.IsFullMember, IsInGap: s.Gap.IsOpen()}
 }
 
 // awaitsYes reports whether a host may yet say that it has an instance's disk, and the instance has to wait for that.
-func (s Situation) awaitsYes(server nova.Server) bool { return s.diskWait().AwaitsYes(s.reach(server)) }
+func (s Situation) awaitsYes(server nova.Server) bool { return s.diskWait(server).AwaitsYes() }
 
 // judgeDisk completes the verdict of an instance that the operator's rules evacuate. It returns the reason for which the
 // disk keeps it from moving now, or NoReason.
 func judgeDisk(i Verdict, inst history.Instance, s Situation, p settings.Policy) (Verdict, Reason) {
 	hasDisk, _ := s.Facts.HasDiskOf(inst.Server)
 	bound, isWaived := s.boundHost(inst), p.Rules.GivesUpDisks
+	isPending := hasDisk && disks.IsAnswerPending(s.Facts, i.ID)
 	switch {
 	case !hasDisk:
 		return i, NoReason
 	case s.AwaitsLooks:
+		return i, DiskInDoubt
+	case !i.SharedDisk && isPending: // no disk is given up while a host is looking for it
 		return i, DiskInDoubt
 	case !i.SharedDisk && !isWaived && bound == "" && s.Facts.Looks.HasMarked && s.awaitsYes(inst.Server):
 		return i, DiskInDoubt // local_disks=evacuate gives up no disk that a silent host would find
@@ -122,7 +128,10 @@ func judgeDisk(i Verdict, inst history.Instance, s Situation, p settings.Policy)
 	case len(s.peers(inst.Server)) == 0:
 		reason = judgeWithoutPeer(inst, s)
 	}
-	if reason != NoReason && isWaived {
+	switch {
+	case reason != NoReason && isPending:
+		reason = DiskInDoubt
+	case reason != NoReason && isWaived:
 		i.SharedDisk, i.NeedsPeer, reason = false, false, NoReason
 	}
 	return i, reason
@@ -140,6 +149,8 @@ func (s Situation) lacksDisk(bound string, inst history.Instance) bool {
 func judgeWithoutPeer(inst history.Instance, s Situation) Reason {
 	switch {
 	case s.Gap.IsOpen(): // the hosts that have the disk may only seem to be down
+		return DiskInDoubt
+	case len(s.silentHosts(inst.Server)) > 0 && s.awaitsYes(inst.Server):
 		return DiskInDoubt
 	case len(s.History.Destinations()) == 0, s.asksMonitors() && len(s.absentPeers(inst.Server)) > 0:
 		return NoPeer

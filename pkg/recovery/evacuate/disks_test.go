@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -39,6 +40,19 @@ func (w *world) askMonitors() {
 	}
 	w.engine.Monitors = w.monitors
 	w.engine.Disks = evacuate.Disks{LastMark: func() (time.Time, bool) { return died, true }}
+}
+
+// slowDown has each look of some hosts take longer.
+func (w *world) slowDown(took time.Duration, hosts ...string) {
+	ask := w.monitors.OnDisks
+	w.monitors.OnDisks = func(
+		ctx context.Context, host string, q instancemonitor.DiskQuestion,
+	) (instancemonitor.DiskAnswer, error) {
+		if slices.Contains(hosts, host) {
+			loop.Sleep(ctx, took)
+		}
+		return ask(ctx, host, q)
+	}
 }
 
 func (w *world) changeHosts(change novasim.HostChange, hosts ...string) {
@@ -115,6 +129,17 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 				w.must(w.nova.ForceDown(w.Context(), w.service(host), "broken"))
 			}
 		}
+		hangs  = novasim.HostChange{StorageHangs: new(true)}
+		member = func(w *world) { w.engine.Disks.IsFullMember = func() bool { return true } }
+		mute   = func(host string) step {
+			return func(w *world) {
+				w.engine.Disks.Mute = func(string, []string) map[string]bool { return map[string]bool{host: true} }
+			}
+		}
+		slow    = func(took time.Duration, hosts ...string) step { return func(w *world) { w.slowDown(took, hosts...) } }
+		allSlow = func(w *world) { w.slowDown(9*time.Second, "d1"); w.slowDown(20*time.Second, "d2", "d3") }
+		// The owner has never heard the host's monitor.
+		unheard  = func(w *world) { w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false } }
 		unasked  = func(w *world) { w.engine.Monitors = nil }
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
@@ -125,9 +150,12 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 	for name, c := range map[string]struct {
 		steps    []step
 		requests string
-		// waits is true if the engine waits a minute for an answer. says is part of its last report.
-		waits, isBlank bool
-		says           string
+		// waits is for how many minutes the engine waits for an answer. says is part of its last report.
+		waits   int
+		isBlank bool
+		says    string
+		// offersBlank is true if that report advises to give the disks up.
+		offersBlank bool
 	}{
 		"all say yes":                     {steps: []step{allMounted}, requests: "checked"},
 		"all say yes on Ceph":             {steps: []step{change(pool, dead, "d1", "d2", "d3")}, requests: "checked"},
@@ -140,30 +168,42 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 		"one is silent":                   {steps: []step{allMounted, change(silent, "d3")}, requests: "d1 d2"},
 		"one is silent, and declared":     {steps: []step{allMounted, change(silent, "d3"), declared}, requests: "checked"},
 		"all are silent, and declared":    {steps: []step{allMounted, allSilent, declared}, requests: "checked"},
-		"one says no, the rest is declared": {steps: []step{change(silent, "d1", "d2"), declared}, waits: true,
+		"one says no, the rest is declared": {steps: []step{change(silent, "d1", "d2"), declared}, waits: 5,
 			says: "d3: does not find it; d1, d2: there is no response"},
-		"all are silent":   {steps: []step{allMounted, allSilent}, waits: true, says: "there is no response"},
-		"none can read it": {steps: []step{unreadable}, waits: true, says: "d1, d2: cannot read"},
-		"all say no":       {steps: []step{local}, says: "d1, d2, d3: does not find it"},
-		"the host had no monitor": {steps: []step{allMounted, unmarked}, waits: true,
-			says: "no fresh mark of src"},
+		"all are silent": {steps: []step{allMounted, allSilent}, waits: 1, says: "there is no response",
+			offersBlank: true},
+		"none can read it": {steps: []step{unreadable}, waits: 1, says: "d1, d2: cannot read", offersBlank: true},
+		"all say no":       {steps: []step{local}, says: "d1, d2, d3: does not find it", offersBlank: true},
+		"the host had no monitor": {steps: []step{allMounted, unmarked}, waits: 1,
+			says: "no fresh mark of src", offersBlank: true},
+		"the storage hangs":             {steps: []step{change(hangs, "d1", "d2")}, waits: 1, says: "the storage does not answer"},
+		"one is slow, and says no":      {steps: []step{declared, slow(30*time.Second, "d3")}, requests: "d1 d2"},
+		"all are slow, and one says no": {steps: []step{declared, allSlow}, requests: "d1"},
+		"the silent one is mute": {steps: []step{local, change(silent, "d1"), mute("d1")}, says: "does not find it",
+			offersBlank: true},
 		"the host had no monitor, and is declared": {steps: []step{allMounted, unmarked, declared}, requests: "checked"},
 
 		"evacuate: one says no":              {steps: []step{evacuates}, requests: "d1 d2"},
 		"evacuate: all say no":               {steps: []step{evacuates, local}, requests: "scheduled", isBlank: true},
 		"evacuate: all say no, and declared": {steps: []step{evacuates, local, declared}, says: "does not find it"},
 		"evacuate: one may have it": {steps: []step{evacuates, local, change(silent, "d1")}, requests: "scheduled",
-			waits: true, isBlank: true},
+			waits: 1, isBlank: true},
 		"evacuate: a site without monitors": {steps: []step{evacuates, local, unmarked, allSilent}, requests: "scheduled",
 			isBlank: true},
-		"evacuate: a host finds it without a mark": {steps: []step{evacuates, unmarked}, waits: true,
-			says: "no fresh mark of src"},
-		"known: the peers say yes": {steps: []step{evacuates, known}, requests: "d1 d2"},
-		"known: the peers are silent": {steps: []step{evacuates, known, change(silent, "d1", "d2")}, waits: true,
+		"evacuate: a host finds it without a mark": {steps: []step{evacuates, unmarked}, waits: 1,
+			says: "no fresh mark of src", offersBlank: true},
+		"evacuate: the peers are slow": {steps: []step{evacuates, unheard, allSlow}, requests: "d1"},
+		"evacuate: the silent one is mute": {steps: []step{evacuates, local, change(silent, "d1"), mute("d1")},
+			requests: "scheduled", isBlank: true},
+		"known: the host is a full member": {steps: []step{known, change(hangs, "d1", "d2"), member}, waits: 1,
+			says: "the storage does not answer"},
+		"given up: the peers are slow": {steps: []step{waived, allSlow}, requests: "d1"},
+		"known: the peers say yes":     {steps: []step{evacuates, known}, requests: "d1 d2"},
+		"known: the peers are silent": {steps: []step{evacuates, known, change(silent, "d1", "d2")}, waits: 5,
 			says: "has shared its storage, and no peer can take its disk (d1, d2: there is no response)"},
 		"known: the peers are down":     {steps: []step{evacuates, known, peersDown}, says: "d1, d2: not up and enabled"},
 		"known: the peers have lost it": {steps: []step{evacuates, known, local}, says: "d1, d2: does not find it"},
-		"known: the owner hears nobody": {steps: []step{evacuates, known, unmarked, allSilent}, waits: true,
+		"known: the owner hears nobody": {steps: []step{evacuates, known, unmarked, allSilent}, waits: 5,
 			says: "there is no response"},
 		"known: nobody is asked": {steps: []step{evacuates, unasked, known}, says: "has shared its storage"},
 		"known: given up":        {steps: []step{waived, known, peersDown}, requests: "scheduled", isBlank: true},
@@ -181,11 +221,12 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 				if got := requests(); got != c.requests {
 					t.Errorf("requests: got %q, want %q", got, c.requests)
 				}
-				if took >= time.Minute != c.waits || took > 80*time.Second {
-					t.Errorf("the evacuation took %v; waits for an answer: want %v", took, c.waits)
+				if int(took.Minutes()) != c.waits || c.waits > 0 && took%time.Minute > 20*time.Second {
+					t.Errorf("the evacuation took %v, want it to wait for %d minutes", took, c.waits)
 				}
-				if says := statusText(w.lastReport); !strings.Contains(says, c.says) {
-					t.Errorf("want %q in: %s", c.says, says)
+				says := statusText(w.lastReport)
+				if !strings.Contains(says, c.says) || strings.Contains(says, "--give-up-disks") != c.offersBlank {
+					t.Errorf("want %q, and blank disks on offer (%v), in: %s", c.says, c.offersBlank, says)
 				}
 				for _, i := range w.cloud.State().Instances[:4] {
 					if i.Blank != c.isBlank || (i.Host == dead) != (c.requests == "") {
@@ -246,6 +287,24 @@ func TestAskingDelaysTheFirstRequestOnlyByTheAnswer(t *testing.T) {
 				time.Sleep(1400 * time.Millisecond)
 				if n := len(w.cloud.Migrations(dead)); n != want {
 					w.Errorf("requests after 1.4 s: got %d, want %d", n, want)
+				}
+			})
+		})
+	}
+}
+
+func TestASlowHostDelaysTheFirstRequestBySixSecondsUnlessItIsMute(t *testing.T) {
+	for isMute, want := range map[bool]int{false: 6, true: 0} {
+		simulateSharedDisks(t, disks(2), func(w *world) {
+			w.slowDown(instancemonitor.LookTimeout, "d3")
+			w.engine.Disks.Mute = func(string, []string) map[string]bool { return map[string]bool{"d3": isMute} }
+			w.run(func() {
+				got := 0
+				for time.Sleep(1400 * time.Millisecond); len(w.cloud.Migrations(dead)) == 0; time.Sleep(time.Second) {
+					got++
+				}
+				if got != want {
+					w.Errorf("mute: %v: the first request is %d s late, want %d s", isMute, got, want)
 				}
 			})
 		})

@@ -203,6 +203,9 @@ type Engine struct {
 	looking       context.Context
 	hasNoteFailed bool // the last call of Disks.Note
 	known         knownGroup
+	// silences is Situation.Silences. Unless timesSilences, each counts as having lasted for long.
+	silences      map[string]time.Time
+	timesSilences bool
 	// sighter is nil unless leftover guests are removed. sighting is the context of its requests, which end with Run.
 	sighter     *sighter
 	sighting    context.Context
@@ -328,6 +331,7 @@ func (e *Engine) Run(ctx context.Context) error {
 	e.sharedHeartbeat = new(atomic.Int32)
 	defer e.beginPurges(ctx)()
 	defer e.beginLooks(ctx)()
+	e.silences, e.timesSilences = nil, true
 	defer e.beginSightings(ctx, maxSilence)()
 	defer e.beginDomainQuestions(ctx)()
 	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
@@ -443,6 +447,7 @@ func (e *Engine) report(plan Plan, s Situation) {
 		Done: s.History.MovedCount, Total: s.History.MovedCount + len(plan.Instances),
 		Failed: plan.Count(record.InstanceFailed), Skipped: plan.Count(record.InstanceSkipped),
 		Off:      plan.countFor(OffWithDisk) + plan.countFor(NeverRan),
+		Silent:   countSilent(plan, s),
 		InFlight: plan.Count(record.InstanceSent, record.InstanceRebuilding) + len(plan.Send),
 		Messages: e.messages(plan, s), Instances: plan.Instances,
 		Held: plan.Held, Source: s.Source, Begun: s.History.EvacuationStarted,

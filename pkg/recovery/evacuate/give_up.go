@@ -118,7 +118,7 @@ func permanentFailure(i Verdict, inst history.Instance, s Situation) Reason {
 	case s.Obstacles[i.ID].Status.InError():
 		return VolumeInError
 	case inst.NoValidHost() && inst.NoValidHostCount(scheduled) >= maxAttempts,
-		i.NeedsPeer && s.boundHost(inst) == "" && len(s.peers(inst.Server)) == 0 && s.diskWait().IsOverdue(),
+		i.NeedsPeer && s.boundHost(inst) == "" && len(s.peers(inst.Server)) == 0 && s.diskWait(inst.Server).IsOverdue(),
 		i.NeedsPeer && s.peersFull(inst, scheduled) >= maxAttempts:
 		return NoCapacity
 	case a.Declined && a.Failures-a.Excused >= maxAttempts:

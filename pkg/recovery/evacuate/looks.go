@@ -27,30 +27,45 @@ type Disks struct {
 	// moved until it returns nil.
 	Note func(ctx context.Context, kind instancemonitor.StorageKind) error
 	// KnownGroup returns the field of rules.Looks with that name, for Nova's name of the host. It is called if a disk
-	// seems to be local, also if nobody is asked. No disk is then moved until it has succeeded once.
+	// has nowhere to go, also if nobody is asked. No disk is then moved until it has succeeded once.
 	KnownGroup func(ctx context.Context, host string) ([]string, error)
+	// Mute returns the field of rules.Looks with that name, for Nova's name of the host and the hosts that are asked. It
+	// is called at every poll, and must not block.
+	Mute func(host string, asked []string) map[string]bool
+	// IsFullMember reports whether the host is a full member of the cluster. It is called like Mute.
+	IsFullMember func() bool
+	// HasHadYes is true if an earlier owner had a yes. WasSilent is true if that owner has called an operator for a
+	// silence.
+	HasHadYes, WasSilent bool
 }
 
 const (
-	// lookLifetime is the age at which a question is repeated. No request names a host on an older answer.
+	// lookLifetime is the age, from its arrival, at which an answer is renewed. No request names a host on an older one.
 	lookLifetime = 10 * time.Second
+	// answerWait is how long a question may be open before its host is late. Nobody waits for a late host's first answer
+	// while another host says yes, and its earlier yes no longer counts.
+	answerWait = 6 * time.Second
 	// firstLookWait is how long a poll waits for the first answers, if no instance could move without them.
 	firstLookWait = 3 * time.Second
 )
+
+// errLate stands for the answer of a late host. Only a monitor that has got the question takes that long.
+const errLate = instancemonitor.LookError("it is still looking")
 
 // looker holds the monitors' answers about one host. It is safe for concurrent use.
 type looker struct {
 	monitors instancemonitor.Monitors
 	now      func() time.Time
-	// news gets a value when an answer differs from the host's last one, and no first answer is missing.
+	// news gets a value when a host's look has changed, and no first answer is awaited.
 	news chan struct{}
 
 	mu       sync.Mutex
 	question instancemonitor.DiskQuestion
 	hosts    []string
+	mute     map[string]bool
 	answers  map[string]datedLook
-	// open has a channel for each host that is being asked, which is closed when it has answered.
-	open     map[string]chan struct{}
+	// open has the hosts that are being asked.
+	open     map[string]*openQuestion
 	wasFound map[string]bool
 	// facts are those of the last poll. Only their aggregates and their looks are read.
 	facts rules.HostFacts
@@ -58,25 +73,32 @@ type looker struct {
 
 type datedLook struct {
 	rules.Look
-	// asked is when the question was put, and about has its instances.
-	asked time.Time
-	about map[string]bool
+	// arrived is when the question has ended, and about has its instances.
+	arrived time.Time
+	about   map[string]bool
+}
+
+type openQuestion struct {
+	// done is closed when the answer is stored. settled is closed then too, or when the host is late.
+	done, settled chan struct{}
+	isLate        bool
 }
 
 func newLooker(source string, monitors instancemonitor.Monitors, now func() time.Time) *looker {
 	return &looker{monitors: monitors, now: now, news: make(chan struct{}, 1),
 		question: instancemonitor.DiskQuestion{Source: source}, answers: map[string]datedLook{},
-		open: map[string]chan struct{}{}, wasFound: map[string]bool{}}
+		open: map[string]*openQuestion{}, wasFound: map[string]bool{}}
 }
 
-// renew has these hosts asked for the disks of these instances, unless their answers are fresh. It does not wait.
-func (l *looker) renew(ctx context.Context, hosts, ids []string) {
+// renew has these hosts asked for the disks of these instances, unless their answers are fresh. It does not wait. mute
+// is as in rules.Looks.
+func (l *looker) renew(ctx context.Context, hosts, ids []string, mute map[string]bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(ids) == 0 {
 		hosts = nil
 	}
-	l.hosts, l.question.Instances = hosts, ids
+	l.hosts, l.question.Instances, l.mute = hosts, ids, mute
 	maps.DeleteFunc(l.answers, func(host string, _ datedLook) bool { return !slices.Contains(hosts, host) })
 	for _, host := range hosts {
 		if !l.isFresh(host) || !l.hasAnswered(host) {
@@ -85,7 +107,11 @@ func (l *looker) renew(ctx context.Context, hosts, ids []string) {
 	}
 }
 
-func (l *looker) isFresh(host string) bool { return l.now().Sub(l.answers[host].asked) < lookLifetime }
+func (l *looker) isFresh(host string) bool {
+	return l.now().Sub(l.answers[host].arrived) < lookLifetime
+}
+
+func (l *looker) isLate(host string) bool { return l.open[host] != nil && l.open[host].isLate }
 
 // hasAnswered reports whether a question about all the instances has ended, if only with an error.
 func (l *looker) hasAnswered(host string) bool {
@@ -93,63 +119,121 @@ func (l *looker) hasAnswered(host string) bool {
 	return hasEnded && !slices.ContainsFunc(l.question.Instances, func(id string) bool { return !look.about[id] })
 }
 
-func (l *looker) haveAllAnswered() bool {
-	return !slices.ContainsFunc(l.hosts, func(host string) bool { return !l.hasAnswered(host) })
+// isAwaited reports whether no disk moves before a host's first answer.
+func (l *looker) isAwaited(host string) bool {
+	return !l.mute[host] && !l.isLate(host) && !l.hasAnswered(host)
 }
 
-// begin asks a host, unless it is being asked. The channel is closed when the answer is stored. The caller holds l.mu.
-func (l *looker) begin(ctx context.Context, host string) <-chan struct{} {
-	if done, isOpen := l.open[host]; isOpen {
-		return done
+// begin asks a host, unless it is being asked. The caller holds l.mu.
+func (l *looker) begin(ctx context.Context, host string) *openQuestion {
+	if open := l.open[host]; open != nil {
+		return open
 	}
-	done, question, asked := make(chan struct{}), l.question, l.now()
-	l.open[host] = done
+	open, question := &openQuestion{done: make(chan struct{}), settled: make(chan struct{})}, l.question
+	l.open[host] = open
+	lateness := time.AfterFunc(answerWait, func() { l.noteLateness(host, open) })
 	go func() {
-		defer close(done)
 		answer, err := l.monitors.Disks(ctx, host, question)
-		look := datedLook{Look: rules.LookOf(question, answer, err), asked: asked, about: map[string]bool{}}
+		lateness.Stop()
+		if err != nil && context.Cause(ctx) == errLate {
+			err = errLate
+		}
+		look := datedLook{Look: rules.LookOf(question, answer, err), arrived: l.now(), about: map[string]bool{}}
 		for _, id := range question.Instances {
 			look.about[id] = true
 		}
 		l.store(host, look)
 	}()
-	return done
+	return open
+}
+
+func (l *looker) noteLateness(host string, open *openQuestion) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open[host] != open {
+		return
+	}
+	open.isLate = true
+	close(open.settled)
+	if l.lookOf(host).IsPending {
+		l.announce()
+	}
 }
 
 func (l *looker) store(host string, look datedLook) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	isNews := !l.hasAnswered(host)
+	before := l.lookOf(host)
+	isNews := before.IsPending
 	for id, isFound := range look.Found {
-		isNews = isNews || isFound != l.answers[host].Found[id]
+		isNews = isNews || isFound != before.Found[id]
 		l.wasFound[id] = l.wasFound[id] || isFound
 	}
+	open := l.open[host]
 	l.answers[host] = look
 	delete(l.open, host)
-	if isNews && l.haveAllAnswered() && len(l.news) == 0 {
+	close(open.done)
+	if !open.isLate {
+		close(open.settled)
+	}
+	if isNews {
+		l.announce()
+	}
+}
+
+func (l *looker) announce() {
+	if len(l.news) == 0 && !slices.ContainsFunc(l.hosts, l.isAwaited) {
 		l.news <- struct{}{}
 	}
 }
 
-// await returns when each host has answered once, or ctx ends.
+// lookOf returns what counts of a host's last answer. A no or an error stands until the next answer, so that a slow
+// storage can give all its noes.
+func (l *looker) lookOf(host string) rules.Look {
+	look := l.answers[host].Look
+	look.IsPending = !l.hasAnswered(host)
+	if l.isLate(host) {
+		look.Found = maps.Clone(look.Found)
+		maps.DeleteFunc(look.Found, func(_ string, isFound bool) bool { return isFound })
+		look.IsPending = look.IsPending || len(look.Found) < len(l.answers[host].Found)
+	}
+	return look
+}
+
+// await returns when no first answer is awaited, or ctx ends.
 func (l *looker) await(ctx context.Context) {
+	l.awaitEach(ctx, func(host string, open *openQuestion) <-chan struct{} {
+		if l.isAwaited(host) {
+			return open.settled
+		}
+		return nil
+	})
+}
+
+// awaitAll returns when all open questions have ended, or ctx ends.
+func (l *looker) awaitAll(ctx context.Context) {
+	l.awaitEach(ctx, func(_ string, open *openQuestion) <-chan struct{} { return open.done })
+}
+
+// awaitEach waits for the channels that choose returns. It is called with l.mu held, and may return nil.
+func (l *looker) awaitEach(ctx context.Context, choose func(host string, open *openQuestion) <-chan struct{}) {
 	l.mu.Lock()
-	var first []chan struct{}
-	for host, done := range l.open {
-		if !l.hasAnswered(host) {
-			first = append(first, done)
+	var ends []<-chan struct{}
+	for host, open := range l.open {
+		if end := choose(host, open); end != nil {
+			ends = append(ends, end)
 		}
 	}
 	l.mu.Unlock()
-	for _, done := range first {
+	for _, end := range ends {
 		select {
-		case <-done:
+		case <-end:
 		case <-ctx.Done():
 		}
 	}
 }
 
-// looks returns the answers so far. isComplete is true if each host has answered once.
+// looks returns the answers so far. isComplete is true if no first answer is awaited.
 func (l *looker) looks() (looks rules.Looks, isComplete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,11 +241,11 @@ func (l *looker) looks() (looks rules.Looks, isComplete bool) {
 	case <-l.news: // the caller gets it now
 	default:
 	}
-	looks = rules.Looks{By: map[string]rules.Look{}, WasFound: maps.Clone(l.wasFound)}
-	for host, look := range l.answers {
-		looks.By[host] = look.Look
+	looks = rules.Looks{By: map[string]rules.Look{}, WasFound: maps.Clone(l.wasFound), Mute: l.mute}
+	for _, host := range l.hosts {
+		looks.By[host] = l.lookOf(host)
 	}
-	return looks, l.haveAllAnswered()
+	return looks, !slices.ContainsFunc(l.hosts, l.isAwaited)
 }
 
 func (l *looker) setFacts(facts rules.HostFacts) {
@@ -170,15 +254,22 @@ func (l *looker) setFacts(facts rules.HostFacts) {
 	l.facts = facts
 }
 
-// sight returns whether a host has an instance's disk. It asks the host first, unless its answer is fresh.
-func (l *looker) sight(ctx context.Context, id, host string) disks.Sight {
+// sight returns whether a host has an instance's disk. It asks the host first, unless its answer is fresh. The question
+// lasts until looking ends, and the wait for it until waiting ends.
+func (l *looker) sight(looking, waiting context.Context, id, host string) disks.Sight {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !l.isFresh(host) {
-		done := l.begin(ctx, host)
+		open := l.begin(looking, host)
 		l.mu.Unlock()
-		<-done
+		select {
+		case <-open.done:
+		case <-waiting.Done():
+		}
 		l.mu.Lock()
+	}
+	if !l.isFresh(host) {
+		return disks.Unknown
 	}
 	facts := l.facts
 	facts.Looks.By = map[string]rules.Look{host: l.answers[host].Look}
@@ -211,7 +302,11 @@ func (e *Engine) renewLooks(services []nova.Service, servers []nova.Server) {
 			ids = append(ids, s.ID)
 		}
 	}
-	e.looker.renew(e.looking, hosts, ids)
+	var mute map[string]bool
+	if e.Disks.Mute != nil && len(ids) > 0 {
+		mute = e.Disks.Mute(e.Host, hosts)
+	}
+	e.looker.renew(e.looking, hosts, ids, mute)
 }
 
 func (e *Engine) mayHaveDisk(s nova.Server) bool {
@@ -233,15 +328,19 @@ func (e *Engine) addLooks(ctx context.Context, s *Situation) {
 	if e.looker != nil {
 		e.addAnswers(ctx, s)
 	}
-	if e.Disks.KnownGroup == nil { // a prediction has brought its own
-		return
+	if e.Disks.KnownGroup != nil { // a prediction has brought its own
+		e.addKnownGroup(ctx, s)
 	}
-	seemsLocal := func(i history.Instance) bool {
+	e.addSilences(s)
+}
+
+func (e *Engine) addKnownGroup(ctx context.Context, s *Situation) {
+	hasNowhereToGo := func(i history.Instance) bool {
 		isShared, _ := s.Facts.SharesDiskOf(i.Server)
-		return e.mayHaveDisk(i.Server) && !isShared
+		return e.mayHaveDisk(i.Server) && (!isShared || len(s.reach(i.Server).Destinations()) == 0)
 	}
 	// While the hosts answer as they should, no request waits for this query.
-	if !s.AwaitsLooks && slices.ContainsFunc(s.History.Instances, seemsLocal) {
+	if !s.AwaitsLooks && !e.known.isRead && slices.ContainsFunc(s.History.Instances, hasNowhereToGo) {
 		e.readKnownGroup(ctx)
 		s.AwaitsLooks = !e.known.isRead
 	}
@@ -256,9 +355,6 @@ type knownGroup struct {
 }
 
 func (e *Engine) readKnownGroup(ctx context.Context) {
-	if e.known.isRead {
-		return
-	}
 	group, err := e.Disks.KnownGroup(ctx, e.Host)
 	if err != nil && !e.known.hasFailed {
 		e.Log.Warnf("no disk is moved yet: %v; retrying", err)
@@ -278,6 +374,9 @@ func (e *Engine) addAnswers(ctx context.Context, s *Situation) {
 		}
 	}
 	s.Facts.Looks, s.AwaitsLooks = looks, !isComplete || !isNoted
+	hasYes := func(i history.Instance) bool { return len(s.reach(i.Server).Hosts[disks.Yes]) > 0 }
+	e.Disks.HasHadYes = e.Disks.HasHadYes || slices.ContainsFunc(s.History.Instances, hasYes)
+	s.Facts.Looks.HasHadYes = e.Disks.HasHadYes
 	e.looker.setFacts(s.Facts)
 }
 
@@ -308,7 +407,7 @@ func (e *Engine) confirmDisk(ctx context.Context, send Send) error {
 	if e.looker == nil || !send.KeepsDisk || send.Dest == "" {
 		return nil
 	}
-	if sight := e.looker.sight(ctx, send.ID, send.Dest); sight == disks.No || sight != disks.Yes && !send.IsBound {
+	if sight := e.looker.sight(e.looking, ctx, send.ID, send.Dest); sight == disks.No || sight != disks.Yes && !send.IsBound {
 		return fmt.Errorf("%s no longer says that it has the disk", send.Dest)
 	}
 	return nil

@@ -27,7 +27,7 @@ func Messages(plan Plan, s Situation) []record.Message {
 	if len(plan.Instances) > plan.Count(record.InstanceSkipped) {
 		messages = append(messages, writeStallMessage(s.Writes))
 	}
-	messages = append(messages, downBackendMessage(plan, s))
+	messages = append(messages, downBackendMessage(plan, s), silenceMessage(plan, s))
 	messages = append(messages, messagingMessage(plan, s), notBegunMessage(plan, s),
 		overdueMessage(overdueInstances(plan, false), plan, s), lostHostsMessage(plan, s), forbiddenMessage(plan, s))
 	leftovers, covered := leftoverSummary(plan, s)
@@ -284,9 +284,9 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	case LocalDisk:
 		return localDiskMessage(i, inst, s, skipped(""))
 	case OffWithDisk:
-		return orGiveUpDisks(record.NoActionNeeded(record.ReasonInstancesSkipped,
+		return s.orGiveUpDisks(record.NoActionNeeded(record.ReasonInstancesSkipped,
 			fmt.Sprintf("%s was off when %s failed, and an evacuation might replace its local disk.", name, host),
-			"It stays there."), "wait for the host", host)
+			"It stays there."), "wait for the host")
 	case DiskUnseen, DiskAtRisk:
 		return unseenDiskMessage(i, inst, s)
 	case DiskInDoubt:

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
 // Observation describes the instances that are still on a dead host. It uses only Nova and the host's record, so every
@@ -27,6 +28,8 @@ type Observation struct {
 	// Monitors and Disks are as in Engine. Disks.Note is not called.
 	Monitors instancemonitor.Monitors
 	Disks    Disks
+	// IsPatient lets the monitors look for as long as they may. Otherwise they get answerWait.
+	IsPatient bool
 	// Guests is as in Engine. Only its Vetoes is called.
 	Guests Guests
 }
@@ -41,6 +44,11 @@ func (o Observation) Run(ctx context.Context, n Nova, p settings.Policy, now fun
 		// Only the owner knows since when it has waited for a booting host. A counted failure shows that it has stopped.
 		if o.Record.Failed > 0 && (i.Failed || s.Attempts[i.Server.ID].Refused) {
 			s.History.Instances[n].StaleRequestOn = ""
+		}
+	}
+	if o.Record.Unfinished() && o.Record.Owner != "" { // only the owner knows since when it has waited
+		for id := range s.Silences {
+			s.Silences[id] = s.Now
 		}
 	}
 	plan := Decide(s, p)
@@ -69,6 +77,12 @@ type Stranded struct {
 	// chosen that for one of them.
 	KeepDisks int
 	NotChosen bool
+	// MayBeShared is true unless their disks may seem local, as in disks.MaySeemLocal.
+	MayBeShared bool
+	// If the evacuation has ended in a silence, Silent is the number of those that are still in it. HasLateYes is true if
+	// another one can move now. Message is then about these instances.
+	Silent     int
+	HasLateYes bool
 }
 
 // Stranded judges the instances on an evacuated host as a new owner would. Like that owner, it gives another chance to
@@ -80,7 +94,7 @@ func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, no
 	if err != nil {
 		return Stranded{}, err
 	}
-	var found Stranded
+	found := Stranded{MayBeShared: !disks.MaySeemLocal(s.Facts)}
 	var movable []int
 	all := Decide(s, p).Instances
 	for n, i := range all {
@@ -94,12 +108,14 @@ func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, no
 			found.NotChosen = found.NotChosen || i.Decision.NotChosen
 		}
 	}
-	if len(movable) == 0 {
-		return found, nil
+	if len(movable) > 0 {
+		i, inst := all[movable[0]], s.History.Instances[movable[0]]
+		m := waitsAfterFailures(notEvacuated(i, inst, s), inst, s.History.Host, s.Now.Sub(o.Record.Since))
+		found.Movable, found.Message = len(movable), oneOf(m, len(movable), "are down on "+s.History.Host, s.History.Host)
 	}
-	i, inst := all[movable[0]], s.History.Instances[movable[0]]
-	m := waitsAfterFailures(notEvacuated(i, inst, s), inst, s.History.Host, s.Now.Sub(o.Record.Since))
-	found.Movable, found.Message = len(movable), oneOf(m, len(movable), "are down on "+s.History.Host, s.History.Host)
+	if o.Record.Silent > 0 {
+		found = o.afterSilence(found, all, s)
+	}
 	return found, nil
 }
 
@@ -123,7 +139,8 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 	r := o.Record
 	e := observer(n, o.Host, r.NovaMarker(), p, now)
 	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
-	e.Gap, e.Monitors, e.Disks = o.Gap, o.Monitors, Disks{LastMark: o.Disks.LastMark, KnownGroup: o.Disks.KnownGroup}
+	e.Gap, e.Monitors, e.Disks = o.Gap, o.Monitors, o.Disks
+	e.Disks.Note, e.Disks.HasHadYes = nil, r.Storage.IsShared
 	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
 	e.CanReturn = func() bool { return o.CanReturn }
 	snapshot, err := e.poll(ctx)
@@ -131,7 +148,11 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 		return Situation{}, err
 	}
 	narrow(&snapshot)
-	s, err := e.observed(ctx, snapshot)
+	patience := answerWait
+	if o.IsPatient {
+		patience = instancemonitor.AskTimeout + instancemonitor.QuestionTimeout
+	}
+	s, err := e.observed(ctx, snapshot, patience)
 	if err != nil {
 		return Situation{}, err
 	}

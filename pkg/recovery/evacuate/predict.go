@@ -62,7 +62,7 @@ func Predict(
 			s.Up, s.ForcedDown = false, true
 		}
 	}
-	s, err := e.observed(ctx, snapshot)
+	s, err := e.observed(ctx, snapshot, answerWait)
 	if err != nil {
 		return nil, err
 	}
@@ -82,10 +82,13 @@ func observer(n Nova, host string, fencing record.NovaMarker, p settings.Policy,
 		Ledger: NewLedger(p), Log: logrus.NewEntry(discard), queryFailures: map[query]queryFailure{}}
 }
 
-// observed returns the situation for a snapshot, as seen by a process that has submitted nothing.
-func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situation, error) {
+// observed returns the situation for a snapshot, as seen by a process that has submitted nothing. patience is how
+// long the monitors may look.
+func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot, patience time.Duration) (Situation, error) {
 	e.addClusterFacts(&snapshot)
-	defer e.beginLooks(ctx)()
+	looking, cancel := context.WithTimeoutCause(ctx, patience, errLate)
+	defer cancel()
+	defer e.beginLooks(looking)()
 	defer e.beginDomainQuestions(ctx)()
 	e.renewLooks(snapshot.Services, snapshot.Servers)
 	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
@@ -95,7 +98,7 @@ func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot) (Situa
 	s := Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot), Forecast: e.forecast}
 	e.addHostFacts(snapshot, &s)
 	if e.looker != nil {
-		e.looker.await(ctx)
+		e.looker.awaitAll(ctx)
 	}
 	e.addLooks(ctx, &s)
 	return e.runQueries(ctx, snapshot, s)

@@ -70,8 +70,14 @@ type Situation struct {
 	UnsupportedHypervisor string
 	// Facts are the facts about the host that the rules need.
 	Facts rules.HostFacts
-	// AwaitsLooks is true until each host that is up has been asked once for the disks. Facts has the answers so far.
+	// AwaitsLooks is true while a host's first answer about the disks is awaited. Facts has the answers so far.
 	AwaitsLooks bool
+	// Silences has the instances that are in a silence, each with its beginning. That is zero if it has lasted for long.
+	// WasSilent is true while one goes on for which an earlier owner has called an operator.
+	Silences  map[string]time.Time
+	WasSilent bool
+	// IsFullMember is true if the host is a full member of the cluster.
+	IsFullMember bool
 	// Forecast orders the destinations that requests name. It may be nil.
 	Forecast Forecast
 	// Powers holds the power states by their actions of the instances for which judgeKeptDisk needs that.

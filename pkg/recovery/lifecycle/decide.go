@@ -73,6 +73,8 @@ func (h *State) nextAfterEvacuation() Step {
 		return h.planPowerHold()
 	case off && !h.admitRequested() && h.HasPendingWaiver():
 		return Step{Next: h.Reopened(h.Now), Log: "an operator has given up the host's disks: its evacuation continues"}
+	case off && h.hasLateYes():
+		return h.reopenForLateYes()
 	case off && !h.admitRequested() && !h.IsColdStart() && h.recheckIsDue() && h.hasMovableInstances():
 		return Step{Next: h.Reopened(h.Now)}
 	case off && h.isSwitchable():

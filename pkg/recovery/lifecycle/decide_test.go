@@ -166,7 +166,7 @@ func TestDecide(t *testing.T) {
 		// The host is evacuated, and off.
 		{"it is powered on", off, nil, nil, by, PowerOn, blocker{}},
 		{"an operator powers it on", off, func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
-		{"it was shut down", off + " shutdown=yes", nil, nil, "", Write, wasShutDown(record.Record{Host: "compute-1"})},
+		{"it was shut down", off + " shutdown=yes", nil, nil, "", Write, wasShutDown(record.Record{Host: "compute-1"}, false)},
 		{"the cluster is in maintenance mode", off, func(h *State) { h.View.MaintenanceMode = true }, nil, "", Write, notPoweredOn(empty, permit.ClusterMaintenance)},
 		{"an operator powers it on, and instances stay", off + " skipped=2", func(h *State) { h.Settings.KeepOff = true }, nil, "", Write, manualPowerOn("compute-1", "compute-1")},
 		{"the operator has purged the queue, and a rebuild is being retried", off + wish + " waiting_for=" + purge, nil, because(QueryRetriedRebuilds),

@@ -51,7 +51,8 @@ func manualPowerOn(recorded, node string) blocker {
 }
 
 // wasShutDown reports that a host stays off, because it had shut down cleanly, or has not come back from a cold start.
-func wasShutDown(r record.Record) blocker {
+// mayBeShared is as in evacuate.Stranded.
+func wasShutDown(r record.Record, mayBeShared bool) blocker {
 	b := record.AsConfigured(record.ReasonPowerOn, r.NodeName()+" was shut down cleanly, and is evacuated.",
 		"nova-evac does not power it on, because an operator may be working on it.")
 	if r.Late {
@@ -60,7 +61,11 @@ func wasShutDown(r record.Record) blocker {
 	if r.Missed() == 0 {
 		return b.WithCommand("power it on", "nova-evac admit "+r.Host)
 	}
-	return b.Requiring(record.Steps("To power it on, and start the remaining instances there: nova-evac admit "+r.Host,
+	admit := "To power it on, and start the remaining instances there: nova-evac admit " + r.Host
+	if mayBeShared {
+		return b.Requiring(admit)
+	}
+	return b.Requiring(record.Steps(admit,
 		"If it is lost for good, give up the data on its local disks: nova-evac resume --give-up-disks "+r.Host))
 }
 

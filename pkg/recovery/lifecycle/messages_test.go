@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
@@ -41,8 +42,8 @@ func TestMessages(t *testing.T) {
 	c.Add("flaps", flaps("compute-1", 3, 24*time.Hour))
 	c.Add("awaitsHealth", awaitsHealth("compute-1", "storage"))
 	c.Add("healthyDelayPending", healthyDelayPending("compute-1", 5*time.Minute))
-	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}))
-	c.Add("wasShutDown", wasShutDown(burnt))
+	c.Add("wasShutDown", wasShutDown(record.Record{Host: "compute-1"}, false))
+	c.Add("wasShutDown", wasShutDown(burnt, false))
 	c.Add("FencedAtColdStart", record.FencedAtColdStart("compute-1"))
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Standby))
 	c.Add("notPoweredOn", notPoweredOn(burnt, permit.Disarmed))
@@ -58,8 +59,11 @@ func TestMessages(t *testing.T) {
 	late.Late = true
 	c.Add("awaitsCompute", awaitsCompute(record.Record{}, "compute-1"))
 	c.Add("awaitsCompute, at a cold start", awaitsCompute(late, "compute-1"))
-	c.Add("wasShutDown, at a cold start", wasShutDown(late))
-	c.Add("waitForDisks", waitForDisks(burnt.Returned("", t0), 2))
+	c.Add("wasShutDown, at a cold start", wasShutDown(late, false))
+	c.Add("wasShutDown, with disks that may be shared", wasShutDown(burnt, true))
+	c.Add("waitForDisks", waitForDisks(burnt.Returned("", t0), evacuate.Stranded{KeepDisks: 2}))
+	c.Add("waitForDisks, which may be shared",
+		waitForDisks(burnt.Returned("", t0), evacuate.Stranded{KeepDisks: 2, MayBeShared: true}))
 	c.Add("InstancesWait", InstancesWait(burnt))
 	c.Add("awaitsBoot", awaitsBoot(record.Record{Host: "compute-1"}, 15*time.Minute))
 	c.Add("awaitsBoot, at a cold start", awaitsBoot(late, time.Hour))

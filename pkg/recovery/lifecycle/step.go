@@ -72,7 +72,7 @@ func (h *State) waitQuietly(cause blocker) Step {
 	if !explainsSkipped || h.ComputeAlive || h.Request != "" || h.isExcusedByMaintenance(cause) {
 		return h.wait(cause)
 	}
-	if !h.longUnreachable() && !h.isChoiceOverdue() {
+	if !h.longUnreachable() && !h.isChoiceOverdue() && !h.hasLateYes() {
 		return Step{}
 	}
 	s := h.wait(cause)
@@ -85,6 +85,9 @@ func (h *State) waitQuietly(cause blocker) Step {
 // wait returns a step that sets the record's status to cause. If the host's nova-compute is alive, the step also moves
 // the record to the phase returning.
 func (h *State) wait(cause blocker) Step {
+	if h.awaitsWordOnSilence() {
+		return Step{}
+	}
 	isExcused := h.isExcusedByMaintenance(cause)
 	if isExcused {
 		cause = leftToTechnician(h.Record)
@@ -133,7 +136,7 @@ func (h *State) instancesDown() blocker {
 	switch {
 	case down.NeedsOperator():
 	case h.isChoiceOverdue(), isBootOverdue && h.judgedInstances().KeepDisks > 0:
-		return waitForDisks(h.Record, h.judgedInstances().KeepDisks)
+		return waitForDisks(h.Record, h.judgedInstances())
 	case isBootOverdue:
 		return down.Requiring(record.Steps("Check the console of "+h.Host+", which does not respond.", ifSwitchedOff(h.Host)))
 	}
@@ -142,10 +145,14 @@ func (h *State) instancesDown() blocker {
 
 // judgedInstances returns the result of QueryStranded, or nothing if another step or record decides about the instances.
 func (h *State) judgedInstances() evacuate.Stranded {
-	if h.Request != "" || h.Match.State != hostname.Unique || h.DuplicateOf != "" {
+	if !h.judgesInstances() {
 		return evacuate.Stranded{}
 	}
 	return h.stranded()
+}
+
+func (h *State) judgesInstances() bool {
+	return h.Request == "" && h.Match.State == hostname.Unique && h.DuplicateOf == ""
 }
 
 // withoutRequest removes the operator request from a step's record, for a blocker that only the operator can remove.

@@ -58,7 +58,7 @@ func (h *State) fencingAction() permit.Action {
 func (h *State) keptOff(veto permit.Vetoes) blocker {
 	switch veto {
 	case permit.ShutDown:
-		return wasShutDown(h.Record)
+		return wasShutDown(h.Record, h.InstancesWait() && h.judgedInstances().MayBeShared)
 	case permit.KeepOff:
 		return manualPowerOn(h.Host, h.NodeName())
 	}

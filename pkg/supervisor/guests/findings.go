@@ -173,7 +173,7 @@ func (h *host) entry(phase record.Phase, cause status.Cause, since time.Time) st
 // addWarnings names the hosts whose monitor or libvirt does not answer. Those with the same error share a message.
 // A site without any monitor is warned by package finder, if its disks need them.
 func (m *memory) addWarnings(f *Findings) {
-	if !m.hasMonitors {
+	if !m.hasMonitors && m.betterSupervisor == "" {
 		return
 	}
 	named := m.hostsWhere(func(h *host) bool { return h.trouble.text != "" && m.now.Sub(h.troubleSince) >= grace })
@@ -187,8 +187,11 @@ func (m *memory) addWarnings(f *Findings) {
 			cause, message = status.NoLibvirt, libvirtMessage
 			f.Avoided = append(f.Avoided, h.displayName())
 		}
-		e := h.entry(status.Unprotected, cause, h.troubleSince)
-		e = e.WithStatus(record.Join(message(sharing[h.trouble], h.trouble.text)))
+		warning := message(sharing[h.trouble], h.trouble.text)
+		if m.betterSupervisor != "" && !h.trouble.ofLibvirt {
+			warning = outOfEarshotMessage(m.betterSupervisor, h.trouble.text)
+		}
+		e := h.entry(status.Unprotected, cause, h.troubleSince).WithStatus(record.Join(warning))
 		e.Urgency = record.Deferred // it names a command, but must not page
 		f.Entries = append(f.Entries, e)
 	}

@@ -45,6 +45,8 @@ type memory struct {
 	secondGuestAt map[string]time.Time
 	// hasMonitors is true once any host is known to have an instance monitor, or to be meant to.
 	hasMonitors bool
+	// betterSupervisor is the last result of Options.BetterSupervisor.
+	betterSupervisor string
 }
 
 // unknownToNova stands for the host of a domain that is no instance. No host can have this name.

@@ -96,6 +96,18 @@ func monitorMessage(hosts []string, err string) record.Message {
 	}
 }
 
+// outOfEarshotMessage is monitorMessage if the fault is this controller's. The supervisor on better reaches a monitor.
+func outOfEarshotMessage(better, err string) record.Message {
+	return record.Message{
+		Reason: record.ReasonUnprotected,
+		Problem: fmt.Sprintf("This controller reaches no instance monitor (%s), although %s does.",
+			record.Foreign(err), better),
+		Next: "It lets the other controllers claim a failed host first, because it could evacuate no shared disk.",
+		Action: "Check that this controller can reach TCP port " + instancemonitor.Port +
+			" of the hosts, and has their key: nova-evac check",
+	}
+}
+
 func libvirtMessage(hosts []string, err string) record.Message {
 	return record.Message{
 		Reason:  record.ReasonUnprotected,

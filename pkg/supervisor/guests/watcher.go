@@ -59,6 +59,9 @@ type Options struct {
 	Rules    rules.Restarts
 	// MayLackMonitors is true if no operator has asked for monitors. No host is then named until some monitor answers.
 	MayLackMonitors bool
+	// BetterSupervisor returns a controller whose supervisor reaches a monitor while this one reaches none, or "". It is
+	// optional.
+	BetterSupervisor func() string
 	// OnStart receives each start that Nova may have accepted, with the host's name in Nova. It must not block.
 	OnStart func(host, instance string)
 	// DeleteMarks receives the result of disks.View.Abandoned, and deletes the marks of the hosts that are gone.
@@ -161,6 +164,9 @@ func (w *Watcher) Round(ctx context.Context) {
 	}
 	for n, h := range m.hosts {
 		m.observe(h, answers[n])
+	}
+	if w.BetterSupervisor != nil {
+		m.betterSupervisor = w.BetterSupervisor()
 	}
 	current, cancel := context.WithTimeout(ctx, maxReportAge)
 	defer cancel()
