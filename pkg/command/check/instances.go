@@ -57,7 +57,7 @@ func (ck *checker) checkInstances(f Facts) {
 	anyMoves := false                         // an instance would be evacuated
 	undecided := false                        // an instance's destination depends on aggregates that could not be read
 	obstructed, demandOf := byObstacle{}, c.Demands()
-	waiting, diskHostsOf := waitingDisks{}, f.ForForecast().DiskHostsOf()
+	waiting, diskHostsOf, site := waitingDisks{}, f.ForForecast().DiskHostsOf(), assessDisks(f)
 	wait := func(kind disks.TroubleKind, host, name string) {
 		waiting[kind], waitingHosts = append(waiting[kind], name), append(waitingHosts, host)
 	}
@@ -74,6 +74,8 @@ func (ck *checker) checkInstances(f Facts) {
 			case reason == evacuate.NotEvacuable, reason == evacuate.NeverRan && i.VMState == "building":
 				inState[i.VMState] = append(inState[i.VMState], name)
 			case reason == evacuate.LocalDisk && i.Running() && facts.Looks.IsKnownShared():
+				wait(disks.Unreachable, host, name)
+			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy) && site.HasShared(host):
 				wait(disks.Unreachable, host, name)
 			case evacuate.WaitsUnchosen(i, facts, f.Supervisor.Policy):
 				wait(disks.NotChosen, host, name)
@@ -141,12 +143,12 @@ func (ck *checker) checkInstances(f Facts) {
 		"would remain on their hosts: instance_rules wants them stopped after the evacuation, "+
 			"but this Nova starts them",
 		"upgrade Nova to 2023.1 (microversion 2.95), or write 'evacuate' instead of 'stopped'")
-	ck.addWaitingDisks(f, waiting, waitingHosts, anyMoves)
+	ck.addWaitingDisks(site, waiting, waitingHosts, anyMoves)
 	if anySharedMoves {
-		ck.checkUnconfirmed(c)
+		ck.checkUnconfirmed(f)
 	}
 	ifShared := "if the hosts share their disks, " + disks.InstallMonitors
-	if f.Monitors != nil && f.Monitors.Marks.AreCurrent() {
+	if areCurrent := f.Monitors != nil && f.Monitors.Marks.AreCurrent(); areCurrent || lookError(f) != "" {
 		ifShared = ""
 	}
 	ck.addForInstances(Hint, Disks, "left", skipped[evacuate.LocalDisk],

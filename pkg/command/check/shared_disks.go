@@ -1,10 +1,13 @@
 package check
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/status"
 )
@@ -67,7 +70,8 @@ func (ck *checker) checkStorages(f Facts) {
 }
 
 // checkUnconfirmed reports the hosts that would get a shared disk on their declaration alone.
-func (ck *checker) checkUnconfirmed(c *Cloud) {
+func (ck *checker) checkUnconfirmed(f Facts) {
+	c := f.Cloud
 	var hosts []string
 	factsOf := c.HostFacts()
 	for _, s := range c.Services.Value {
@@ -75,22 +79,40 @@ func (ck *checker) checkUnconfirmed(c *Cloud) {
 			hosts = append(hosts, s.Host)
 		}
 	}
+	remedy := disks.InstallMonitors
+	if diskSite(f).Reports.LookError(hosts) != "" {
+		remedy = disks.MonitorLog
+	}
 	if len(hosts) > 0 {
 		ck.add(Hint, Disks, "ceph", "No monitor confirms the declared disks of "+abridged(hosts)+
 			". Nova would refuse a destination that lacks their directory. That proves nothing on Ceph: "+
-			"a host with another pool or cluster accepts, and builds a blank disk", disks.InstallMonitors)
+			"a host with another pool or cluster accepts, and builds a blank disk", remedy)
 	}
+}
+
+// assessDisks returns the site as package disks judges it. f.Cloud must not be nil.
+func assessDisks(f Facts) disks.Assessment {
+	return disks.Assess(diskSite(f), f.Cloud.Aggregates.Value, rules.CloudFacts{}, f.Supervisor.Policy)
+}
+
+// lookError returns why some host's monitor cannot look, or "". Such a site lacks neither monitors nor a choice.
+func lookError(f Facts) string {
+	reports := diskSite(f).Reports
+	return reports.LookError(slices.Sorted(maps.Keys(reports)))
 }
 
 // waitingDisks has the names of the running instances that would wait for their disks although nobody has chosen that.
 type waitingDisks map[disks.TroubleKind][]string
 
 // addWaitingDisks reports them. hosts are theirs, and anyMoves is true if any instance would be evacuated.
-func (ck *checker) addWaitingDisks(f Facts, waiting waitingDisks, hosts []string, anyMoves bool) {
-	lack := disks.LackOf(diskSite(f), f.Cloud.Aggregates.Value, f.Supervisor.Policy, hosts)
+func (ck *checker) addWaitingDisks(site disks.Assessment, waiting waitingDisks, hosts []string, anyMoves bool) {
 	for _, kind := range slices.Sorted(maps.Keys(waiting)) {
+		trouble := site.TroubleOf(kind, hosts...)
+		lack, fault := trouble.Lack, cmp.Or(trouble.Error, trouble.OtherError)
 		why := "their disks may be local, and local_disks is not set"
 		switch {
+		case fault != "":
+			why = "a monitor cannot look for their disks (" + record.Foreign(fault) + ")"
 		case kind == disks.NotChosen && lack == disks.LacksNothing:
 			why = "no other host finds their disks, and local_disks is not set"
 		case kind == disks.Unreachable && lack == disks.LacksNothing:
@@ -102,6 +124,6 @@ func (ck *checker) addWaitingDisks(f Facts, waiting waitingDisks, hosts []string
 		if !anyMoves {
 			severity, found = Broken, found+". No instance at all would be evacuated"
 		}
-		ck.addDiskTrouble(severity, disks.Trouble{Kind: kind, Lack: lack}, found, waiting[kind])
+		ck.addDiskTrouble(severity, trouble, found, waiting[kind])
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file handles the disks that no monitor has found elsewhere, and that are not declared as shared. If a guest
@@ -87,4 +88,10 @@ func localDisksWarning(instances int, areCopied bool) string {
 	}
 	return text + "A disk that is local is not copied, and blocks the drain. --copy-local-disks allows the copy, but " +
 		copyHazard
+}
+
+// unseenDisksWarning is localDisksWarning while a monitor cannot look, so that the disks may well be shared.
+func unseenDisksWarning(instances int, fault string) string {
+	return fmt.Sprintf("instances whose disk no other host is known to have: %d. An instance monitor cannot look (%s), "+
+		"so such a disk may block the drain. To find the cause: nova-evac check", instances, record.Foreign(fault))
 }

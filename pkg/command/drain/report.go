@@ -3,6 +3,7 @@ package drain
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -112,7 +113,11 @@ func (d *Drain) Report() Report {
 		mayGoDown := d.MayGoDown.Select(u.Server, factsOf(u.Host))
 		r.VolumeUsers, r.IsEmpty = append(r.VolumeUsers, u.entry(mayGoDown)), r.IsEmpty && mayGoDown
 	}
-	if waitingWithDisks > 0 {
+	switch fault := d.marks.LookError(slices.Sorted(maps.Keys(d.marks))); {
+	case waitingWithDisks == 0:
+	case fault != "" && !d.CopiesLocalDisks:
+		r.Notes = append(r.Notes, unseenDisksWarning(waitingWithDisks, fault))
+	default:
 		r.Notes = append(r.Notes, localDisksWarning(waitingWithDisks, d.CopiesLocalDisks))
 	}
 	if len(withDisks) > 0 {

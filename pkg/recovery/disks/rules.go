@@ -97,6 +97,7 @@ var proofRules = table[Arrival, Verdict]{
 var troubleRules = table[assessedHost, TroubleKind]{
 	{assessedHost.hasDeparted, Departed},
 	{assessedHost.canNoLongerLook, Blinded},
+	{assessedHost.hasAlwaysBeenTooSlow, Blinded},
 	{assessedHost.isContradicted, Contradicted},
 	{assessedHost.isSharedWithoutDestination, Unreachable},
 	{assessedHost.isLocalWithoutChoice, NotChosen},

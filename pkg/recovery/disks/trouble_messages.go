@@ -14,7 +14,9 @@ import (
 const (
 	chooseLocal = "confirm the wait, or accept BLANK disks with " + rules.Evacuate + ": " +
 		"nova-evac setup --apply --set local_disks=" + rules.Leave
-	monitorLog = "On the host, check the storage, and the log: journalctl -u nova-evac-instance-monitor"
+	confirmWait = "confirm the wait: nova-evac setup --apply --set local_disks=" + rules.Leave
+	// MonitorLog is the advice for a host whose monitor cannot look.
+	MonitorLog = "On the host, check the storage, and the log: journalctl -u nova-evac-instance-monitor"
 )
 
 // Message returns the warning about the trouble. hosts names those that have it in a sentence.
@@ -49,10 +51,21 @@ func (t Trouble) Message(hosts string) record.Message {
 		m.Next = "No instance with a shared disk is evacuated to such a host, " +
 			"and nova-evac has to choose among the others."
 	}
-	if t.Kind.NeedsInstance() && t.Error != "" {
-		m.Next += " The monitor there cannot look (" + record.Foreign(t.Error) + ")."
+	if t.Kind.NeedsInstance() && t.LookFault() != "" {
+		m.Next = t.LookFault() + ", so they would wait for their host."
 	}
 	return m
+}
+
+// LookFault returns a clause with the reason why a monitor cannot look, or "" if none has given one.
+func (t Trouble) LookFault() string {
+	switch {
+	case t.Error != "":
+		return "The monitor there cannot look for their disks (" + record.Foreign(t.Error) + ")"
+	case t.OtherError != "":
+		return "The monitor of another host cannot look for their disks (" + record.Foreign(t.OtherError) + ")"
+	}
+	return ""
 }
 
 // Remedy returns the steps of which each ends the trouble, the harmless ones first.
@@ -69,19 +82,20 @@ func (t Trouble) Remedy() string {
 		return "Check the mount of Nova's instances, and images_rbd_pool. " +
 			"If they are right, take the declaration back: " +
 			"openstack aggregate unset --property " + rules.SharedDisks + " AGGREGATE"
+	case t.Kind == NotChosen && t.LookFault() != "":
+		return record.Steps(MonitorLog, "If the disks are local, "+confirmWait)
+	case t.LookFault() != "":
 	case t.Kind == Unreachable && t.Lack == LacksNothing:
 		return "Enable or add a host with the same storage. To see who has it: nova-evac check"
-	case t.Kind == Unreachable && t.Error == "":
+	case t.Kind == Unreachable:
 		return "Install nova-evac-compute, and " + install
 	case t.Kind == NotChosen && t.Lack == LacksNothing:
 		return record.Steps("If the disks should be on Ceph or NFS, check the host's mount, and images_rbd_pool.",
 			"If they are local, "+chooseLocal)
-	case t.Kind == NotChosen && t.Error == "":
-		return record.Steps("If the disks are on Ceph or NFS, "+install, "If they are local, "+chooseLocal)
 	case t.Kind == NotChosen:
-		return record.Steps(monitorLog, "If the disks are local, "+chooseLocal)
+		return record.Steps("If the disks are on Ceph or NFS, "+install, "If they are local, "+chooseLocal)
 	}
-	return monitorLog
+	return MonitorLog
 }
 
 func (t Trouble) deleteMark() string {

@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -21,7 +22,7 @@ type TroubleKind int
 const (
 	// Departed: it writes its mark elsewhere than before, as after the loss of its mount.
 	Departed TroubleKind = iota + 1
-	// Blinded: its monitor has written marks, and can no longer look, as when the storage hangs.
+	// Blinded: its storage hangs or is too slow, or its monitor has written marks and can no longer look.
 	Blinded
 	// Contradicted: it is declared together with hosts that use another storage.
 	Contradicted
@@ -41,8 +42,9 @@ type Trouble struct {
 	Kind TroubleKind
 	// Lack is what keeps the monitors from telling, for Unreachable and NotChosen.
 	Lack Lack
-	// Error is why the host's monitor cannot look, if it has said so.
-	Error string
+	// Error is why the host's monitor cannot look, if it has said so. Otherwise OtherError is why that of a usable host
+	// cannot, for Unreachable and NotChosen.
+	Error, OtherError string
 	// Storage, Peer and IsCeph are for Departed: the storage that has the host's old mark, and a host that uses it.
 	Storage, Peer string
 	IsCeph        bool
@@ -115,9 +117,18 @@ func Faults(site Site, aggregates []nova.Aggregate, policy settings.Policy) map[
 	return faults
 }
 
-// LackOf returns what keeps the monitors from telling who has the disks of some hosts.
-func LackOf(site Site, aggregates []nova.Aggregate, policy settings.Policy, hosts []string) Lack {
-	return Assess(site, aggregates, rules.CloudFacts{}, policy).lackFor(hosts...)
+// TroubleOf returns the trouble of some hosts whose instances would wait. kind is Unreachable or NotChosen.
+func (a Assessment) TroubleOf(kind TroubleKind, hosts ...string) Trouble {
+	t := Trouble{Kind: kind, Lack: a.lackFor(hosts...), Error: a.Reports.LookError(hosts)}
+	if t.Error == "" && t.Lack == LacksMonitor {
+		t.OtherError = a.Reports.LookError(a.usable)
+	}
+	return t
+}
+
+// HasShared reports whether a host is known to share its storage, or its last marks show that.
+func (a Assessment) HasShared(host string) bool {
+	return a.Known.Of(host) != nil || a.view.HasShared(host, a.Services)
 }
 
 // TroublesOf returns the troubles of a host in the order of their kinds, as if it had instances with disks.
@@ -153,13 +164,17 @@ func (h assessedHost) canNoLongerLook() bool {
 	return h.cannotLook() && h.view.HasMarked(h.service.Host)
 }
 
+func (h assessedHost) hasAlwaysBeenTooSlow() bool {
+	return errors.Is(h.report.Err, instancemonitor.ErrStorageHangs) && !h.view.HasMarked(h.service.Host)
+}
+
 func (h assessedHost) isContradicted() bool {
 	return h.facts.HasAggregates && h.view.Contradicts(h.service.Host, h.facts.Peers(), h.departed)
 }
 
 // isShared reports whether the host's disks are declared, known or seen to be shared.
 func (h assessedHost) isShared() bool {
-	return h.facts.SharesDisks() || h.Known.Of(h.service.Host) != nil || h.view.HasShared(h.service.Host, h.Services)
+	return h.facts.SharesDisks() || h.HasShared(h.service.Host)
 }
 
 func (h assessedHost) isSharedWithoutDestination() bool {
@@ -190,11 +205,11 @@ func (h assessedHost) causesNaming() bool {
 // describe returns the host's trouble of a kind, with the details of its message.
 func (h assessedHost) describe(kind TroubleKind) Trouble {
 	t := Trouble{Kind: kind}
+	if kind.NeedsInstance() {
+		t = h.TroubleOf(kind, h.service.Host)
+	}
 	if h.cannotLook() {
 		t.Error = h.report.Err.Error()
-	}
-	if kind.NeedsInstance() {
-		t.Lack = h.lackFor(h.service.Host)
 	}
 	if kind == Departed {
 		old := h.departed[h.service.Host]

@@ -22,6 +22,8 @@ func TestTroublesOfAHost(t *testing.T) {
 		known string
 		// left is a host whose old mark the hosts of the other storages find.
 		left string
+		// isSlow is true if the error of blind is that its look has taken too long.
+		isSlow bool
 		// want is the first trouble of a.
 		want TroubleKind
 	}{
@@ -47,6 +49,7 @@ func TestTroublesOfAHost(t *testing.T) {
 		"and is disabled":                 {storages: "bc", blind: "a", localDisks: rules.Leave, disabled: "a"},
 		"and is declared":                 {storages: "bc", blind: "a", declared: "abc"},
 		"it cannot look, and none shares": {storages: "b c", blind: "a", localDisks: rules.Leave},
+		"it has always been too slow":     {storages: "b c", blind: "a", isSlow: true, localDisks: rules.Evacuate, want: Blinded},
 		"it can no longer look":           {storages: "abc", blind: "a", declared: "abc", want: Blinded},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +73,9 @@ func TestTroublesOfAHost(t *testing.T) {
 				if host == c.blind {
 					r.Answers, r.Err = true, errors.New("the storage hangs")
 				}
+				if host == c.blind && c.isSlow {
+					r = ReportOf(instancemonitor.Report{Marks: &instancemonitor.Marks{Error: "the storage does not answer"}}, nil)
+				}
 				site.Reports[host] = r
 			}
 			aggregates := []nova.Aggregate{
@@ -92,6 +98,9 @@ func TestEachTroubleHasAMessage(t *testing.T) {
 					Storage: "/var/lib/nova/instances", Peer: "compute-2"}
 				m := trouble.Message("compute-1")
 				wording.CheckMessage(t, m)
+				if text := m.String(); why != "" && (strings.Contains(text, "BLANK") || strings.Contains(text, InstallMonitors)) {
+					t.Errorf("it takes a monitor's error for local disks, or for a missing monitor: %s", m)
+				}
 				if !strings.Contains(m.Problem, "compute-1") {
 					t.Errorf("it names no host: %s", m)
 				}
