@@ -70,10 +70,11 @@ func peerIsDown(c *cluster) {
 }
 
 // requireDisksHaveWaited waits for the return of a failed host, on which its guests have to write to their old disks.
+// The silence is first waited out for five minutes.
 func (c *cluster) requireDisksHaveWaited(host string, guests []guest) {
 	c.Helper()
 	said := ""
-	c.must(lab.Wait(c.Context(), 8*time.Minute, host+" to return by itself", func(context.Context) error {
+	c.must(lab.Wait(c.Context(), 14*time.Minute, host+" to return by itself", func(context.Context) error {
 		if h, err := c.record(host); err == nil && h.WaitingFor != said {
 			said = h.WaitingFor
 			c.Logf("%s, owned by %q: %s", h.Phase, h.Owner, said)

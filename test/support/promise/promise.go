@@ -33,6 +33,8 @@ var (
 
 	PowerOn      = Time{"a fenced host is powered on", "docs/reference/waits.md", `dead host's connection \| ([^|]*) \|`}
 	SilenceAlert = Time{"silent hosts raise an alert", "docs/network.md", `critical alert (within [a-z ]+)`}
+	StorageStall = Time{"a pause of Ceph for 100 s delays the recovery", "docs/reference/storage.md",
+		`delays the recovery by (its own length, and by at most \d+ seconds more)`}
 	StorageAlert = Time{"a lost storage network raises an alert", "docs/health.md", `HealthCheckFails.md\) (within \w+ \w+)`}
 )
 
