@@ -2,6 +2,7 @@ package instancemonitor
 
 import (
 	"errors"
+	"strings"
 	"time"
 )
 
@@ -86,6 +87,11 @@ type LookError string
 
 // Error returns the reason.
 func (e LookError) Error() string { return string(e) }
+
+// Is finds ErrStorageHangs at the end of a reason, which may begin with the place at which the monitor has looked.
+func (e LookError) Is(target error) bool {
+	return target == ErrStorageHangs && strings.HasSuffix(string(e), string(ErrStorageHangs))
+}
 
 // ErrStorageHangs means that a look has taken longer than LookTimeout. Its text is part of the protocol.
 const ErrStorageHangs LookError = "the storage does not answer"

@@ -74,7 +74,8 @@ func TestTroublesOfAHost(t *testing.T) {
 					r.Answers, r.Err = true, errors.New("the storage hangs")
 				}
 				if host == c.blind && c.isSlow {
-					r = ReportOf(instancemonitor.Report{Marks: &instancemonitor.Marks{Error: "the storage does not answer"}}, nil)
+					marks := instancemonitor.Marks{Error: "look at /var/lib/nova/instances: the storage does not answer"}
+					r = ReportOf(instancemonitor.Report{Marks: &marks}, nil)
 				}
 				site.Reports[host] = r
 			}
