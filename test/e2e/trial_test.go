@@ -52,11 +52,13 @@ func TestTrial(t *testing.T) {
 	c.began = time.Now()
 	c.cutOff(unexpected, planned)
 	step("a host that nobody works on raises a critical alert", func(c networkLab) {
-		page := c.awaitFirstPage(4 * time.Minute)
-		if page.Host != unexpected || page.Cause != status.Silent {
+		if page := c.awaitFirstPage(4 * time.Minute); page.Host != unexpected {
 			c.Errorf("the page is %+v", page)
 		}
-		c.requireText(page.Reason, "would have cut the power")
+		// Pacemaker fences one host after the other, so the alert may come before the agent's verdict.
+		c.awaitHost(unexpected, 2*time.Minute, "to say what would have happened", func(h status.Host) bool {
+			return h.Cause == status.Silent && strings.Contains(h.WaitingFor, "would have cut the power")
+		})
 	})
 	step("a host that is disarmed by name warns", func(c networkLab) {
 		h := c.awaitHost(planned, 2*time.Minute, "to warn", func(h status.Host) bool { return h.Condition == status.WouldBeFenced })
@@ -98,7 +100,7 @@ func TestTrial(t *testing.T) {
 		c.awaitRecovery(2*time.Minute, unexpected, planned)
 		c.awaitReturnWithRestarts(unexpected) // a machine of the lab boots with its network
 		c.awaitReturnWithRestarts(planned)
-		c.requireNoViolations(2*instancesPerHost, unexpected, planned)
+		c.requireNoViolations(2*instancesPerHost, unexpected) // the other host was back, and may have taken instances
 	})
 	step("a later setup does not disarm", func(c networkLab) {
 		c.requireText(c.shell("nova-evac setup --apply --yes --disarmed 2>&1"), "neither disarms nor arms")
