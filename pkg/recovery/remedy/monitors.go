@@ -11,10 +11,7 @@ import (
 func (in Inspection) discountIdleDomains(
 	i nova.Server, actions []nova.EvacuateAction,
 ) (nova.Server, []nova.EvacuateAction) {
-	isIdle := func(string) bool { return true }
-	if !in.startsNothing {
-		isIdle = in.GuestReports().IsIdle(i.ID)
-	}
+	isIdle := func(host string) bool { return in.startsNothing || in.GuestReports().IsIdle(i.ID)(host) }
 	if n := len(actions); n > 0 && i.Exception.Guest == nova.FoundGuest && isIdle(actions[n-1].Dest) {
 		i.Exception.Guest = nova.NoEvidence
 	}
