@@ -54,8 +54,8 @@ func (w *world) hostsAskRebuilder(injector) {
 	}
 }
 
-// askDisks applies the guards that concern an instance which has moved on. Only a proof asks for the disk of an instance
-// that has left the source.
+// askDisks applies the guards that concern an instance which has moved on. Only a proof asks for the disk of an
+// instance that has left the source.
 func (p storyProcess) askDisks(
 	ctx context.Context, host string, q instancemonitor.DiskQuestion,
 ) (instancemonitor.DiskAnswer, error) {

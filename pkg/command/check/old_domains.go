@@ -20,8 +20,8 @@ func shutOffIn(report instancemonitor.Report) (ids []string) {
 	return ids
 }
 
-// checkOldDomains names the domains that are shut off on another host than their instance's. Nova refuses to rebuild the
-// instance there. A host that is out of service is omitted: its nova-compute removes them when it starts.
+// checkOldDomains names the domains that are shut off on another host than their instance's. Nova refuses to rebuild
+// the instance there. A host that is out of service is omitted: its nova-compute removes them when it starts.
 func (ck *checker) checkOldDomains(f Facts) {
 	if f.Cloud == nil {
 		return

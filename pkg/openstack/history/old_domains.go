@@ -10,14 +10,14 @@ import (
 )
 
 // Nova refuses a rebuild on a host that has any domain of the instance (nova/compute/manager.py,
-// _check_instance_exists). That is usually a guest which an earlier rebuild has left. This file tells an old domain from
-// that: a definition which some move has left behind, and which is shut off.
+// _check_instance_exists). That is usually a guest which an earlier rebuild has left. This file tells an old domain
+// from that: a definition which some move has left behind, and which is shut off.
 //
 // A domain that is shut off may still have the newest data, if an evacuation or a live migration has brought it there.
 // So both the time in its definition and Nova's records have to rule that out.
 
-// DomainHosts returns the hosts whose monitors have to show the instance's domain, because it may be old. They are those
-// that have refused a rebuild for a domain, and reportedOn, which may be empty.
+// DomainHosts returns the hosts whose monitors have to show the instance's domain, because it may be old. They are
+// those that have refused a rebuild for a domain, and reportedOn, which may be empty.
 func (i Instance) DomainHosts(reportedOn string) []string {
 	hosts := slices.Clone(i.OldDomains)
 	if reportedOn != "" {
@@ -38,7 +38,8 @@ func (i Instance) DomainHosts(reportedOn string) []string {
 // HasOldDomainOn reports whether a host is among OldDomains.
 func (i Instance) HasOldDomainOn(host string) bool { return slices.Contains(i.OldDomains, host) }
 
-// discountOldDomains sets OldDomains and HasMetOldDomain. The faults that those domains have caused no longer show a guest.
+// discountOldDomains sets OldDomains and HasMetOldDomain. The faults that those domains have caused no longer show a
+// guest.
 func (i *Instance) discountOldDomains() {
 	domains := i.reader.Domains[i.Server.ID]
 	if len(domains) == 0 {

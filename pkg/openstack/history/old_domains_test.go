@@ -34,7 +34,9 @@ func TestADomainIsNotOldIfAMoveMayHaveStartedIt(t *testing.T) {
 			s.Events = map[int]nova.RebuildEvents{
 				2: {Host: "d1", Started: s.Evacuations[0].Created, Failed: true, Exception: s.Servers[0].Exception}}
 		}, true},
-		"a live migration keeps the time":          {func(s *Snapshot) { s.LiveMigrations = map[string]string{"a": "d1"} }, false},
+		"a live migration keeps the time": {func(s *Snapshot) {
+			s.LiveMigrations = map[string]string{"a": "d1"}
+		}, false},
 		"an earlier evacuation has no result":      {earlier(nova.StatusPreMigrating), false},
 		"an earlier one was completed by a boot":   {earlier(nova.StatusCompleted), false},
 		"an earlier one has failed, who knows why": {earlier(nova.StatusFailed), false},

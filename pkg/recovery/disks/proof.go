@@ -14,9 +14,9 @@ import (
 // This file has the facts of proofRules. verify.Prover gathers them, and stores the proofs.
 //
 // A nova-compute that starts puts a file beside each evacuated instance's old files, and asks another host for it. It
-// deletes them all after a no, even on a shared storage and under a running guest. It keeps them after an error. Zed asks
-// the instance's present host. Nova 31 asks its rebuilder, and so do late releases of 28 to 30 (nova/compute/manager.py,
-// _destroy_evacuated_instances and _is_instance_storage_shared). So both hosts count.
+// deletes them all after a no, even on a shared storage and under a running guest. It keeps them after an error. Zed
+// asks the instance's present host. Nova 31 asks its rebuilder, and so do late releases of 28 to 30
+// (nova/compute/manager.py, _destroy_evacuated_instances and _is_instance_storage_shared). So both hosts count.
 
 // Proof says whether an evacuated instance's new host shows the mark of its old one. If so, both have the same storage,
 // and the guest runs on its old disk. Only the arrivals from a host that has written a mark get a Proof.

@@ -120,8 +120,9 @@ func TestProofRulesForAnInstanceThatHasMovedOn(t *testing.T) {
 		"proven, and the present one has":     {facts: facts{was: Proven, first: yes, present: no}, want: doubt},
 		"proven, and that has a stale copy":   {facts: facts{was: Proven, first: yes, present: stale}, want: doubt},
 		"proven, shelved, and the first lost": {facts: facts{was: Proven, first: no, isShelved: true}, want: proven},
-		"the mount is back":                   {facts: facts{was: Proven, wasInDoubt: true, first: yes, present: yes}, want: proven},
-		"the doubted host falls silent":       {facts: facts{was: Proven, wasInDoubt: true, first: yes}, want: doubt},
+		"the mount is back": {
+			facts: facts{was: Proven, wasInDoubt: true, first: yes, present: yes}, want: proven},
+		"the doubted host falls silent": {facts: facts{was: Proven, wasInDoubt: true, first: yes}, want: doubt},
 
 		"all fall silent":             {facts{was: Proven, wasInDoubt: true}, doubt, true},
 		"nobody can see its files":    {facts{was: Proven, present: no}, doubt, true},

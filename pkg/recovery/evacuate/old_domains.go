@@ -31,8 +31,8 @@ type domainAsker struct {
 	workers  sync.WaitGroup
 
 	mu sync.Mutex
-	// domains is as in history.Snapshot. An entry outlasts its domain and its monitor's silence: what has refused a rebuild
-	// stays what it was.
+	// domains is as in history.Snapshot. An entry outlasts its domain and its monitor's silence: what has refused a
+	// rebuild stays what it was.
 	domains map[string]map[string]instancemonitor.Guest
 	// isAsked has the hosts with an open question, and wasAsked each domain that any question has had.
 	isAsked  map[string]bool
@@ -163,7 +163,8 @@ func withoutOldDomains(inst history.Instance, hosts []string) []string {
 	return slices.DeleteFunc(slices.Clone(hosts), inst.HasOldDomainOn)
 }
 
-// avoidingOldDomains is withoutOldDomains, unless that leaves no host. An operator may remove such a domain at any time.
+// avoidingOldDomains is withoutOldDomains, unless that leaves no host. An operator may remove such a domain at any
+// time.
 func avoidingOldDomains(inst history.Instance, hosts []string) []string {
 	if others := withoutOldDomains(inst, hosts); len(others) > 0 {
 		return others

@@ -337,8 +337,8 @@ func (p *Prover) addFact(ctx context.Context, a *disks.Arrival, needed rules.Fac
 	return err
 }
 
-// timeVerdict returns the proof of a verdict, after the time for which its result has been awaited. A doubt about a proven
-// instance ends as ProofMissing: only that replaces Proven in the store, where an operator can waive it.
+// timeVerdict returns the proof of a verdict, after the time for which its result has been awaited. A doubt about a
+// proven instance ends as ProofMissing: only that replaces Proven in the store, where an operator can waive it.
 func (p *Prover) timeVerdict(host string, r Result, verdict disks.Verdict) disks.Proof {
 	p.mu.Lock()
 	defer p.mu.Unlock()
