@@ -37,6 +37,15 @@ var silenceCommands = []storyCommand{
 		}
 	}},
 	{`(ctl[1-3]) no longer reaches a monitor`, false, func(s *stage, node string) { s.silences.blind.Store(node, true) }},
+	{`the supervisor of (ctl[1-3]) hangs, and Pacemaker does not notice`, false, func(s *stage, node string) {
+		s.locked(func() { s.running[node].dead.Store(true) })
+	}},
+	{`expect (ctl[1-3] to own compute-\d+)`, true, func(s *stage, text string) {
+		want, host, _ := strings.Cut(text, " to own ")
+		if got := s.recordOfHost(host).Owner; got != want {
+			s.violate("the owner of %s is %q, want %s", host, got, want)
+		}
+	}},
 	{`the site is dark for 3h, and (compute-\d+) never boots again`, false, (*stage).outlastBlackout},
 	{`an operator cuts the power of (compute-\d+) with host --fence`, false, func(s *stage, host string) {
 		s.fenceHost(host)
