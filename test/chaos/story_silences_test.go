@@ -15,7 +15,8 @@ import (
 // ---- the commands of a story that are about silent monitors: see story_test.go
 
 var silenceSiteCommands = []storyCommand{
-	{someHosts + ` (?:has|have) never had a monitor`, false, changeHosts(novasim.HostChange{Monitor: novasim.MonitorAbsent})},
+	{someHosts + ` (?:has|have) never had a monitor`, false,
+		changeHosts(novasim.HostChange{Monitor: novasim.MonitorAbsent})},
 	{`the site has set (power_on=never)`, false, func(s *stage, _ string) {
 		s.mixed.options = append(s.mixed.options, func(o *supervisor.Options) { o.KeepOff = true })
 	}},
@@ -53,7 +54,8 @@ var silenceCommands = []storyCommand{
 	{`expect an alert that says "(.+)"`, true, (*stage).expectAlertText},
 	{`expect no advice to (give up disks)`, true, func(s *stage, _ string) {
 		s.pen.Lock()
-		isAdvised := slices.ContainsFunc(s.entries, func(e timedEntry) bool { return strings.Contains(e.text, "give-up-disks") })
+		advises := func(e timedEntry) bool { return strings.Contains(e.text, "give-up-disks") }
+		isAdvised := slices.ContainsFunc(s.entries, advises)
 		s.pen.Unlock()
 		if isAdvised {
 			s.violate("an event advises blank disks")

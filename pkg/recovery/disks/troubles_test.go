@@ -49,8 +49,9 @@ func TestTroublesOfAHost(t *testing.T) {
 		"and is disabled":                 {storages: "bc", blind: "a", localDisks: rules.Leave, disabled: "a"},
 		"and is declared":                 {storages: "bc", blind: "a", declared: "abc"},
 		"it cannot look, and none shares": {storages: "b c", blind: "a", localDisks: rules.Leave},
-		"it has always been too slow":     {storages: "b c", blind: "a", isSlow: true, localDisks: rules.Evacuate, want: Blinded},
-		"it can no longer look":           {storages: "abc", blind: "a", declared: "abc", want: Blinded},
+		"it has always been too slow": {storages: "b c", blind: "a", isSlow: true, localDisks: rules.Evacuate,
+			want: Blinded},
+		"it can no longer look": {storages: "abc", blind: "a", declared: "abc", want: Blinded},
 	} {
 		t.Run(name, func(t *testing.T) {
 			site := Site{Reports: Reports{}, Known: KnownOf(strings.Split(c.known, ""))}

@@ -19,7 +19,7 @@ const (
 	sharedTimeout = timing.NormalBoot
 )
 
-// IsKnownShared reports whether a source's disks are known to be shared: by earlier marks, by a declaration, or by a yes.
+// IsKnownShared reports whether a source's disks are known to be shared: by earlier marks, a declaration or a yes.
 func IsKnownShared(source rules.HostFacts) bool {
 	return source.Looks.IsKnownShared() || source.SharesDisks() || source.Looks.HasHadYes
 }
@@ -49,8 +49,8 @@ func IsAnswerPending(source rules.HostFacts, id string) bool {
 	return false
 }
 
-// SilentHosts returns the hosts that may have an instance's disk, and have said neither yes nor no. reach is that of the
-// usable hosts. down are the hosts whose nova-compute is down although nobody has fenced them, as during a reboot.
+// SilentHosts returns the hosts that may have an instance's disk, and have said neither yes nor no. reach is that of
+// the usable hosts. down are those whose nova-compute is down although nobody has fenced them, as during a reboot.
 func SilentHosts(source rules.HostFacts, reach Reach, down []string) []string {
 	isStranger := func(host string) bool { return !slices.Contains(source.Looks.KnownGroup, host) }
 	downPeers := slices.DeleteFunc(slices.Clone(down), isStranger)

@@ -407,7 +407,8 @@ func (e *Engine) confirmDisk(ctx context.Context, send Send) error {
 	if e.looker == nil || !send.KeepsDisk || send.Dest == "" {
 		return nil
 	}
-	if sight := e.looker.sight(e.looking, ctx, send.ID, send.Dest); sight == disks.No || sight != disks.Yes && !send.IsBound {
+	sight := e.looker.sight(e.looking, ctx, send.ID, send.Dest)
+	if sight == disks.No || sight != disks.Yes && !send.IsBound {
 		return fmt.Errorf("%s no longer says that it has the disk", send.Dest)
 	}
 	return nil

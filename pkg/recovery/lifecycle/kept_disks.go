@@ -36,8 +36,8 @@ func (h *State) reopenForLateYes() Step {
 	return Step{Next: next, Log: "a host has now found the disks: the evacuation continues"}
 }
 
-// awaitsWordOnSilence reports whether the evacuation has ended in a silence, and the monitors have not been asked since.
-// Until then the status stays as the owner has left it.
+// awaitsWordOnSilence reports whether the evacuation has ended in a silence, and the monitors have not been asked
+// since. Until then the status stays as the owner has left it.
 func (h *State) awaitsWordOnSilence() bool {
 	return h.Silent > 0 && h.InstancesWait() && !h.ComputeAlive && h.judgesInstances() && !h.resultOf(QueryStranded).OK
 }
