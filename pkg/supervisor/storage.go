@@ -19,22 +19,22 @@ import (
 
 // lastListing is what this supervisor keeps of the lists of Nova's services.
 type lastListing struct {
-	mu       sync.Mutex
-	services []nova.Service
-	silences disks.Silences
+	mu         sync.Mutex
+	services   []nova.Service
+	heartbeats disks.Heartbeats
 }
 
 func (l *lastListing) observe(services []nova.Service, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.services, l.silences = services, l.silences.After(services, now)
+	l.services, l.heartbeats = services, l.heartbeats.After(services, now)
 }
 
-// get returns the last list and the silences. The caller must modify neither.
-func (l *lastListing) get() ([]nova.Service, disks.Silences) {
+// get returns the last list and the heartbeats. The caller must modify neither.
+func (l *lastListing) get() ([]nova.Service, disks.Heartbeats) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.services, l.silences
+	return l.services, l.heartbeats
 }
 
 // storageOf returns what a record and this supervisor know of a host's storage. It sends no query.
@@ -42,12 +42,12 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	if s.monitors == nil {
 		return r.Storage
 	}
-	services, silences := s.listing.get()
+	services, heartbeats := s.listing.get()
 	host := ""
 	if m := s.facts.Directory(services).Of(r); m.State == hostname.Unique {
 		host = m.Service.Host
 	}
-	unheard := silences.StorageOf(host, r.Since, s.facts.FencedAt(r))
+	unheard := heartbeats.StorageOf(host, r.Since, s.facts.FencedAt(r))
 	return r.Storage.With(unheard).With(disks.ReportedStorage(s.guestFindings().LastMarks, host))
 }
 

@@ -44,20 +44,20 @@ func ReportedStorage(reports map[string]instancemonitor.Marks, host string) reco
 	return found
 }
 
-// Silences has the last signs of life of the hosts that Nova has as down, by host. They are remembered because forcing
+// Heartbeats has the last signs of life of the hosts that Nova has as down, by host. They are remembered because forcing
 // a host down overwrites the time of its last heartbeat in Nova. No method modifies it.
-type Silences map[string]silence
+type Heartbeats map[string]downHost
 
-// silence is the last heartbeat of a host that Nova had as down at seenAt.
-type silence struct {
+// downHost has the last heartbeat of a host that Nova had as down at seenAt.
+type downHost struct {
 	lastHeartbeat, seenAt time.Time
 	// service is the host as Nova listed it then. It is zero once the host is forced down.
 	service nova.Service
 }
 
-// goesOnIn reports whether a later listing of a host that is down shows no new heartbeat. Disabling or enabling a host
+// isUnheardIn reports whether a later listing of a host that is down shows no new heartbeat. Disabling or enabling a host
 // also overwrites that time. After a long time without listings, the host may have run meanwhile.
-func (before silence) goesOnIn(s nova.Service, now time.Time) bool {
+func (before downHost) isUnheardIn(s nova.Service, now time.Time) bool {
 	if before.service.Host == "" {
 		return false
 	}
@@ -66,19 +66,19 @@ func (before silence) goesOnIn(s nova.Service, now time.Time) bool {
 	return s.Updated.Equal(before.service.Updated) || wasEdited && isRecent
 }
 
-// After returns the silences after a list of Nova's services.
-func (all Silences) After(services []nova.Service, now time.Time) Silences {
-	next := Silences{}
+// After returns the heartbeats after a list of Nova's services.
+func (all Heartbeats) After(services []nova.Service, now time.Time) Heartbeats {
+	next := Heartbeats{}
 	for _, s := range services {
-		before, wasSilent := all[s.Host]
+		before, wasDown := all[s.Host]
 		switch isHidden := s.ForcedDown || s.Partial; {
-		case isHidden && wasSilent:
-			next[s.Host] = silence{lastHeartbeat: before.lastHeartbeat, seenAt: before.seenAt}
+		case isHidden && wasDown:
+			next[s.Host] = downHost{lastHeartbeat: before.lastHeartbeat, seenAt: before.seenAt}
 		case isHidden, s.Up, s.Updated.IsZero():
-		case before.goesOnIn(s, now):
-			next[s.Host] = silence{before.lastHeartbeat, now, s}
+		case before.isUnheardIn(s, now):
+			next[s.Host] = downHost{before.lastHeartbeat, now, s}
 		default:
-			next[s.Host] = silence{s.Updated, now, s}
+			next[s.Host] = downHost{s.Updated, now, s}
 		}
 	}
 	return next
@@ -86,9 +86,9 @@ func (all Silences) After(services []nova.Service, now time.Time) Silences {
 
 // StorageOf returns the last sign of life of a fenced host, which stands for its last mark until a report has that.
 // since is the time in its record, and fencedAt that of the fencing by the clock of After.
-func (all Silences) StorageOf(host string, since, fencedAt time.Time) record.Storage {
-	// A host that was not silent before its fencing was heard until about then. It may have run since an old silence.
-	if last, wasSilent := all[host]; wasSilent && fencedAt.Sub(last.seenAt) < MarkLifetime {
+func (all Heartbeats) StorageOf(host string, since, fencedAt time.Time) record.Storage {
+	// A host that was not down before its fencing was heard until about then. It may have run since an old listing.
+	if last, wasDown := all[host]; wasDown && fencedAt.Sub(last.seenAt) < MarkLifetime {
 		return record.Storage{LastMark: last.lastHeartbeat}
 	}
 	return record.Storage{LastMark: since}

@@ -23,7 +23,7 @@ func TestOnlyAHeartbeatIsASignOfLife(t *testing.T) {
 		"nobody has seen it for long": {[]nova.Service{disabled}, MarkLifetime, edited},
 	} {
 		now := noon
-		all := Silences{}.After([]nova.Service{down}, now)
+		all := Heartbeats{}.After([]nova.Service{down}, now)
 		for _, s := range c.later {
 			now = now.Add(c.pause)
 			all = all.After([]nova.Service{s}, now)
