@@ -67,9 +67,10 @@ func diskDoubtMessage(plan Plan, s Situation) record.Message {
 	if s.AwaitsLooks {
 		return record.NoActionNeeded(record.ReasonInProgress, "The hosts are looking for the disks of "+whose+".", "")
 	}
+	asked := slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.History.Destinations(), s.silentHosts(server)))))
 	return record.NoActionNeeded(record.ReasonInProgress,
 		fmt.Sprintf("No host is known to have the disks of %s (%s).",
-			whose, s.whoSaidWhat(server, s.History.Destinations())),
+			whose, s.whoSaidWhat(server, asked)),
 		fmt.Sprintf("nova-evac keeps asking until %s.", formatClock(s.diskWait(server).Deadline())))
 }
 
