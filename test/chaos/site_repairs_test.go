@@ -156,7 +156,7 @@ func (s *site) powerFound(name string, requested bool) (found record.PowerFound)
 func (p *siteProcess) checkPowerOn(h *siteHost, r record.Record) {
 	s := p.s
 	isAwaited := slices.ContainsFunc(s.cloud.State().Instances, func(i novasim.InstanceState) bool {
-		return i.Host == h.name && i.VMState != "stopped"
+		return i.Host == h.name && (i.VMState != "stopped" || i.CrashStopped) // by Nova, not by its user
 	})
 	// Nothing shows that a host was off if no agent asks its BMC, or if that answers too slowly for a requested fencing.
 	couldKnow := s.spares && !s.devicesCannotReport && s.bmcs.delay == 0
