@@ -25,6 +25,9 @@ func instances(count int) (ids []string) {
 	return ids
 }
 
+// fewQuestions are enough to take all the places of reports, if questions had none of their own.
+const fewQuestions = maxConnections + 1
+
 // hungMonitor is a server whose questions wait until their contexts end.
 type hungMonitor struct {
 	t              *testing.T
@@ -35,8 +38,8 @@ type hungMonitor struct {
 
 func newHungMonitor(t *testing.T) hungMonitor {
 	m := hungMonitor{t: t, client: &protocol.Client{KeyFile: clusterKey(t)},
-		arrived: make(chan struct{}, 2*maxQuestions), ended: make(chan struct{}, 2*maxQuestions)}
-	m.address = run(t, Server{KeyFile: clusterKey(t), Domains: noDomains,
+		arrived: make(chan struct{}, 2*fewQuestions), ended: make(chan struct{}, 2*fewQuestions)}
+	m.address = run(t, Server{KeyFile: clusterKey(t), Domains: noDomains, questionLimit: fewQuestions,
 		Answer: func(ctx context.Context, _ protocol.DiskQuestion) (protocol.DiskAnswer, error) {
 			m.arrived <- struct{}{}
 			<-ctx.Done()
@@ -54,10 +57,13 @@ func (m hungMonitor) ask(ctx context.Context, ids []string) error {
 	config, err := protocol.LoadKey(m.client.KeyFile)
 	must(m.t, err)
 	config.NextProtos = []string{protocol.DisksProtocol}
+	question, err := json.Marshal(protocol.DiskQuestion{Source: "compute-1", Instances: ids}) // before any limit runs
+	must(m.t, err)
 	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", m.address) // a Client would leave by itself
 	must(m.t, err)
 	context.AfterFunc(ctx, func() { conn.Close() })
-	must(m.t, json.NewEncoder(conn).Encode(protocol.DiskQuestion{Source: "compute-1", Instances: ids}))
+	_, err = conn.Write(question)
+	must(m.t, err)
 	refusal := make(chan error, 1)
 	go func() {
 		var reply protocol.DiskReply
@@ -72,19 +78,18 @@ func (m hungMonitor) ask(ctx context.Context, ids []string) error {
 	}
 }
 
+// Nothing runs in parallel: on one CPU, a large question would keep another case's handshake past its limit.
 func TestAMonitorRefusesAQuestionPastItsLimitsAndStillReports(t *testing.T) {
-	t.Parallel()
 	for name, c := range map[string]struct {
 		waiting, ids int
 		want         error
 	}{
-		"their number":   {maxQuestions, 1, errTooMany},
+		"their number":   {fewQuestions, 1, errTooMany},
 		"their size":     {8, 6000, errTooMuch},
 		"the size of it": {0, 300_000, errTooLarge}, // more than the sockets' buffers hold
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			m, ids := newHungMonitor(t), instances(c.ids)
+			m, ids := newHungMonitor(t), slices.Repeat(instances(1), c.ids)
 			for range c.waiting {
 				must(t, m.ask(t.Context(), ids))
 			}

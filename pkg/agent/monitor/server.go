@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -32,6 +33,9 @@ type Server struct {
 	Guests func(context.Context, protocol.GuestRequest) (map[string]protocol.Guest, error)
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
+
+	// questionLimit replaces maxQuestions in tests, where so many handshakes could outlast the first question.
+	questionLimit int
 }
 
 // Serve accepts connections until ctx ends or the listener fails. It closes the listener, and returns when all its
@@ -42,7 +46,7 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
 	places := make(chan struct{}, maxConnections)
-	all := &serving{Server: s, questions: make(chan struct{}, maxQuestions)}
+	all := &serving{Server: s, questions: make(chan struct{}, cmp.Or(s.questionLimit, maxQuestions))}
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
