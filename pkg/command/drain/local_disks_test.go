@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -124,5 +125,20 @@ func TestThePlanReportsLocalDisksBeforeAnyMigration(t *testing.T) {
 		s.options.CopiesLocalDisks = true
 		s.plan()
 		golden.Compare(s.T, "testdata/local_disks.golden", text+"\n"+s.last.Report().PlanText(terminal))
+	})
+}
+
+func TestAPlanGivesAMonitorsErrorInsteadOfAdviceAboutLocalDisks(t *testing.T) {
+	simulate(t, func(s *site) {
+		s.withMonitors()
+		s.replaceReport("b", func() (instancemonitor.Report, error) {
+			return instancemonitor.Report{Marks: &instancemonitor.Marks{Error: "a stale file handle"}}, nil
+		})
+		s.add(batch{FromImage: true})
+		s.plan()
+		notes := fmt.Sprint(s.last.Report().Notes)
+		if !strings.Contains(notes, "cannot look (a stale file handle)") || strings.Contains(notes, "--copy-local-disks") {
+			t.Errorf("the notes are %s", notes)
+		}
 	})
 }
