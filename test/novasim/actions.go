@@ -48,7 +48,11 @@ func (c *Cloud) begin(a *action, name, host string) *nova.ActionEvent {
 // name, so a repeated step's own event never ends. A success leaves the details of an earlier failure
 // (nova/db/main/api.py, action_event_finish).
 func (c *Cloud) finish(a *action, step *nova.ActionEvent, failure string) {
-	e := a.events[slices.IndexFunc(a.events, func(e *nova.ActionEvent) bool { return e.Name == step.Name })]
+	at := slices.IndexFunc(a.events, func(e *nova.ActionEvent) bool { return e.Name == step.Name })
+	if at < 0 { // the database was restored from a backup that is older than the step
+		return
+	}
+	e := a.events[at]
 	a.Updated = seconds(c.now)
 	e.Finished, e.Result = a.Updated, "Success"
 	if failure != "" {
