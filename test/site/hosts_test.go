@@ -11,6 +11,10 @@ import (
 // commandStart matches where a command begins: at a line that continues none, in a pipe or list, or in a substitution.
 var commandStart = regexp.MustCompile(`^|[^\\]\n|[;|]|&&|\$\(`)
 
+// clusterParts prints the configuration without the note of who shares disks. That has all of Nova's hosts, whether or
+// not the cluster has them.
+const clusterParts = `cibadmin --query --scope configuration | grep -v 'name="shared-disks"'`
+
 // expectAtMost fails if some blocks of the manual have more commands than it promises.
 func (s *site) expectAtMost(limit int, blocks ...string) {
 	s.Helper()
@@ -36,7 +40,7 @@ func addHost(s *site) {
 		if err == nil || !strings.Contains(out, why) {
 			s.Fatalf("the command has not failed with %q: %v", why, err)
 		}
-		s.run("ctl1", "! cibadmin --query --scope configuration | grep "+newHost)
+		s.run("ctl1", "! "+clusterParts+" | grep "+newHost)
 	}
 	s.follow(s.manual.copyKey)
 	s.run(newHost, noHang+s.manual.installOnHost)
@@ -67,7 +71,7 @@ func removeHost(s *site) {
 	for command := range strings.Lines(s.manual.takeHostOut) {
 		s.follow(command)
 	}
-	out := s.run("ctl1", "cibadmin --query --scope configuration; crm_mon -1r --fence-history=0; nova-evac status")
+	out := s.run("ctl1", clusterParts+"; crm_mon -1r --fence-history=0; nova-evac status")
 	if strings.Contains(out, newHost) || s.host(newHost).Name != "" {
 		s.Errorf("the cluster or Nova still knows %s:\n%s", newHost, out)
 	}

@@ -166,7 +166,7 @@ func removeByPlaybook(s *site) {
 	s.playbook(remove("compute-3"))
 	s.expectNoMonitor("compute-3")
 	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-3:") }, "")
-	s.run("ctl1", `! cibadmin --query --scope configuration | grep compute-3
+	s.run("ctl1", "! "+clusterParts+` | grep compute-3
 		! grep -r redfish-secret /etc/nova-evac
 		nova-evac status --wait-protected 5m`)
 	s.expectNothingToSetUp()
@@ -176,7 +176,7 @@ func removeEmptyHost(s *site) {
 	const host = "compute-2"
 	s.playbook(strings.Replace(s.manual.removeHost, "compute-3", host, 1))
 	s.editInventory(func(line string) bool { return strings.Contains(line, host+":") }, "")
-	s.run("ctl1", "! cibadmin --query --scope configuration | grep "+host)
+	s.run("ctl1", "! "+clusterParts+" | grep "+host)
 	s.run(host, "apt purge nova-evac-compute nova-evac-common")
 	s.expectNothingToSetUp()
 }
