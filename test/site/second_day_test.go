@@ -166,9 +166,10 @@ func removeByPlaybook(s *site) {
 	s.playbook(remove("compute-3"))
 	s.expectNoMonitor("compute-3")
 	s.editInventory(func(line string) bool { return strings.Contains(line, "compute-3:") }, "")
-	s.run("ctl1", "! "+clusterParts+` | grep compute-3
-		! grep -r redfish-secret /etc/nova-evac
-		nova-evac status --wait-protected 5m`)
+	// Each is a script of its own: bash -e does not stop at a negated command.
+	s.run("ctl1", "! "+clusterParts+" | grep compute-3")
+	s.run("ctl1", "! grep -r redfish-secret /etc/nova-evac")
+	s.run("ctl1", "nova-evac status --wait-protected 5m")
 	s.expectNothingToSetUp()
 }
 
