@@ -69,7 +69,8 @@ type Options struct {
 	ControlPlane string
 	// OldMessaging gives that control plane's oslo.messaging the fault of 14.0.0, which retries a dead broker for ever.
 	OldMessaging bool
-	// Monitors gives that control plane's fake hypervisors a shared pool and instance monitors.
+	// Monitors gives that control plane's fake hypervisors a shared pool and instance monitors. In another lab it only
+	// builds the monitor.
 	Monitors bool
 	// Clock is by how much the real Nova's own clock is ahead, in whole seconds.
 	Clock time.Duration
