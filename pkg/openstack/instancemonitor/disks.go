@@ -45,8 +45,15 @@ type Marks struct {
 	Seen map[string]time.Time `json:"seen,omitempty"`
 }
 
-// MarkInterval is how often a monitor writes its mark.
-const MarkInterval = time.Minute
+const (
+	// MarkInterval is how often a monitor writes its mark.
+	MarkInterval = time.Minute
+	// SilentMarkInterval is how often it does so in a silence: its keepalive connections have timed out, and nobody has
+	// reached it since. After LongSilence the interval is SlowSilentMarkInterval.
+	SilentMarkInterval     = 2 * time.Second
+	SlowSilentMarkInterval = 10 * time.Second
+	LongSilence            = 10 * time.Minute
+)
 
 // DiskQuestion asks a host which of another host's disks it finds.
 type DiskQuestion struct {
@@ -64,6 +71,9 @@ type DiskAnswer struct {
 	Storage
 	// Mark is the time in the source's mark, by the source's clock. It is zero if the storage has no such mark.
 	Mark time.Time `json:"mark,omitzero"`
+	// MarkInSilence is true if the source has written that mark in a silence. It writes an ordinary one as soon as it is
+	// reached again. A monitor of 0.9.0 neither writes such marks nor tells them from others.
+	MarkInSilence bool `json:"mark_in_silence,omitempty"`
 	// Found are the instances that have a root disk or an ephemeral disk in the storage.
 	Found []string `json:"found,omitempty"`
 	// Unknown are those that may have one, in a directory that nova-compute cannot read or write. That is not a no.

@@ -172,7 +172,8 @@ func readAnswer(from io.Reader, q DiskQuestion) (DiskAnswer, error) {
 	if slices.ContainsFunc(slices.Concat(reply.Found, reply.Unknown), func(id string) bool { return !isAsked[id] }) {
 		return DiskAnswer{}, errors.New("its answer has an instance that the question lacks")
 	}
-	return DiskAnswer{Storage: storage, Mark: reply.Mark, Found: reply.Found, Unknown: reply.Unknown}, nil
+	reply.Storage = storage
+	return reply.DiskAnswer, nil
 }
 
 // Check fails if the request has a malformed name or ID, or a removal that names no single guest.
