@@ -1,6 +1,6 @@
 // Package pacemaker is the folder of the access to the cluster.
 //
-//	bmc        proves that a new fence device would switch its own machine
+//	bmc        proves that a new fence device would switch its own machine, and reads the event log
 //	cluster    its state: membership, fencings, attributes, power
 //	store      the records, in its configuration
 //	cib        parses that configuration

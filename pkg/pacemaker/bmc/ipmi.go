@@ -28,9 +28,9 @@ var ipmitoolOptions = [][2]string{
 
 func (a access) isIPMI() bool { return defaultLanplus[a.agent] != "" }
 
-// ipmitool sends a request, and returns the answer. The password is on the program's standard input.
-func (a access) ipmitool(ctx context.Context, request ...string) (string, error) {
-	args := []string{"-I", "lan", "-f", "/dev/stdin"}
+// loginOptions returns the options with which ipmitool logs in. It reads the password from a file.
+func (a access) loginOptions(passwordFile string) []string {
+	args := []string{"-I", "lan", "-f", passwordFile}
 	if cib.IsTrue(cmp.Or(a.options["lanplus"], defaultLanplus[a.agent])) {
 		args[1] = "lanplus"
 	}
@@ -39,9 +39,14 @@ func (a access) ipmitool(ctx context.Context, request ...string) (string, error)
 			args = append(args, option[1], value)
 		}
 	}
+	return args
+}
+
+// ipmitool sends a request, and returns the answer. The password is on the program's standard input.
+func (a access) ipmitool(ctx context.Context, request ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, cluster.UsualDeviceTime)
 	defer cancel()
-	command := exec.CommandContext(ctx, "ipmitool", append(args, request...)...)
+	command := exec.CommandContext(ctx, "ipmitool", append(a.loginOptions("/dev/stdin"), request...)...)
 	command.Env, command.Stdin, command.WaitDelay = tools.Environ(), strings.NewReader(a.password+"\n"), time.Second
 	out, err := command.Output()
 	exit, hasExited := errors.AsType[*exec.ExitError](err)

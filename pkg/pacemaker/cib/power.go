@@ -62,6 +62,13 @@ func (c Config) MaySpare(node string) bool {
 	return c.hasLevelDevice(node, func(device Primitive) bool { return device.Type == Patience })
 }
 
+// AwaitsDump reports whether one of a node's levels waits for a kernel dump.
+func (c Config) AwaitsDump(node string) bool {
+	return c.hasLevelDevice(node, func(device Primitive) bool {
+		return device.Type == "fence_kdump" || device.Type == "external/kdumpcheck"
+	})
+}
+
 // SparesSilent reports whether a node is fenced by the rules of package sparing.
 func (c Config) SparesSilent(node string) bool {
 	agent := Patience
