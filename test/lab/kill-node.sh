@@ -6,7 +6,7 @@
 #   unplug / replug  the cable only: the node runs on, isolated
 #   freeze / thaw    SIGSTOP / SIGCONT every process of the node
 #   hang   unplug and freeze: it is silent with its power on, as after a kernel panic. novasim ends its heartbeats
-#   panic  a real kernel panic, only of an emulated machine
+#   panic  a real kernel panic of an emulated machine. Any other node hangs, and its BMC logs a panic (up.sh --ipmi)
 . "$(dirname "$0")/cluster/lib.sh"
 n=${1:?usage: kill-node.sh NODE [mode]}
 need "$n"
@@ -22,7 +22,7 @@ crash)  power_lock "$n"; node_kill "$n" && cloud_power off "$n" 9>&-;;
 power)  "$LABDIR/power.sh" off "$n";;
 unplug) link_set "$n" down && if is_emulated "$n"; then novasim_host "$n" '{"compute":"kill"}'; fi;;
 replug) link_set "$n" up && if runs_compute; then novasim_host "$n" '{"compute":"start"}'; fi;;
-panic)  is_emulated "$n" || die "$n has no kernel of its own: kernel/emulate.sh"
+panic)  if ! is_emulated "$n"; then "$LABDIR/ipmi.sh" "$n" log panic && exec "$0" "$n" hang; exit; fi
         before=$(panics)
         # Not through exec.sh: this command must have no way to reach a node that shares our kernel. It never answers.
         "$LABDIR/kernel/exec.py" "$DIR/nodes/$n/agent" sh -c 'echo c >/proc/sysrq-trigger' >/dev/null 2>&1 &

@@ -27,6 +27,28 @@ func (l *Lab) BreakIPMI(ctx context.Context, node string, fault IPMIFault, d tim
 	return err
 }
 
+// BMCEvent is what an IPMI BMC can have in its event log.
+type BMCEvent string
+
+const (
+	// Panic is an OS critical stop, which is fatal.
+	Panic BMCEvent = "panic"
+	// IERR is a processor's internal error, which is fatal.
+	IERR BMCEvent = "ierr"
+	// MemoryError is an uncorrectable one, which a host may survive.
+	MemoryError BMCEvent = "memory"
+	// ResetBoot is the start of a boot after a reset.
+	ResetBoot BMCEvent = "boot"
+)
+
+// LogInBMC appends an entry of an age, in whole seconds, to a node's event log. It does nothing to the node. The lab
+// needs [Options.IPMI].
+func (l *Lab) LogInBMC(ctx context.Context, node string, event BMCEvent, age time.Duration) error {
+	seconds := strconv.Itoa(int(age / time.Second))
+	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "ipmi.sh", node, "log", string(event), seconds)
+	return err
+}
+
 // BMCSetting is what can be changed about an IPMI BMC.
 type BMCSetting string
 
@@ -35,6 +57,8 @@ const (
 	BMCPassword BMCSetting = "bmc-password"
 	// BMCUUID is what it reports as its machine's GUID. By default it lacks that command.
 	BMCUUID BMCSetting = "bmc-uuid"
+	// BMCLog is its event log, which is empty by default. [Lab.LogInBMC] adds to it.
+	BMCLog BMCSetting = "bmc-log"
 )
 
 // SetBMC changes a setting of a node's BMC. An empty value restores the default.

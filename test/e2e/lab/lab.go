@@ -321,7 +321,8 @@ func (l *Lab) Power(ctx context.Context, action, node string) error {
 //	freeze  every process is stopped
 //	thaw    they go on
 //	hang    unplug and freeze: it is unreachable with its power on
-//	panic   the kernel of an emulated machine panics: see [Lab.Emulate]
+//	panic   the kernel of an emulated machine panics: see [Lab.Emulate]. Any other node hangs, and
+//	        its BMC logs a panic, which needs [Options.IPMI]
 func (l *Lab) Kill(ctx context.Context, node, mode string) error {
 	_, err := l.run(ctx, shortTimeout, unix.SIGTERM, "kill-node.sh", node, mode)
 	l.callOperator()
