@@ -67,7 +67,7 @@ func runInstanceMonitor(c *cli.Context) error {
 		Host: func() string { return storage.Marks().Host }, KeepsGuests: c.Bool("keep-leftover-guests"),
 		Now: time.Now, Log: log})
 	server := monitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
-		Answer: storage.Answer, Guests: remover.Answer, Log: log}
+		Answer: storage.Answer, Guests: remover.Answer, OnSilence: storage.OnSilence, Log: log}
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}

@@ -59,6 +59,8 @@ type lookRequest struct {
 	// Write is the Unix time of the mark to write, or zero. Only then are the marks of Retired deleted.
 	Write   int64    `json:"write"`
 	Retired []string `json:"retired"`
+	// InSilence has the mark say that it is written in a silence.
+	InSilence bool `json:"in_silence"`
 	// ListsServers asks for the monitors of a pool's cluster.
 	ListsServers bool `json:"lists_servers"`
 }
@@ -70,6 +72,8 @@ type lookResult struct {
 	Marks     map[string]int64 `json:"marks"`
 	Found     []string         `json:"found"`
 	Unknown   []string         `json:"unknown"`
+	// InSilence are the hosts whose marks were written in a silence.
+	InSilence []string `json:"in_silence"`
 	// Servers have the form host:port.
 	Servers []string `json:"servers"`
 }
@@ -78,6 +82,7 @@ type lookResult struct {
 type view struct {
 	protocol.Storage
 	marks              map[string]time.Time
+	isInSilence        map[string]bool
 	isFound, isUnknown map[string]bool
 
 	directory string
@@ -119,8 +124,9 @@ func (c *compute) look(ctx context.Context, limit time.Duration, request lookReq
 			return view{}, fmt.Errorf("look at %s: %w", protocol.Printable(s.Name), err)
 		}
 	}
-	v := view{Storage: s.Storage, marks: map[string]time.Time{}, isFound: setOf(result.Found),
-		isUnknown: setOf(result.Unknown), directory: result.Directory, mounts: p.mounts, started: p.id.started()}
+	v := view{Storage: s.Storage, marks: map[string]time.Time{}, isInSilence: setOf(result.InSilence),
+		isFound: setOf(result.Found), isUnknown: setOf(result.Unknown),
+		directory: result.Directory, mounts: p.mounts, started: p.id.started()}
 	for host, seconds := range result.Marks {
 		if protocol.IsHostName(host) {
 			v.marks[host] = time.Unix(seconds, 0).UTC()

@@ -159,10 +159,21 @@ func TestHostsFindTheDisksAndMarksOfTheStorageThatTheyShare(t *testing.T) {
 			if got := stranger.mustLook(lookRequest{Instances: all}).answer(q); !got.Mark.IsZero() || got.Found != nil {
 				t.Errorf("a host with another storage: got %+v", got)
 			}
+			for n, isSilent := range []bool{true, true, false, true} {
+				written := time.Unix(int64(1001+n), 0).UTC()
+				source.mustLook(lookRequest{Write: written.Unix(), InSilence: isSilent})
+				got := peer.mustLook(lookRequest{})
+				if answer := got.answer(q); answer.MarkInSilence != isSilent || answer.Mark != written || len(got.marks) != 2 {
+					t.Errorf("a mark with InSilence=%t: got %+v with the marks %v", isSilent, answer, got.marks)
+				}
+			}
 			retired := []string{"compute-1", "compute-2", "compute-9"}
 			left := peer.mustLook(lookRequest{Write: 4000, Retired: retired}).marks
 			if !maps.Equal(left, map[string]time.Time{"compute-2": time.Unix(4000, 0).UTC()}) {
 				t.Errorf("marks after a retirement: got %v, want only the writer's", left)
+			}
+			if left, _ := filepath.Glob(shared + "/*/*marks/.silent.*"); left != nil {
+				t.Errorf("a retirement has left %v", left)
 			}
 		})
 	}

@@ -16,6 +16,8 @@ const (
 	// maxQuestions is how many questions wait at once. They have places of their own, so that a storage that hangs
 	// keeps no report waiting.
 	maxQuestions = 512
+	// maxKeepalives is how many keepalive connections are open at once: one for each node of the largest cluster.
+	maxKeepalives = 32
 	// maxRequestSize is enough for a question about 6,000 instances.
 	maxRequestSize = 256 << 10
 	// maxWaitingSize limits all questions together, and all requests for guests. It is enough for three supervisors
@@ -35,6 +37,8 @@ var (
 	errTooMany  = fmt.Errorf("its monitor has too many questions: more than %d wait", maxQuestions)
 	errTooLarge = fmt.Errorf("the request is larger than its monitor's limit of %d KiB", maxRequestSize>>10)
 	errTooMuch  = fmt.Errorf("its monitor has too many questions: more than %d MiB wait", maxWaitingSize>>20)
+
+	errTooManyKeepalives = fmt.Errorf("more than %d keepalive connections are open", maxKeepalives)
 )
 
 // budget counts the bytes of the requests that have not been answered yet. It is safe for concurrent use.

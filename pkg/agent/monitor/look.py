@@ -13,6 +13,8 @@ from typing import Any, Dict, Iterator, List, Optional, Tuple, Union
 # The root disk, the first ephemeral disk, and that disk's older name. Swap and config drives have nothing to lose.
 DISKS = ("disk", "disk.eph0", "disk.local")
 TIME = re.compile(r"[1-9][0-9]{0,10}")
+# In a silence, a host writes its time also under this prefix and its name. That is no host's name, so 0.9.0 skips it.
+SILENT = ".silent."
 
 
 class Directory:
@@ -131,14 +133,28 @@ class Pool:
         return [any(f"name_{instance}_{disk}" in images for disk in DISKS) for instance in instances]
 
 
+def write_mark(request: Dict[str, Any], storage: Union[Directory, Pool]) -> None:
+    host, time = request["settings"]["host"], request["write"]
+    retired = [prefix + other for other in request["retired"] or [] if other != host for prefix in ("", SILENT)]
+    if request["in_silence"]:
+        # It comes first, so that no reader finds the new mark without it. A full storage still takes the mark.
+        with contextlib.suppress(OSError):
+            storage.write(SILENT + host, time, [])
+    else:
+        retired.append(SILENT + host)
+    storage.write(host, time, retired)
+
+
 def look(request: Dict[str, Any], storage: Union[Directory, Pool]) -> Dict[str, Any]:
-    host, instances = request["settings"]["host"], request["instances"] or []
+    instances = request["instances"] or []
     if request["write"]:
-        storage.write(host, request["write"], [other for other in request["retired"] or [] if other != host])
+        write_mark(request, storage)
     disks = list(zip(instances, storage.have_disks(instances)))
-    marks = sorted((int(time), writer) for writer, time in storage.marks() if TIME.fullmatch(time))
+    entries = sorted((int(time), writer) for writer, time in storage.marks() if TIME.fullmatch(time))
+    marks = {writer: time for time, writer in entries}
     servers = storage.servers() if request["lists_servers"] and isinstance(storage, Pool) else []
-    return {"directory": storage.path, "marks": {writer: time for time, writer in marks}, "servers": servers,
+    return {"directory": storage.path, "marks": marks, "servers": servers,
+            "in_silence": [writer for writer, time in marks.items() if marks.get(SILENT + writer, 0) >= time],
             "found": [instance for instance, has_disk in disks if has_disk],
             "unknown": [instance for instance, has_disk in disks if has_disk is None]}
 

@@ -19,7 +19,7 @@ import (
 )
 
 // Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion or
-// GuestRequest.
+// GuestRequest, or keeps it open as a keepalive connection.
 type Server struct {
 	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
 	KeyFile string
@@ -31,6 +31,9 @@ type Server struct {
 	Answer func(context.Context, protocol.DiskQuestion) (protocol.DiskAnswer, error)
 	// Guests is Remover.Answer, which checks the request itself. Without it, the server takes none, like that of 0.8.0.
 	Guests func(context.Context, protocol.GuestRequest) (map[string]protocol.Guest, error)
+	// OnSilence is StorageWatch.OnSilence. It is called when a silence begins or ends, and must not block. Without it,
+	// the server takes no keepalive connection, like that of 0.9.0.
+	OnSilence func(isSilent bool)
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 
@@ -46,7 +49,8 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 	defer listener.Close()
 	defer context.AfterFunc(ctx, func() { listener.Close() })()
 	places := make(chan struct{}, maxConnections)
-	all := &serving{Server: s, questions: make(chan struct{}, cmp.Or(s.questionLimit, maxQuestions))}
+	all := &serving{Server: s, questions: make(chan struct{}, cmp.Or(s.questionLimit, maxQuestions)),
+		keepalives: make(chan struct{}, maxKeepalives), contact: contact{onSilence: s.OnSilence}}
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
@@ -70,9 +74,10 @@ func (s Server) Serve(ctx context.Context, listener net.Listener) error {
 type serving struct {
 	Server
 	keys protocol.KeyCache
-	// questions has an element for each connection with a question.
-	questions                   chan struct{}
+	// questions and keepalives have an element for each connection of their kind.
+	questions, keepalives       chan struct{}
 	questionBytes, requestBytes budget
+	contact                     contact
 }
 
 // exchange sends one message to a client that proves the key, and closes the connection. leave gives up the
@@ -94,8 +99,14 @@ func (s *serving) exchange(ctx context.Context, plain net.Conn, leave func()) er
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err
 	}
+	if isFromAnotherMachine(conn) {
+		s.contact.arrive()
+	}
 	kind, limit := conn.ConnectionState().NegotiatedProtocol, protocol.ExchangeTimeout
-	if kind == protocol.DisksProtocol {
+	switch kind {
+	case protocol.KeepaliveProtocol:
+		return s.takeKeepalive(ctx, conn, leave)
+	case protocol.DisksProtocol:
 		limit = questionTimeout + time.Second
 	}
 	ctx, cancel = context.WithTimeout(ctx, limit)
@@ -150,6 +161,8 @@ func (s Server) lacks(name string) bool {
 		return s.Answer == nil
 	case protocol.GuestsProtocol:
 		return s.Guests == nil
+	case protocol.KeepaliveProtocol:
+		return s.OnSilence == nil
 	}
 	return true
 }

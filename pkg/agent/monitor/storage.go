@@ -12,6 +12,7 @@ import (
 
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
 const (
@@ -33,13 +34,15 @@ type StorageWatch struct {
 
 	questions chan pendingQuestion
 	// wake ends the pause between two marks.
-	wake chan struct{}
+	wake loop.Wakeup
 
 	mu    sync.Mutex
 	marks protocol.Marks
 	// busySince is zero while the loop that writes the marks pauses.
 	busySince time.Time
 	retired   map[string]bool
+	// silentSince is zero outside a silence.
+	silentSince time.Time
 }
 
 // pendingQuestion waits for a look that begins after it has arrived.
@@ -59,7 +62,7 @@ func newStorageWatch(look func(context.Context, time.Duration, lookRequest) (vie
 	noteMount func(view) error, log *logrus.Entry) *StorageWatch {
 	return &StorageWatch{look: look, hasNewCompute: hasNewCompute, noteMount: noteMount, log: log,
 		questions: make(chan pendingQuestion),
-		wake:      make(chan struct{}, 1), marks: protocol.Marks{Error: "its monitor has just started"},
+		wake:      make(loop.Wakeup, 1), marks: protocol.Marks{Error: "its monitor has just started"},
 		retired: map[string]bool{}}
 }
 
@@ -148,7 +151,7 @@ func (w *StorageWatch) answerAll(ctx context.Context, questions []pendingQuestio
 }
 
 func (v view) answer(q protocol.DiskQuestion) protocol.DiskAnswer {
-	answer := protocol.DiskAnswer{Storage: v.Storage, Mark: v.marks[q.Source]}
+	answer := protocol.DiskAnswer{Storage: v.Storage, Mark: v.marks[q.Source], MarkInSilence: v.isInSilence[q.Source]}
 	for _, id := range q.Instances {
 		switch {
 		case v.isFound[id]:
@@ -172,24 +175,48 @@ func (w *StorageWatch) retire(hosts []string) {
 			w.retired[host] = true
 		}
 	}
-	select {
-	case w.wake <- struct{}{}:
-	default:
+	w.wake.Signal()
+}
+
+// OnSilence is the value of Server.OnSilence. The next mark is written at once, and says whether there is a silence.
+func (w *StorageWatch) OnSilence(isSilent bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.silentSince = time.Time{}
+	if isSilent {
+		w.silentSince = time.Now()
 	}
+	w.wake.Signal()
+}
+
+// nextMark returns when the mark is due after an attempt that began at a time.
+func (w *StorageWatch) nextMark(began time.Time, isWritten bool) time.Time {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	isSilent := !w.silentSince.IsZero()
+	switch {
+	case isSilent && began.Sub(w.silentSince) < protocol.LongSilence:
+		return began.Add(protocol.SilentMarkInterval)
+	case isSilent:
+		return began.Add(protocol.SlowSilentMarkInterval)
+	case isWritten:
+		return time.Now().Add(protocol.MarkInterval)
+	}
+	return time.Now().Add(markRetryInterval)
 }
 
 func (w *StorageWatch) writeMarks(ctx context.Context) {
 	var lastNoteError string
 	for ctx.Err() == nil {
-		pause := markRetryInterval
-		if v, isWritten := w.writeMark(ctx); isWritten {
-			pause = protocol.MarkInterval
+		began := time.Now()
+		v, isWritten := w.writeMark(ctx)
+		if isWritten {
 			if err := w.noteMount(v); err != nil && err.Error() != lastNoteError {
 				lastNoteError = err.Error()
 				w.log.Warn(err)
 			}
 		}
-		w.pause(ctx, pause)
+		w.pause(ctx, time.Until(w.nextMark(began, isWritten)))
 	}
 }
 
@@ -225,7 +252,8 @@ func (w *StorageWatch) writeMark(ctx context.Context) (_ view, isWritten bool) {
 	w.mu.Lock()
 	before := w.marks
 	// A deletion gets one attempt. By a later one, Nova may list the host again.
-	request := lookRequest{Write: now.Unix(), Retired: slices.Sorted(maps.Keys(w.retired))}
+	request := lookRequest{Write: now.Unix(), InSilence: !w.silentSince.IsZero(),
+		Retired: slices.Sorted(maps.Keys(w.retired))}
 	clear(w.retired)
 	w.busySince = now
 	w.mu.Unlock()

@@ -202,3 +202,36 @@ func TestAMalformedQuestionReachesNoChild(t *testing.T) {
 		}
 	})
 }
+
+func TestMarksAreFrequentInASilenceAndSaySo(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := watchFakeStorage(t, never)
+		writesIn := func(period time.Duration) (ordinary, silent int) {
+			s.locked(func() { s.writes = nil })
+			time.Sleep(period)
+			s.locked(func() {
+				silent = len(slices.DeleteFunc(slices.Clone(s.writes), func(r lookRequest) bool { return !r.InSilence }))
+				ordinary = len(s.writes) - silent
+			})
+			return ordinary, silent
+		}
+		time.Sleep(time.Second)
+		for _, step := range []struct {
+			name             string
+			begin            func()
+			period           time.Duration
+			ordinary, silent int
+		}{
+			{"a silence", func() { s.OnSilence(true) }, protocol.LongSilence - time.Second, 0, 300},
+			{"a long silence", func() {}, time.Minute, 0, 6},
+			{"its end", func() { s.OnSilence(false) }, time.Second, 1, 0},
+			{"afterwards", func() {}, 2 * time.Minute, 2, 0},
+		} {
+			time.AfterFunc(time.Millisecond, step.begin)
+			if ordinary, silent := writesIn(step.period); ordinary != step.ordinary || silent != step.silent {
+				t.Errorf("%s: got %d ordinary marks and %d in a silence, want %d and %d", step.name, ordinary, silent,
+					step.ordinary, step.silent)
+			}
+		}
+	})
+}

@@ -78,32 +78,42 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 	return guests, err
 }
 
-// exchange connects to a monitor, offers it the application protocols, and calls talk after the handshake. limit is
-// for all of that.
+// exchange connects to a monitor, and calls talk. limit is for all of that.
 func (c *Client) exchange(
 	ctx context.Context, address string, protocols []string, limit time.Duration, talk func(*tls.Conn) error,
 ) error {
-	config, err := c.keys.Load(c.KeyFile)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	conn, err := c.connect(ctx, address, protocols)
 	if err != nil {
 		return err
 	}
+	plain := conn.NetConn()
+	defer plain.Close()
+	defer context.AfterFunc(ctx, func() { plain.Close() })()
+	return withoutAddress(ctx, talk(conn))
+}
+
+// connect offers a monitor the application protocols, and returns the connection after its handshake.
+func (c *Client) connect(ctx context.Context, address string, protocols []string) (*tls.Conn, error) {
+	config, err := c.keys.Load(c.KeyFile)
+	if err != nil {
+		return nil, err
+	}
 	config.NextProtos = protocols
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	// The kernel accepts connections for a monitor that is frozen. That must not take as long as a look.
+	ctx, cancel := context.WithTimeout(ctx, ExchangeTimeout)
 	defer cancel()
 	plain, err := (&net.Dialer{Timeout: HandshakeTimeout}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return withoutAddress(ctx, err)
+		return nil, withoutAddress(ctx, err)
 	}
-	defer plain.Close()
-	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	conn := tls.Client(plain, config)
-	// The kernel accepts connections for a monitor that is frozen. That must not take as long as a look.
-	handshake, cancelHandshake := context.WithTimeout(ctx, ExchangeTimeout)
-	defer cancelHandshake()
-	if err := conn.HandshakeContext(handshake); err != nil {
-		return withoutAddress(handshake, err)
+	if err := conn.HandshakeContext(ctx); err != nil {
+		plain.Close()
+		return nil, withoutAddress(ctx, err)
 	}
-	return withoutAddress(ctx, talk(conn))
+	return conn, nil
 }
 
 // withoutAddress turns the error of an exchange into one of a Client.

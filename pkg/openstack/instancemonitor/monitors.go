@@ -112,6 +112,13 @@ func (c *HostClient) Guests(ctx context.Context, host string, r GuestRequest) (m
 	})
 }
 
+// Keepalive opens a keepalive connection to a host's monitor. The caller must call Wait.
+func (c *HostClient) Keepalive(ctx context.Context, host string) (Keepalive, error) {
+	return askNode(ctx, c, c.locate.Node(ctx, host), func(address string) (Keepalive, error) {
+		return c.client.OpenKeepalive(ctx, address)
+	})
+}
+
 // askNode calls ask with the addresses of a node's monitor, until one call succeeds. The error is that of an address
 // that has answered, if one has: the monitor may listen at only one.
 func askNode[Answer any](

@@ -35,6 +35,8 @@ const (
 	DisksProtocol = "nova-evac-disks/1"
 	// GuestsProtocol begins with a GuestRequest, and ends with a GuestReply.
 	GuestsProtocol = "nova-evac-guests/1"
+	// KeepaliveProtocol has no message, and lasts until either end leaves. A monitor of 0.9.0 does not agree to it.
+	KeepaliveProtocol = "nova-evac-keepalive/1"
 )
 
 const (
