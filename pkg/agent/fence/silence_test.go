@@ -31,6 +31,9 @@ type day struct {
 	bmcBack          time.Duration
 	// bmc, if set, says after how long a query ends that begins at a time. The device's timeout is then two minutes.
 	bmc func(after time.Duration) time.Duration
+	// crashAt, if set, is when the BMC logs a crash. Reading its log takes logTime, and logReads counts the readings.
+	crashAt, logTime time.Duration
+	logReads         int
 	// starved is true if no probe ends.
 	starved bool
 	// Nova hangs unless beatsEnd is set. That is when the heartbeats of compute-1 end.
@@ -42,6 +45,7 @@ type day struct {
 	ended    <-chan struct{}
 	verdicts map[string]string
 	notes    []string
+	output   string
 }
 
 func (d *day) Facts(context.Context, string) (sparing.Facts, error) {
@@ -88,6 +92,12 @@ func (d *day) PowerElsewhere(ctx context.Context, _ string) cluster.PowerStatus 
 	}
 	<-ctx.Done()
 	return cluster.PowerSilent
+}
+
+func (d *day) HasCrashed(ctx context.Context, _ string) bool {
+	d.logReads++
+	age := time.Since(d.began) - d.crashAt
+	return loop.Sleep(ctx, d.logTime) && d.crashAt != 0 && age >= 0 && age <= time.Minute
 }
 
 func (d *day) Services(ctx context.Context) sparing.Listing {
@@ -157,7 +167,7 @@ func (d *day) run(t *testing.T, as ocf.Agent, parameters string) (code, seconds 
 			run = (&Rejoin{Protocol: p, Silence: s, CIB: noLimit}).Run
 		}
 		code = run(t.Context(), nil, strings.NewReader("nodename=compute-1\n"+strings.ReplaceAll(parameters, " ", "\n")))
-		seconds = int(time.Since(d.began).Seconds())
+		seconds, d.output = int(time.Since(d.began).Seconds()), output.String()
 	})
 	return code, seconds
 }
@@ -230,6 +240,52 @@ func TestWhenARemoteNodeLosesItsPower(t *testing.T) {
 	} {
 		if code, seconds := c.day.run(t, ocf.Patience, c.parameters); code != c.code || seconds != c.seconds {
 			t.Errorf("%s: exit code %d after %d s, want %d after %d s", name, code, seconds, c.code, c.seconds)
+		}
+	}
+}
+
+func TestALoggedCrashEndsOnlyAWaitThatWouldEndInACut(t *testing.T) {
+	const on, just = cluster.ReportedOn, -4 * time.Second
+	one, three := dead(1, never, 0), dead(3, never, 0)
+	member, rejoined := sparing.Facts{Member: true}, sparing.Facts{Member: true, InCorosync: true}
+	for name, c := range map[string]struct {
+		day     day
+		seconds int
+		says    string
+	}{
+		"a panic":                 {day{crashAt: just, power: on, answer: one}, 3, "has logged a crash"},
+		"two panics":              {day{crashAt: just, power: on, answer: dead(2, never, 0)}, 5, "has logged a crash"},
+		"a panic ends a lockup":   {day{crashAt: 15 * time.Second, power: on, answer: one}, 19, "has logged a crash"},
+		"it is booting":           {day{crashAt: just, power: on, answer: dead(1, 0, cluster.Reachable)}, 3, "has logged a crash"},
+		"it has booted":           {day{crashAt: just, power: on, answer: dead(1, time.Second, cluster.Connectable)}, 2, "answers"},
+		"an old entry":            {day{crashAt: -time.Hour, power: on, answer: one}, 50, "silent for silence_timeout"},
+		"three panics":            {day{crashAt: just, power: on, answer: three}, 5, "three or more"},
+		"the last of the three":   {day{crashAt: just, facts: sparedAs(sparing.SparedSilent), power: on, answer: one}, 10, "last spared"},
+		"it is disarmed":          {day{crashAt: just, facts: sparing.Facts{Disarmed: true}, power: on, answer: one}, 50, "is disarmed"},
+		"the quorum is just lost": {day{crashAt: just, later: &sparing.Facts{NoQuorum: true}, changeAfter: 2900 * time.Millisecond, power: on, answer: one}, 3, "no quorum"},
+		"its BMC was silent":      {day{crashAt: just, power: cluster.PowerSilent, bmcBack: 30 * time.Second, answer: one}, 50, "were silent"},
+		"a slow log":              {day{crashAt: just, logTime: 8 * time.Second, power: on, answer: one}, 9, "has logged a crash"},
+		"a log that hangs":        {day{crashAt: just, logTime: never, power: on, answer: one}, 50, "silent for silence_timeout"},
+		"beside a link's return":  {day{logTime: never, power: on, answer: dead(1, 9*time.Second, cluster.Connectable)}, 9, "answers"},
+		"a member":                {day{crashAt: just, facts: member, power: on}, 1, "has logged a crash"},
+		"that has just rejoined":  {day{crashAt: just, facts: member, later: &rejoined, changeAfter: time.Second / 2, power: on}, 1, "in corosync again"},
+		"or whose BMC was silent": {day{crashAt: just, facts: member, power: cluster.PowerSilent, bmcBack: 30 * time.Second}, 50, "were silent"},
+	} {
+		agent := ocf.Patience
+		if c.day.facts.Member {
+			agent = ocf.Rejoin
+		}
+		if _, seconds := c.day.run(t, agent, offWithWait); seconds != c.seconds || !strings.Contains(c.day.output, c.says) {
+			t.Errorf("%s: got %q after %d s, want %q after %d s", name, c.day.output, seconds, c.says, c.seconds)
+		}
+	}
+}
+
+func TestTheLogIsReadOnlyAfterTheBMCHasSaidOn(t *testing.T) {
+	for power, want := range map[cluster.PowerStatus]int{cluster.ReportedOn: 1, cluster.ReportedOff: 0, cluster.PowerSilent: 0} {
+		d := day{power: power, answer: dead(3, never, 0)}
+		if d.run(t, ocf.Patience, offWithWait); d.logReads != want {
+			t.Errorf("power %d: got %d readings, want %d", power, d.logReads, want)
 		}
 	}
 }

@@ -39,6 +39,8 @@ type Cluster interface {
 	Power(ctx context.Context, node string) cluster.PowerStatus
 	// PowerElsewhere is cluster.PowerRelay.Ask.
 	PowerElsewhere(ctx context.Context, node string) cluster.PowerStatus
+	// HasCrashed is bmc.HasCrashed.
+	HasCrashed(ctx context.Context, node string) bool
 	// Services asks Nova.
 	Services(ctx context.Context) Listing
 	// Probe is cluster.ProbeDaemon for a remote node.
@@ -156,13 +158,28 @@ func (q *inquiry) confirmsCut(ctx context.Context) bool {
 // startQueries starts the queries that run side by side until ctx ends, so that a silent BMC delays no probe.
 func (q *inquiry) startQueries(ctx context.Context) {
 	limit, lastAnswer := max(q.PowerTime, cluster.UsualDeviceTime), q.power.deadline.Add(Overrun-answerTime)
+	saidOn := make(loop.Wakeup, 1)
 	go q.repeat(ctx, 0, queryInterval, func() func() {
 		ctx, cancel := context.WithDeadline(ctx, lastAnswer)
 		defer cancel()
 		asked := time.Now()
 		power := askPower(ctx, q.cluster, q.node, limit)
 		answered := time.Now()
+		if power == cluster.ReportedOn {
+			saidOn.Signal()
+		}
 		return func() { q.power.Observe(power, asked, answered) }
+	})
+	// The log is read in the pauses of the power's queries, because a BMC has few sessions. One that is silent, or says
+	// "off", is not asked for it.
+	go q.repeat(ctx, 0, 0, func() func() {
+		select {
+		case <-saidOn:
+		case <-ctx.Done():
+			return func() {}
+		}
+		hasCrashed := q.cluster.HasCrashed(ctx, q.node)
+		return func() { q.Crashed = hasCrashed }
 	})
 	if q.Member {
 		return

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
@@ -61,6 +62,11 @@ func (*Pacemaker) PowerElsewhere(ctx context.Context, node string) cluster.Power
 // Power implements Cluster.
 func (p *Pacemaker) Power(ctx context.Context, node string) cluster.PowerStatus {
 	return cluster.AskPower(ctx, *p.config.Load(), node)
+}
+
+// HasCrashed implements Cluster.
+func (p *Pacemaker) HasCrashed(ctx context.Context, node string) bool {
+	return bmc.HasCrashed(ctx, *p.config.Load(), node)
 }
 
 // Probe implements Cluster.

@@ -96,6 +96,8 @@ type Evidence struct {
 	// query has shown whether the devices are slow, or were away.
 	PowerAge         time.Duration
 	PowerUnconfirmed bool
+	// Crashed is true if the last reading of the BMC's event log has proven a crash, as in bmc.HasCrashed.
+	Crashed bool
 	// Heartbeat is what Nova's last answer shows.
 	Heartbeat Heartbeat
 	// Probe is the last result of cluster.ProbeDaemon.
@@ -148,12 +150,14 @@ var remoteRules = []Rule{
 	{Evidence.lacksDevices, SparedNoDevice, reasonNoDevice},
 	{Evidence.awaitsNextAnswer, Undecided, reasonOldAnswer},
 	{Evidence.hasTimedOutDisarmed, SparedDisarmed, "it has been silent for silence_timeout, but is disarmed"},
+	{Evidence.hasCrashed, Cut, reasonCrash},
 	{Evidence.hasTimedOut, Cut, "it has been silent for silence_timeout"},
 }
 
 const (
 	reasonNoDevice  = "silence_timeout has passed, and its power devices were silent in that time"
 	reasonOldAnswer = "its power devices' last answer is over 25 seconds old, or was slow and may mark their return"
+	reasonCrash     = "its BMC has logged a crash in the last minute"
 )
 
 // memberRules is like remoteRules. A member is spared by a failure of its fencing.
@@ -167,6 +171,7 @@ var memberRules = []Rule{
 	{Evidence.isReportedOff, Cut, "its BMC reports the power as off"},
 	{Evidence.lacksDevices, SparedNoDevice, reasonNoDevice},
 	{Evidence.awaitsNextAnswer, Undecided, reasonOldAnswer},
+	{Evidence.hasCrashed, Cut, reasonCrash},
 	{Evidence.hasTimedOut, Cut, "it has been out of corosync for silence_timeout"},
 }
 
@@ -217,8 +222,19 @@ func (e Evidence) hasNoLevels() bool  { return e.NoLevels }
 func (e Evidence) isInCorosync() bool { return e.InCorosync }
 func (e Evidence) hasRejoined() bool  { return e.InCorosync && !e.UncleanOnline }
 
-// hasTimedOut awaits the power devices and the count of the silent hosts, however short the timeout is.
-func (e Evidence) hasTimedOut() bool { return e.TimedOut && e.PowerAsked && (e.Member || e.Silent > 0) }
+// hasFirstAnswers reports whether the power devices have been asked, and the silent hosts counted. The count begins only
+// after the host itself has had time to answer.
+func (e Evidence) hasFirstAnswers() bool { return e.PowerAsked && (e.Member || e.Silent > 0) }
+
+// hasTimedOut awaits the first answers, however short the timeout is.
+func (e Evidence) hasTimedOut() bool { return e.TimedOut && e.hasFirstAnswers() }
+
+// hasCrashed ends only a wait that would end in a cut. The rules that spare a disarmed host, or one whose devices were
+// silent, hold only after the timeout, so their place in the table does not suffice.
+func (e Evidence) hasCrashed() bool {
+	isSparedLater := e.Disarmed || e.PowerWasSilent
+	return e.Crashed && e.hasFirstAnswers() && !isSparedLater
+}
 
 // hasTimedOutDisarmed lets a disarmed host have its wait too, so that the verdict shows what would have happened to it.
 func (e Evidence) hasTimedOutDisarmed() bool { return e.Disarmed && e.hasTimedOut() }

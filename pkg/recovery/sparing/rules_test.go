@@ -49,6 +49,7 @@ func TestTheRulesForARemoteNode(t *testing.T) {
 		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
 		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
 		{func(e *Evidence) { e.Disarmed = true }, SparedDisarmed},
+		{func(e *Evidence) { e.Crashed = true }, Cut},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
@@ -64,6 +65,7 @@ func TestTheRulesForAFullMember(t *testing.T) {
 		{func(e *Evidence) { e.Power = cluster.ReportedOff }, Cut},
 		{func(e *Evidence) { e.PowerWasSilent = true }, SparedNoDevice},
 		{func(e *Evidence) { e.PowerUnconfirmed = true }, Undecided},
+		{func(e *Evidence) { e.Crashed = true }, Cut},
 		{func(e *Evidence) { e.TimedOut = true }, Cut},
 	})
 }
