@@ -19,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/bmcproof"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
@@ -84,7 +85,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 	if conn.power != nil {
 		options.Cluster = cluster.Controller{Power: conn.power, Node: owner,
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
-		options.ConnectMonitors = conn.connectMonitors
+		options.ConnectMonitors, options.BMCs = conn.connectMonitors, bmcproof.LocalCluster()
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

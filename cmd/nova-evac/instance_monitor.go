@@ -68,6 +68,7 @@ func runInstanceMonitor(c *cli.Context) error {
 		Now: time.Now, Log: log})
 	server := monitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
 		Answer: storage.Answer, Guests: remover.Answer, OnSilence: storage.OnSilence, Log: log}
+	server.Machine = monitor.LocalMachine
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}

@@ -34,6 +34,8 @@ type Server struct {
 	// OnSilence is StorageWatch.OnSilence. It is called when a silence begins or ends, and must not block. Without it,
 	// the server takes no keepalive connection, like that of 0.9.0.
 	OnSilence func(isSilent bool)
+	// Machine is that part of a report. Without it, the server reports none, like that of 0.9.0.
+	Machine func() protocol.Machine
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 
@@ -210,6 +212,9 @@ func (s Server) report(ctx context.Context) protocol.Report {
 	if err != nil {
 		s.Log.Debugf("query libvirt: %v", err)
 		report = protocol.Report{LibvirtError: err.Error()}
+	}
+	if s.Machine != nil {
+		report.Machine = s.Machine()
 	}
 	if s.Marks != nil {
 		report.Marks = new(s.Marks())

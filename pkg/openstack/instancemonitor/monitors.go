@@ -159,10 +159,14 @@ func (c *HostClient) machineOf(ctx context.Context, node Node) (string, error) {
 }
 
 // Of returns the report as that of a host, by its name in Nova. The marks of another host are replaced by an error. The
-// domains stay, because a monitor that does not know its nova-compute still has to show a second guest.
+// domains stay, because a monitor that does not know its nova-compute still has to show a second guest. Another host's
+// machine is dropped.
 func (r Report) Of(host string) Report {
 	if r.Marks != nil && r.Marks.Host != "" && r.Marks.Host != host {
 		r.Marks = &Marks{Error: CheckHost(host, r.Marks.Host).Error()}
+		if host != "" {
+			r.Machine = Machine{}
+		}
 	}
 	return r
 }

@@ -18,6 +18,16 @@ type Report struct {
 	Domains      []Domain `json:"domains,omitempty"`
 	// Marks is nil in the report of a monitor of 0.8.0.
 	Marks *Marks `json:"marks,omitempty"`
+	// Machine is zero in the report of a monitor of 0.9.0.
+	Machine Machine `json:"machine,omitzero"`
+}
+
+// Machine identifies a host's machine and its boot. Each field is a UUID in lower case, or empty if it is unknown.
+type Machine struct {
+	// UUID is the firmware's, from bmc.MachineUUIDFile. Several machines may have the same.
+	UUID string `json:"uuid,omitempty"`
+	// BootID is the one that the kernel draws at each boot.
+	BootID string `json:"boot_id,omitempty"`
 }
 
 // Domain is a guest that libvirt has defined, whether or not it runs.

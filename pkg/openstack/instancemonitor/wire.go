@@ -112,6 +112,7 @@ func readReport(from io.Reader) (Report, error) {
 	if r.Marks != nil {
 		*r.Marks = r.Marks.checked()
 	}
+	r.Machine = Machine{UUID: uuid.FindString(r.Machine.UUID), BootID: uuid.FindString(r.Machine.BootID)}
 	return r, nil
 }
 

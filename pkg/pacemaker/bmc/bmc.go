@@ -1,7 +1,9 @@
-// Package bmc proves that a new fence device would switch its own machine. It only reads, and never switches any power.
+// Package bmc proves that a fence device would switch its own machine. It only reads, and never switches any power.
 //
-//	Try      asks the device for the power, and every node's BMC for its machine's UUID
+//	Try      asks a new device for the power, and every node's BMC for its machine's UUID
 //	Trial    holds the answers; Judge is the pure verdict
+//	Asker    asks the devices that a node has, for package bmcproof
+//	Identify says whose machine a BMC has, for both
 //
 // A password comes from the device's parameters or its script, and reaches no program's arguments.
 package bmc
@@ -28,8 +30,15 @@ import (
 // maxConcurrent limits how many BMCs are asked at a time.
 const maxConcurrent = 16
 
-// machineUUIDFile has the UUID of this machine.
-const machineUUIDFile = "/sys/class/dmi/id/product_uuid"
+// MachineUUIDFile has the UUID of this machine. Only root may read it.
+const MachineUUIDFile = "/sys/class/dmi/id/product_uuid"
+
+// localUUID returns the UUID of this machine, or zero.
+func localUUID() UUID {
+	text, _ := os.ReadFile(MachineUUIDFile)
+	id, _ := ParseUUID(string(text))
+	return id
+}
 
 // Try asks the device that is to fence a node, and the power devices of all other nodes. c is the configuration with
 // that node and that device.
@@ -51,10 +60,7 @@ func Try(ctx context.Context, c cib.Config, device cib.Primitive, node string) T
 	if t.Err != nil {
 		return t
 	}
-	t.Systems, t.Known = own.systems(ctx), knownMachines(ctx, c, node)
-	if text, err := os.ReadFile(machineUUIDFile); err == nil {
-		t.Here, _ = ParseUUID(string(text))
-	}
+	t.Systems, t.Known, t.Here = own.systems(ctx), knownMachines(ctx, c, node), localUUID()
 	return t
 }
 

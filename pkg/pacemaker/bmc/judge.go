@@ -2,7 +2,6 @@ package bmc
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -55,9 +54,10 @@ func (t Trial) Judge(want UUID) (isProven bool, err error) {
 	case len(t.Systems) == 0:
 		return false, nil
 	}
-	system, owners := chosen(t.Systems), t.owners()
-	right := slices.IndexFunc(t.Systems, func(s System) bool { return s.UUID.isSameMachine(want) })
-	isRight := system.UUID.isSameMachine(want)
+	system := chosen(t.Systems)
+	identity, owners := Identify(system.UUID, want, t.Known)
+	right := slices.IndexFunc(t.Systems, func(s System) bool { return s.UUID.IsSameMachine(want) })
+	isRight := system.UUID.IsSameMachine(want)
 	switch {
 	case right >= 0 && !isRight:
 		return refuse("has several systems, and its agent would switch %s. Set its option systems_uri to %s",
@@ -65,24 +65,55 @@ func (t Trial) Judge(want UUID) (isProven bool, err error) {
 	case system.LacksSwitch:
 		return refuse("offers no way to switch %s, which its agent would choose. Set its option systems_uri, or use "+
 			"another agent", system.URI)
-	case len(owners) > 1: // a value that machines share identifies none
-		return false, nil
-	case len(owners) == 1:
+	case len(owners) == 1: // also with the right UUID: Known is from BMCs, so both devices may have this one
 		return refuse(wrongMachine, owners[0], t.Node)
-	case system.UUID.isSameMachine(t.Here):
+	case identity == Shared:
+		return false, nil
+	case system.UUID.IsSameMachine(t.Here):
 		return refuse(wrongMachine, "this controller", t.Node)
-	case !isRight && system.UUID.identifies() && want.identifies():
+	case identity == Stranger:
 		return refuse("has the machine %s, but %s is %s. Correct the address. If this vendor's BMCs have UUIDs of "+
 			"their own, give the UUID as unknown, and drill the host", system.UUID, t.Node, want)
 	}
-	return isRight, nil
+	return identity == OwnMachine, nil
 }
 
-// owners returns the other nodes whose BMCs report the machine that this one would switch.
-func (t Trial) owners() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(t.Known)), func(node string) bool {
-		return !slices.ContainsFunc(t.Known[node], chosen(t.Systems).UUID.isSameMachine)
-	})
+// Identity is whose machine a BMC has.
+type Identity int
+
+// The identities. The first two prove nothing.
+const (
+	// Unidentified: the BMC or the host has no UUID.
+	Unidentified Identity = iota
+	// Shared: several machines have the BMC's UUID.
+	Shared
+	OwnMachine
+	OtherNode
+	// Stranger: no known machine has the BMC's UUID, and the host has another one.
+	Stranger
+)
+
+// Identify compares the UUID that a BMC reports with its host's own, and with those of the other nodes. holders are the
+// other nodes that have it, in order.
+func Identify(reported, own UUID, others map[string][]UUID) (identity Identity, holders []string) {
+	for node, machines := range others {
+		if slices.ContainsFunc(machines, reported.IsSameMachine) {
+			holders = append(holders, node)
+		}
+	}
+	slices.Sort(holders)
+	isOwn := reported.IsSameMachine(own)
+	switch {
+	case len(holders) > 1, len(holders) == 1 && isOwn:
+		return Shared, holders
+	case len(holders) == 1:
+		return OtherNode, holders
+	case isOwn:
+		return OwnMachine, nil
+	case reported.identifies() && own.identifies():
+		return Stranger, nil
+	}
+	return Unidentified, nil
 }
 
 // IsTooSlow reports whether a fencing may not end within a timeout. It takes up to five requests, with pauses between.

@@ -32,8 +32,8 @@ func (u UUID) identifies() bool {
 	return bytes.Count(u[:], u[:1]) < len(u) && !slices.Contains(sampleUUID.orders(), u)
 }
 
-// isSameMachine reports whether two UUIDs identify one machine.
-func (u UUID) isSameMachine(other UUID) bool {
+// IsSameMachine reports whether two UUIDs identify one machine.
+func (u UUID) IsSameMachine(other UUID) bool {
 	return u.identifies() && (slices.Contains(u.orders(), other) || slices.Contains(other.orders(), u))
 }
 

@@ -29,7 +29,12 @@ type Coverage struct {
 	// Away are the nodes that a supervisor has marked as out of the cluster for a while. The mark outlasts the cluster,
 	// and so shows that a host was off before the rest of its site.
 	Away []string
+	// BMCNote is the value of the note of that name.
+	BMCNote string
 }
+
+// BMCNote is the name of the note that package bmcproof keeps beside the records. Older versions ignore it.
+const BMCNote = "bmc-proofs"
 
 // PlugOf returns the name under which a host would be recorded. A host map may have given its node another one.
 func (c Coverage) PlugOf(host string) string { return cmp.Or(c.Nodes[host].Plug, host) }
@@ -68,6 +73,8 @@ type Cover struct {
 	// SharedPower is set if the node's fencing would switch the same machine as another node's. No success of its devices
 	// proves that it is off then, so StaysOff and CutsPower are false.
 	SharedPower cib.SharedPower
+	// PowerFingerprint is cib.Config.PowerFingerprint. It is empty with a SharedPower.
+	PowerFingerprint string
 	// Connection is how the cluster would detect the node's failure.
 	Connection Connection
 }
@@ -80,7 +87,7 @@ func CoverageOf(c cib.Config) Coverage {
 		Nodes:          map[string]Cover{}, OtherMembers: map[string]Cover{},
 	}
 	times, results := actionTimesOf(c.Status), Results(c.Status)
-	all.Away = nodesWithID(c, awayPrefix)
+	all.Away, all.BMCNote = nodesWithID(c, awayPrefix), c.Notes[BMCNote]
 	all.HealthAttributes, all.Probed = healthAttributesOf(c), ProbedNodes(c, results)
 	all.LastHealthFencing = record.ParseHealthFencing(c.Notes[healthFencingName])
 	failures, shared := deviceFailures(c, results), c.SharedPower()
@@ -88,9 +95,9 @@ func CoverageOf(c cib.Config) Coverage {
 	for _, node := range c.NodeNames() {
 		cover := coverOf(c, hooks, node)
 		cover.Unfenceable = unfenceable(c, failures, node)
-		cover.SharedPower = shared[node]
+		cover.SharedPower, cover.PowerFingerprint = shared[node], c.PowerFingerprint(node)
 		if !cover.SharedPower.IsZero() {
-			cover.StaysOff, cover.CutsPower = false, false
+			cover.StaysOff, cover.CutsPower, cover.PowerFingerprint = false, false, ""
 		}
 		cover.Connection = connectionOf(c, times, node, cover.Member)
 		if connection, _ := c.Primitive(node); connection.IsConnection() {

@@ -49,7 +49,9 @@ func TestCoverageOfARemoteNode(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			c.want.Address = "compute-1:3121"
 			c.want.CutsPower = c.levels != nil
-			got := CoverageOf(coveredCluster(c.hostMap, c.levels...)).Nodes
+			config := coveredCluster(c.hostMap, c.levels...)
+			c.want.PowerFingerprint = config.PowerFingerprint("compute-1")
+			got := CoverageOf(config).Nodes
 			if diff := cmp.Diff(map[string]Cover{"compute-1": c.want}, got); diff != "" {
 				t.Error(diff)
 			}

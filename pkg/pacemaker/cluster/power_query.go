@@ -22,12 +22,12 @@ const (
 func AskPower(ctx context.Context, c cib.Config, node string) PowerStatus {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	return firstPowerStatus(c, node, func(device cib.Primitive) PowerStatus { return askDevice(ctx, c, device, node) })
+	return firstPowerStatus(c, node, func(device cib.Primitive) PowerStatus { return AskDevice(ctx, c, device, node) })
 }
 
 // askPowerNow is AskPower for the present configuration.
 func askPowerNow(ctx context.Context, node string) (PowerStatus, error) {
-	c, err := readWithAgents(ctx)
+	c, err := ReadWithAgents(ctx)
 	if err != nil {
 		return PowerUnknown, err
 	}

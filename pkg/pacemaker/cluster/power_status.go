@@ -61,14 +61,15 @@ func PowerTime(c cib.Config, node string) (longest time.Duration) {
 // PowerStatus asks the power devices of a node, one after the other. That may take minutes. It runs their agents itself,
 // because 'stonith_admin --query' succeeds whether the power is on or off (seen on Pacemaker 3.0.0).
 func (Recovery) PowerStatus(ctx context.Context, node string) (PowerStatus, error) {
-	c, err := readWithAgents(ctx)
+	c, err := ReadWithAgents(ctx)
 	if err != nil {
 		return PowerUnknown, err
 	}
-	return powerStatus(c, node, func(device cib.Primitive) PowerStatus { return askDevice(ctx, c, device, node) }), nil
+	return powerStatus(c, node, func(device cib.Primitive) PowerStatus { return AskDevice(ctx, c, device, node) }), nil
 }
 
-func readWithAgents(ctx context.Context) (cib.Config, error) {
+// ReadWithAgents reads the configuration, with what ParseWithAgents adds.
+func ReadWithAgents(ctx context.Context) (cib.Config, error) {
 	text, err := ReadCIB(ctx)
 	if err != nil {
 		return cib.Config{}, err
@@ -98,7 +99,7 @@ func powerStatus(c cib.Config, node string, ask func(cib.Primitive) PowerStatus)
 		if len(devices) == 0 {
 			continue
 		}
-		status := levelStatus(devices)
+		status := LevelStatus(devices)
 		if status.IsReport() {
 			return status
 		}
@@ -110,9 +111,9 @@ func powerStatus(c cib.Config, node string, ask func(cib.Primitive) PowerStatus)
 	return PowerSilent
 }
 
-// levelStatus combines the answers of one level's devices. A cut needs all of them, and a machine with two supplies is
+// LevelStatus combines the answers of one level's devices. A cut needs all of them, and a machine with two supplies is
 // off only if both are.
-func levelStatus(devices []PowerStatus) PowerStatus {
+func LevelStatus(devices []PowerStatus) PowerStatus {
 	for _, status := range []PowerStatus{PowerSilent, ReportedOn, PowerUnknown} {
 		if slices.Contains(devices, status) {
 			return status
@@ -121,8 +122,8 @@ func levelStatus(devices []PowerStatus) PowerStatus {
 	return ReportedOff
 }
 
-// askDevice runs a device's agent.
-func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) PowerStatus {
+// AskDevice runs the agent of one device, and returns what it reports about a node's power.
+func AskDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) PowerStatus {
 	// The plugins of Linux-HA, such as external/ipmi, are no programs.
 	if _, err := exec.LookPath(device.Type); err != nil || !c.KnowsPower(device) {
 		return PowerUnknown

@@ -65,7 +65,7 @@ func TestAskDevice(t *testing.T) {
 		f := fakeTools(t)
 		f.says("fence_bmc", c.out, c.code, "")
 		device := cib.Primitive{Class: "stonith", Type: "fence_bmc", Parameters: map[string]string{"password": "secret"}}
-		if got := askDevice(t.Context(), cib.Config{}, device, "compute-1"); got != c.want {
+		if got := AskDevice(t.Context(), cib.Config{}, device, "compute-1"); got != c.want {
 			t.Errorf("%q and %d: got %d", c.out, c.code, got)
 		}
 		if calls := strings.Join(f.called(), " "); strings.Contains(calls, "secret") {
@@ -80,7 +80,7 @@ func TestADeviceThatCannotReportIsNotSilent(t *testing.T) {
 	f.says("fence_relay", "", 1, "")
 	expectUnknown := func(agent string) {
 		device := cib.Primitive{Class: "stonith", Type: agent, Parameters: map[string]string{}}
-		if got := askDevice(t.Context(), cib.Config{}, device, "compute-1"); got != PowerUnknown {
+		if got := AskDevice(t.Context(), cib.Config{}, device, "compute-1"); got != PowerUnknown {
 			t.Errorf("%s: got %d", agent, got)
 		}
 	}

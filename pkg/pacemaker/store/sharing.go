@@ -17,11 +17,8 @@ type Sharings interface {
 	ReplaceSharing(ctx context.Context, old, value string) error
 }
 
-const (
-	// SharingName is the name of the note's nvpair. One value for all hosts costs the CIB little more than their names.
-	SharingName = "shared-disks"
-	sharingPair = "nvpair[@id='" + setID + "-" + SharingName + "']"
-)
+// SharingName is the name of the note's nvpair. One value for all hosts costs the CIB little more than their names.
+const SharingName = "shared-disks"
 
 // SharingValue reads the local node's copy of the CIB, like Query.
 func (p Pacemaker) SharingValue(ctx context.Context) (string, error) {
@@ -34,21 +31,29 @@ func (p Pacemaker) SharingValue(ctx context.Context) (string, error) {
 	return "", err
 }
 
-// ReplaceSharing merges the nvpair into the options, through an XPath that matches only while the note has the old
-// value. That also creates the property set.
+// ReplaceSharing implements Sharings.
 func (p Pacemaker) ReplaceSharing(ctx context.Context, old, value string) error {
-	isUnchanged := "cluster_property_set/" + sharingPair + "[@value=" + xpathLiteral(old) + "]"
+	return p.ReplaceNote(ctx, SharingName, old, value)
+}
+
+// ReplaceNote stores the value of a note if that is still old, and fails with ErrConflict otherwise.
+//
+// It merges the nvpair into the options, through an XPath that matches only while the note has the old
+// value. That also creates the property set.
+func (Pacemaker) ReplaceNote(ctx context.Context, name, old, value string) error {
+	pair := "nvpair[@id='" + setID + "-" + name + "']"
+	isUnchanged := "cluster_property_set/" + pair + "[@value=" + xpathLiteral(old) + "]"
 	if old == "" {
-		isUnchanged = "not(cluster_property_set/" + sharingPair + "[@value!=''])"
+		isUnchanged = "not(cluster_property_set/" + pair + "[@value!=''])"
 	}
 	_, code, err := run(ctx, "--modify", "--xpath", "/cib/configuration/crm_config["+isUnchanged+"]", "--xml-text",
-		`<crm_config><cluster_property_set id="`+setID+`">`+pairXML(SharingName, value)+
+		`<crm_config><cluster_property_set id="`+setID+`">`+pairXML(name, value)+
 			`</cluster_property_set></crm_config>`)
 	if code == tools.ExitNoSuch {
 		err = ErrConflict
 	}
 	if err != nil {
-		return fmt.Errorf("write the property %s: %w", SharingName, err)
+		return fmt.Errorf("write the property %s: %w", name, err)
 	}
 	return nil
 }

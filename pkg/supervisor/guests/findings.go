@@ -35,8 +35,26 @@ type Findings struct {
 	LastMarks map[string]instancemonitor.Marks
 	// Marks has a report for each host that Nova has listed.
 	Marks disks.Reports
+	// Answers has, by node, the hosts whose monitors have answered in this round.
+	Answers map[string]Answer
 	// IsSettled is false after the Watcher's start, while Entries may lack a trouble that has lasted for long.
 	IsSettled bool
+}
+
+// Answer is the machine that has answered for a node.
+type Answer struct {
+	Node    instancemonitor.Node
+	Machine instancemonitor.Machine
+}
+
+func (m *memory) answers() map[string]Answer {
+	answers := make(map[string]Answer, len(m.hosts))
+	for _, h := range m.hosts {
+		if h.machine != nil {
+			answers[h.Node] = Answer{h.MonitorNode(), *h.machine}
+		}
+	}
+	return answers
 }
 
 // Answer returns the text of a status, in which each advice to look for a guest with virsh has the report of that
@@ -72,6 +90,7 @@ func guestOn(h *host, id string) []status.Guest { return []status.Guest{{ID: id,
 // findings returns the result of a round. restarts is false if no rule can select an instance.
 func (m *memory) findings(restarts bool) *Findings {
 	f := &Findings{GuestReports: m.guestReports(), Leftovers: m.runningLeftovers(), IsSettled: m.isSettled()}
+	f.Answers = m.answers()
 	m.addMarks(f)
 	pages := m.secondGuestPages()
 	paused := m.hostsWithIOErrors()

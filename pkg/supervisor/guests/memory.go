@@ -68,6 +68,8 @@ type host struct {
 	answeredAt time.Time
 	// heardAt is the last round in which the machine responded in any way.
 	heardAt time.Time
+	// machine is from this round's report, also one without domains. It is nil if there was none.
+	machine *instancemonitor.Machine
 	// marks is what its monitor has said about its storage, and marksAt the last round with a report.
 	marks   disks.Report
 	marksAt time.Time
@@ -157,6 +159,10 @@ func (m *memory) observe(h *host, a answer) {
 		h.troubleSince = m.now
 	}
 	h.trouble = trouble
+	h.machine = nil
+	if a.err == nil {
+		h.machine = new(a.Machine)
+	}
 	m.noteMarks(h, a)
 	m.noteCrashes(h, isFirst)
 	h.notePauses()

@@ -86,6 +86,8 @@ type Account struct {
 	SparedAt map[string]time.Time
 	// Heard is true for those of them whose heartbeats show that they run.
 	Heard map[string]bool
+	// BMCNote is that of cluster.Coverage.
+	BMCNote string
 
 	decisions map[string]decision // by node
 	disks     finder.Findings     // as in Facts
@@ -105,7 +107,8 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 // Classify accounts for every compute host of the cluster.
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, decisions: map[string]decision{},
-		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}, disks: f.Disks}
+		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}, disks: f.Disks,
+		BMCNote: f.Coverage.BMCNote}
 	if f.NovaErr != nil {
 		a.NovaFailedAt = f.NovaFailedAt
 	}

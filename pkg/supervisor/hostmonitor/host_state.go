@@ -31,6 +31,8 @@ type HostState struct {
 	Vetoes  permit.Vetoes
 	// InTrial is true if Vetoes has permit.Disarmed only because of a trial, which silences no warning.
 	InTrial bool
+	// PowerFingerprint is that of cluster.Cover.
+	PowerFingerprint string
 }
 
 // MonitorNode returns what the client of the instance monitors needs to reach the host.
@@ -44,7 +46,7 @@ func (h host) state() HostState {
 		Node: h.name, Address: h.cover.Address, Connected: h.isConnected() && !isFenced, Vetoes: h.vetoes,
 		Off:     isFenced || h.isShutDown() || h.isOff() && h.wasForgotten(),
 		Healthy: h.record == nil && h.isHealthy() && h.fault() == nil && h.noLibvirtSince.IsZero(),
-		InTrial: h.isInTrial(),
+		InTrial: h.isInTrial(), PowerFingerprint: h.cover.PowerFingerprint,
 	}
 	s.IsBeingEvacuated = h.record != nil && h.record.Err == nil && h.record.Unfinished() && !h.record.OnHold()
 	if h.novaKnows() {
