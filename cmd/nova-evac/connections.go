@@ -20,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/bmcproof"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/detection"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
@@ -86,6 +87,7 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 		options.Cluster = cluster.Controller{Power: conn.power, Node: owner,
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
 		options.ConnectMonitors, options.BMCs = conn.connectMonitors, bmcproof.LocalCluster()
+		options.Connections = &detection.Pacemaker{}
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

@@ -6,6 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/detection"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/earshot"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
@@ -18,6 +19,19 @@ func (s *Supervisor) connectMonitors() instancemonitor.Monitors {
 		return nil
 	}
 	return s.ConnectMonitors(s.locate)
+}
+
+func (s *Supervisor) newDetector() *detection.Detector {
+	nodes := func() (nodes []instancemonitor.Node) {
+		for _, h := range s.account().Hosts {
+			nodes = append(nodes, h.MonitorNode())
+		}
+		return nodes
+	}
+	return detection.New(detection.Options{
+		Controller: s.Owner, Nodes: nodes, HasSaidOn: func(node string) bool { return s.bmcs.Standing(node).HasSaidOn },
+		Connect: s.monitors.Keepalive, Cluster: s.Connections, Log: s.Log,
+	})
 }
 
 func (s *Supervisor) newComparer() *earshot.Comparer {

@@ -13,6 +13,8 @@ type Monitors struct {
 	OnReport func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Report, error)
 	OnDisks  func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error)
 	OnGuests func(ctx context.Context, r instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error)
+	// OnKeepalive is nil for monitors that take no keepalive connection, like those of 0.9.0.
+	OnKeepalive func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Keepalive, error)
 }
 
 // Monitors returns the cloud's monitors, which answer at once.
@@ -52,6 +54,14 @@ func (m *Monitors) Guests(
 ) (map[string]instancemonitor.Guest, error) {
 	r.Host = host
 	return m.OnGuests(ctx, r)
+}
+
+// Keepalive implements instancemonitor.Monitors.
+func (m *Monitors) Keepalive(ctx context.Context, node instancemonitor.Node) (instancemonitor.Keepalive, error) {
+	if m.OnKeepalive == nil {
+		return nil, instancemonitor.ErrTooOldForKeepalive
+	}
+	return m.OnKeepalive(ctx, node)
 }
 
 // Connect returns the monitors for a caller that knows the hosts' nodes.

@@ -44,6 +44,10 @@ func (monitors) Guests(
 	return nil, errors.ErrUnsupported
 }
 
+func (monitors) Keepalive(context.Context, instancemonitor.Node) (instancemonitor.Keepalive, error) {
+	return nil, errors.ErrUnsupported
+}
+
 // Disks answers as the host's real monitor has. A mark is as far behind the failure as it was behind its host.
 func (m monitors) Disks(
 	_ context.Context, host string, q instancemonitor.DiskQuestion,

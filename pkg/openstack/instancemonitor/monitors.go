@@ -21,6 +21,8 @@ type Monitors interface {
 	// Guests returns the requested instances that have a domain on the host, within AskTimeout. It sets the request's
 	// Host. After an error it is unknown whether a removal has begun.
 	Guests(ctx context.Context, host string, r GuestRequest) (map[string]Guest, error)
+	// Keepalive opens a keepalive connection to the machine of a node. The caller must call Wait.
+	Keepalive(ctx context.Context, node Node) (Keepalive, error)
 }
 
 // Node is a compute host as the cluster has it.
@@ -112,11 +114,9 @@ func (c *HostClient) Guests(ctx context.Context, host string, r GuestRequest) (m
 	})
 }
 
-// Keepalive opens a keepalive connection to a host's monitor. The caller must call Wait.
-func (c *HostClient) Keepalive(ctx context.Context, host string) (Keepalive, error) {
-	return askNode(ctx, c, c.locate.Node(ctx, host), func(address string) (Keepalive, error) {
-		return c.client.OpenKeepalive(ctx, address)
-	})
+// Keepalive implements Monitors.
+func (c *HostClient) Keepalive(ctx context.Context, node Node) (Keepalive, error) {
+	return askNode(ctx, c, node, func(address string) (Keepalive, error) { return c.client.OpenKeepalive(ctx, address) })
 }
 
 // askNode calls ask with the addresses of a node's monitor, until one call succeeds. The error is that of an address

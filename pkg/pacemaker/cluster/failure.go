@@ -33,7 +33,12 @@ const (
 	stampTolerance = 3 * time.Second
 	// statusTimedOut is the op-status of an operation that has timed out (PCMK_EXEC_TIMEOUT).
 	statusTimedOut = "2"
+	// reportedFailure is the operation that 'crm_resource --fail' records.
+	reportedFailure = "asyncmon"
 )
+
+// A supervisor that reports a connection as failed does so between these times after the node's last packet.
+const minReportDelay, MaxReportDelay = 2 * time.Second, 9 * time.Second
 
 // FailureHistory is what the cluster remembers of failed and fenced nodes. Pacemaker erases a failure at a cleanup or
 // after reconnect_interval, and replaces it with the next one, such as a failed start of the connection.
@@ -67,7 +72,7 @@ func (h FailureHistory) Before(node string, fenced time.Time) Failure {
 		case err != nil, at.After(fenced.Add(stampTolerance)):
 		case op.Attr("rc-code") == "0" && action != "stop":
 			recoveries = append(recoveries, at)
-		case strings.HasSuffix(op.Attr("id"), "_last_failure_0") && action == "monitor" && at.After(failure.Detected):
+		case strings.HasSuffix(op.Attr("id"), "_last_failure_0") && at.After(failure.Detected):
 			if f := h.failureOf(connection, op, at); !f.IsZero() {
 				failure = f
 			}
@@ -95,9 +100,15 @@ func (h FailureHistory) operations(resource string) (all []*cib.Element) {
 	return all
 }
 
-// failureOf interprets a failed monitor, which is zero for a probe. The node answered the previous monitor, one
-// interval before this one began. The last-rc-change of a timeout is when it expired (seen on Pacemaker 2.1.5).
+// failureOf interprets a failed operation, which is zero for a start, a stop or a probe. The node answered the
+// previous monitor, one interval before this one began. The last-rc-change of a timeout is when it expired (seen on
+// Pacemaker 2.1.5).
 func (h FailureHistory) failureOf(connection cib.Primitive, op *cib.Element, detected time.Time) Failure {
+	if op.Attr("operation") == reportedFailure {
+		return Failure{
+			Earliest: detected.Add(-MaxReportDelay), Latest: detected.Add(time.Second - minReportDelay), Detected: detected,
+		}
+	}
 	milliseconds, _ := strconv.Atoi(op.Attr("interval"))
 	interval, began := time.Duration(milliseconds)*time.Millisecond, detected
 	if interval <= 0 {

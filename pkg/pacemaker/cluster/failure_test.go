@@ -26,6 +26,7 @@ func TestFailureBeforeFencing(t *testing.T) {
 		{name: "timeout of op_defaults", defaults: defaults, ops: timedOut(-1), want: Failure{at(-34), at(-30), at(-1)}},
 		{name: "Pacemaker's default timeout", ops: timedOut(-1), want: Failure{at(-24), at(-20), at(-1)}},
 		{name: "dropped connection", ops: op("last_failure_0", "monitor", 3000, 4, 1, -1), want: Failure{at(-4), at(0), at(-1)}},
+		{name: "reported by a supervisor", ops: op("last_failure_0", "asyncmon", 0, 0, 1, -1), want: Failure{at(-10), at(-2), at(-1)}},
 		{name: "newest of two controllers", timeout: timeout, ops: timedOut(-1) + timedOut(-500), want: Failure{at(-14), at(-10), at(-1)}},
 		{name: "slow fencing, after a failed one", timeout: timeout, ops: timedOut(-900) + op("last_0", "stop", 0, 0, 0, -899),
 			fencings: []Fencing{{Target: "compute-1", Completed: at(-100), Failed: true}, {Target: "compute-1", Completed: at(-1)},

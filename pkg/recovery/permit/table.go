@@ -13,6 +13,9 @@ const (
 	PowerOnUncut Action = "power on a host that was already off"
 	// ColdStart: the cluster has fenced it at its own start, and it was not off before the rest of the site.
 	ColdStart Action = "power a host on at a cold start"
+	// FailConnection: it has fallen silent, and its BMC reports the power as off or has logged a crash. Pacemaker then
+	// begins its usual fencing, some seconds sooner.
+	FailConnection Action = "tell Pacemaker that a host is dead"
 	// FenceGone: it has running instances, and has given no sign of life for ten minutes. If it has left the cluster
 	// cleanly or is late, its power devices must report it as off, or `absence_timeout` must have expired.
 	FenceGone Action = "fence a host that is gone"
@@ -59,6 +62,7 @@ var table = map[Action]row{
 	PowerOn:             {vetoes: handsOff | ShutDown | KeepOff},
 	PowerOnUncut:        {vetoes: handsOff | ShutDown | ConfirmedOff | KeepOff | Disabled | FoundOff},
 	ColdStart:           {vetoes: handsOff | ShutDown | ConfirmedOff | KeepOff | Disabled},
+	FailConnection:      {vetoes: handsOff},
 	FenceGone:           {vetoes: handsOff | Disabled},
 	FenceUnhealthy:      {vetoes: handsOff | Disabled},
 	FenceNoBoot:         {vetoes: handsOff},

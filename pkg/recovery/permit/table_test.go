@@ -15,6 +15,7 @@ func TestEachActionAgainstEachVeto(t *testing.T) {
 		PowerOn:             "x x x - x x x x x - -",
 		PowerOnUncut:        "x x x x x x x x x x x",
 		ColdStart:           "x x x x x x x x x x -",
+		FailConnection:      "x x - - - x x x x - -",
 		FenceGone:           "x x - - - x x x x x -",
 		FenceUnhealthy:      "x x - - - x x x x x -",
 		FenceNoBoot:         "x x - - - x x x x - -",

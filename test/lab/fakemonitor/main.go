@@ -30,11 +30,11 @@ func main() {
 	}
 	ctx, keyFile, statePath := context.Background(), os.Args[1], os.Args[2]
 	host := filepath.Base(statePath)
-	guests, disks := hypervisor{statePath, log}, pool{hosts: filepath.Dir(statePath), host: host}
+	guests, disks := hypervisor{statePath, log}, newPool(statePath)
 	remover := monitor.NewRemover(ctx, monitor.RemoverOptions{
 		Hypervisor: guests, Host: func() string { return host }, Now: time.Now, Log: log})
 	server := monitor.Server{KeyFile: keyFile, Domains: guests.Domains, Marks: disks.marks,
-		Answer: disks.answer, Guests: remover.Answer, Log: log}
+		Answer: disks.answer, Guests: remover.Answer, OnSilence: disks.onSilence, Log: log}
 	server.Machine = labNode(filepath.Join(filepath.Dir(keyFile), "nodes", host)).machine
 	go func() { log.Fatal(disks.writeMarks()) }()
 	log.Fatal(server.Serve(ctx, listener))

@@ -2,17 +2,32 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
-// pool is the one storage of all hosts, as host sees it. A host's mark is the time of a file in its state_path.
+// pool is the one storage of all hosts, as host sees it. A host's mark is the time of a file in its state_path. That
+// file is empty, unless it was written in a silence.
 type pool struct {
 	// hosts is the directory that has each host's state_path.
 	hosts, host string
+	isSilent    *atomic.Bool
+	wake        loop.Wakeup
+}
+
+func newPool(statePath string) pool {
+	return pool{filepath.Dir(statePath), filepath.Base(statePath), new(atomic.Bool), make(loop.Wakeup, 1)}
+}
+
+func (p pool) onSilence(isSilent bool) {
+	p.isSilent.Store(isSilent)
+	p.wake.Signal()
 }
 
 func (p pool) storage() instancemonitor.Storage {
@@ -28,10 +43,18 @@ func (p pool) filesOfAll(name string) []string {
 // writeMarks returns only if it fails.
 func (p pool) writeMarks() error {
 	for {
-		if err := os.WriteFile(filepath.Join(p.hosts, p.host, "mark"), []byte("\n"), 0o600); err != nil {
+		content, pause := "", instancemonitor.MarkInterval
+		if p.isSilent.Load() {
+			content, pause = "in a silence\n", instancemonitor.SilentMarkInterval
+		}
+		mark := filepath.Join(p.hosts, p.host, "mark")
+		if err := errors.Join(os.WriteFile(mark+".new", []byte(content), 0o600), os.Rename(mark+".new", mark)); err != nil {
 			return err
 		}
-		time.Sleep(instancemonitor.MarkInterval)
+		select {
+		case <-time.After(pause):
+		case <-p.wake:
+		}
 	}
 }
 
@@ -57,6 +80,9 @@ func (p pool) answer(_ context.Context, q instancemonitor.DiskQuestion) (instanc
 		}
 	}
 	answer := instancemonitor.DiskAnswer{Storage: p.storage(), Mark: p.marks().Seen[q.Source]}
+	if content, err := os.ReadFile(filepath.Join(p.hosts, q.Source, "mark")); err == nil {
+		answer.MarkInSilence = len(content) > 0
+	}
 	for _, id := range q.Instances {
 		if hasDisk[id] {
 			answer.Found = append(answer.Found, id)
