@@ -37,13 +37,20 @@ func hostRange(first, last int) (names []string) {
 
 func allNodes() []string { return slices.Concat(lab.Controllers, hostRange(1, networkHosts)) }
 
-func startNetworkLab(t *testing.T) networkLab {
+func startNetworkLab(t *testing.T) networkLab { return startNetworkLabWith(t, false) }
+
+// startNetworkLabWith may have the supervisors ask instance monitors, which the test has to start.
+func startNetworkLabWith(t *testing.T, hasMonitors bool) networkLab {
 	example, err := os.ReadFile("../../crm-examples/nova-evac.crm")
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := (&cluster{T: t}).writeConfig(lab.ExampleWithIPMI(string(example), lab.Novasim, networkHosts))
-	c := networkLab{cluster: startLabWith(t, lab.Options{Remotes: networkHosts, IPMI: true, DefaultToken: true, Config: config})}
+	text := lab.ExampleWithIPMI(string(example), lab.Novasim, networkHosts)
+	if hasMonitors {
+		text = lab.ForGuests(text)
+	}
+	c := networkLab{cluster: startLabWith(t, lab.Options{Remotes: networkHosts, IPMI: true, DefaultToken: true,
+		Monitors: hasMonitors, Config: (&cluster{T: t}).writeConfig(text)})}
 	c.pager = c.startPager()
 	c.shell("crm_attribute --name dc-deadtime --delete")
 	// No real machine is back before fence_ipmilan has reported its reboot. Pacemaker would exit there.

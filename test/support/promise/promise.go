@@ -31,6 +31,9 @@ var (
 	Blackout       = recovery("the whole site loses its power")
 	GuestCrash     = recovery("a guest's QEMU crashes")
 
+	PowerCutRecord = Time{"a host without power is recorded", "docs/detection.md", `loses its power \|[^|]*\| ([^|]*) \|`}
+	PanicRecord    = Time{"a host with a logged panic is recorded", "docs/detection.md", `its BMC logs it \|[^|]*\| ([^|]*) \|`}
+
 	PowerOn      = Time{"a fenced host is powered on", "docs/reference/waits.md", `dead host's connection \| ([^|]*) \|`}
 	SilenceAlert = Time{"silent hosts raise an alert", "docs/network.md", `critical alert (within [a-z ]+)`}
 	StorageStall = Time{"a pause of Ceph for 100 s delays the recovery", "docs/reference/storage.md",

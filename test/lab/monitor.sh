@@ -1,0 +1,23 @@
+#!/bin/bash
+# monitor.sh start|stop NODE... - the instance monitor of nodes with a fake hypervisor, or with novasim's (up.sh --monitors)
+# It is a process of its node, and so hangs and dies with it, but it sees this machine's files. A boot does not start it.
+# shellcheck source=test/lab/cluster/lib.sh
+. "$(dirname "$0")/cluster/lib.sh"
+[[ $# -gt 1 && $1 =~ ^(start|stop)$ ]] || die "usage: monitor.sh start|stop NODE..."
+action=$1
+shift
+for node; do
+    need "$node"
+    init=$(node_pid "$node") || die "$node has no power"
+    state=$DIR/nova/state/$node
+    command="$DIR/fakemonitor $DIR/authkey $state"
+    running=$(pgrep --ns "$init" --nslist pid --full --exact "$command")
+    if [[ $action = stop && $running ]]; then
+        kill "$running" && wait_for 10 test ! -e "/proc/$running/fd/0" || die "the monitor of $node does not stop"
+    elif [[ $action = start && ! $running ]]; then
+        mkdir -p "$state" || exit
+        # The node's init adopts it. A parent outside would stop with it, and keep the node from ending.
+        detached "$DIR/nodes/$node/monitor.log" nsenter --target "$init" --net --pid -- \
+            setsid --fork "$DIR/fakemonitor" "$DIR/authkey" "$state"
+    fi
+done
