@@ -6,7 +6,7 @@
 recipe=test/lab/kernel/image
 cd "$SOURCE"
 image=$ROOTS/bookworm-kernel-$(cat $recipe/* test/lab/systemd/image/nova-compute | sha256sum | cut -c1-12)
-test/lab/install.sh qemu-system-x86 qemu-utils e2fsprogs >&2
+test/lab/install.sh qemu-system-x86 qemu-utils e2fsprogs openipmi >&2
 mkdir -p "$ROOTS"
 exec 9>"$ROOTS/bookworm-kernel.lock"
 flock --wait 1800 9 || die "another build of the image has run for half an hour"

@@ -29,7 +29,7 @@ copy_modules() {  # ROOT MODULE...: with their dependencies
     cp "unpacked/lib/modules/$release"/modules.{order,builtin*} "$root/lib/modules/$release/"
     depmod --basedir "$root" "$release"
 }
-copy_modules / nfsd nfsv3 nfsv4 autofs4
+copy_modules / nfsd nfsv3 nfsv4 autofs4 ipmi_si
 drivers=(crc32c_generic ext4 virtio_pci virtio_blk virtio_net virtio_console i6300esb)
 copy_modules initrd "${drivers[@]}"
 printf '%s\n' "${drivers[@]}" >initrd/drivers
