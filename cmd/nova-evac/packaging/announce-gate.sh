@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts the instance monitor, and lets `nova-evac check` see the new gate without a restart of nova-compute.
+# Starts the package's units, and lets `nova-evac check` see the new gate without a restart of nova-compute.
 set -e
 monitor=nova-evac-instance-monitor.service stamp=/var/lib/nova-evac/monitor-was-enabled
 
@@ -17,6 +17,7 @@ fi
 systemctl daemon-reload || :
 systemctl $start $monitor 2>/dev/null || :
 systemctl --no-block restart nova-evac-announce-gate.timer 2>/dev/null || :
+systemctl --no-block start nova-evac-log-panics.service 2>/dev/null || :
 # The host may have a record already. nova-compute's next start would come too late for that.
 for watch in /usr/lib/systemd/system/*.service.wants/nova-evac-restart@*.service; do
     systemctl --no-block start "${watch##*/}" 2>/dev/null || :

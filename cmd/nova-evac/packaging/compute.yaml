@@ -13,8 +13,9 @@ description: |-
   Keeps nova-compute on a fenced host from starting until its instances have
   moved, and keeps Pacemaker from fencing a host that reboots or shuts down.
   Starts the instance monitor, which listens on TCP port 3122, and finds the
-  instances' disks. Contains systemd drop-ins and the resource agent
-  ocf:openstack:nova-evac-gate. Install it on all compute hosts.
+  instances' disks. Has the kernel log its panics in the BMC. Contains systemd
+  drop-ins and the resource agent ocf:openstack:nova-evac-gate. Install it on
+  all compute hosts.
 umask: 0o022
 contents:
   - {dst: /etc/nova-evac, type: dir, file_info: {mode: 0o700}}
@@ -27,6 +28,8 @@ contents:
   - {src: nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/nova-evac-announce-gate.timer, file_info: {mode: 0o644}}
   - {src: ../nova-evac-announce-gate.timer, dst: /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer, type: symlink, file_info: {mode: 0o777}}
   - {src: nova-evac-instance-monitor.service, dst: /usr/lib/systemd/system/nova-evac-instance-monitor.service, file_info: {mode: 0o644}}
+  - {src: nova-evac-log-panics.service, dst: /usr/lib/systemd/system/nova-evac-log-panics.service, file_info: {mode: 0o644}}
+  - {src: ../nova-evac-log-panics.service, dst: /usr/lib/systemd/system/multi-user.target.wants/nova-evac-log-panics.service, type: symlink, file_info: {mode: 0o777}}
   - {src: nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-evac-restart@.service, file_info: {mode: 0o644}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/nova-compute.service.wants/nova-evac-restart@nova-compute.service, type: symlink, packager: deb, file_info: {mode: 0o777}}
   - {src: ../nova-evac-restart@.service, dst: /usr/lib/systemd/system/openstack-nova-compute.service.wants/nova-evac-restart@openstack-nova-compute.service, type: symlink, packager: rpm, file_info: {mode: 0o777}}

@@ -5,7 +5,8 @@ set -e
 case ${1:-} in remove|0)
     systemctl disable nova-evac-instance-monitor.service 2>/dev/null || :
     rm -f /var/lib/nova-evac/monitor-was-enabled
-    [ ! -d /run/systemd/system ] || systemctl stop nova-evac-instance-monitor.service 2>/dev/null || :;;
+    [ ! -d /run/systemd/system ] || systemctl stop nova-evac-instance-monitor.service 2>/dev/null || :
+    [ ! -d /run/systemd/system ] || systemctl stop nova-evac-log-panics.service 2>/dev/null || :;;
 esac
 [ -d /run/systemd/system ] || exit 0
 case ${1:-} in [1-9]*) ;; *) systemctl stop nova-evac-announce-gate.timer 2>/dev/null || :;; esac

@@ -472,6 +472,9 @@ var (
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-announce-gate.timer",
 		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-instance-monitor.service",
+		"-rw-r--r-- root root /usr/lib/systemd/system/nova-evac-log-panics.service",
+		"lrwxrwxrwx root root /usr/lib/systemd/system/multi-user.target.wants/nova-evac-log-panics.service -> " +
+			"../nova-evac-log-panics.service",
 		"-rw-r--r-- root root /usr/lib/systemd/system/pacemaker_remote.service.d/nova-evac-depart.conf",
 		"lrwxrwxrwx root root /usr/lib/systemd/system/timers.target.wants/nova-evac-announce-gate.timer -> " +
 			"../nova-evac-announce-gate.timer",

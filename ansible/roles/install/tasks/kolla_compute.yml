@@ -25,3 +25,8 @@
   ansible.builtin.systemd: {name: "{{ item }}", state: started}
   loop: "{{ ([] if nova_evac_is_controller else ['nova-evac-depart.service']) + ['nova-evac-announce-gate.timer'] }}"
   ignore_errors: "{{ ansible_check_mode }}"
+
+# The unit stays inactive where it does not apply, so the module would report a change in every run.
+- name: Have the kernel log its panics in the BMC
+  ansible.builtin.command: systemctl --no-block start nova-evac-log-panics.service  # noqa: command-instead-of-module
+  changed_when: false

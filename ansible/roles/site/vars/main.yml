@@ -59,6 +59,7 @@ nova_evac_kolla_files:
     /etc/systemd/system/nova-evac-restart.service: restart.service
     /etc/systemd/system/nova-evac-announce-gate.service: announce-gate.service
     /etc/systemd/system/nova-evac-announce-gate.timer: announce-gate.timer
+    /etc/systemd/system/nova-evac-log-panics.service: log-panics.service
     /etc/systemd/system/kolla-nova_compute-container.service.d/nova-evac-gate.conf: gate.conf
   monitor:
     /etc/systemd/system/nova-evac-instance-monitor.service: instance-monitor.service
