@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"runtime/debug"
 	"time"
 
@@ -69,6 +70,7 @@ func runInstanceMonitor(c *cli.Context) error {
 	server := monitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
 		Answer: storage.Answer, Guests: remover.Answer, OnSilence: storage.OnSilence, Log: log}
 	server.Machine = monitor.LocalMachine
+	server.PanicLog = func() instancemonitor.PanicLog { return monitor.ReadPanicLog(os.DirFS("/sys")) }
 	if err := server.Serve(c.Context, listener); err != nil {
 		return fmt.Errorf("instance-monitor: %w", err)
 	}

@@ -25,6 +25,8 @@ type Server struct {
 	KeyFile string
 	// Domains lists the host's domains, and returns when its context ends.
 	Domains func(context.Context) ([]protocol.Domain, error)
+	// PanicLog returns that part of a report at once. Without it, the report lacks it, like that of 0.9.0.
+	PanicLog func() protocol.PanicLog
 	// Marks returns that part of a report at once. Answer is StorageWatch.Answer, which checks the question itself.
 	// Without these two, the server is like that of 0.8.0.
 	Marks  func() protocol.Marks
@@ -215,6 +217,9 @@ func (s Server) report(ctx context.Context) protocol.Report {
 	}
 	if s.Machine != nil {
 		report.Machine = s.Machine()
+	}
+	if s.PanicLog != nil {
+		report.PanicLog = s.PanicLog()
 	}
 	if s.Marks != nil {
 		report.Marks = new(s.Marks())

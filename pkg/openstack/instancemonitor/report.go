@@ -16,6 +16,8 @@ type Report struct {
 	// LibvirtError is why libvirt has not listed the domains. It is empty if it has.
 	LibvirtError string   `json:"libvirt_error,omitempty"`
 	Domains      []Domain `json:"domains,omitempty"`
+	// PanicLog is empty in the report of a monitor of 0.9.0.
+	PanicLog PanicLog `json:"panic_log,omitempty"`
 	// Marks is nil in the report of a monitor of 0.8.0.
 	Marks *Marks `json:"marks,omitempty"`
 	// Machine is zero in the report of a monitor of 0.9.0.
