@@ -1,25 +1,30 @@
 #!/bin/bash
-# emulate.sh [--sbd SECONDS] PACKAGES NODE... - replace nodes of a lab with emulated compute hosts that have their own
-# kernel and watchdog. A controller stays a full member. Run it before a configuration is loaded.
+# emulate.sh [--sbd SECONDS] [--kcs] PACKAGES NODE... - replace nodes of a lab with emulated compute hosts that have
+# their own kernel and watchdog. A controller stays a full member. Run it before a configuration is loaded.
 # PACKAGES is the directory of `make packages`. With --sbd the machines run diskless sbd, with that watchdog timeout.
+# With --kcs each has a second BMC, which its kernel can reach: see bmc.sh.
 # shellcheck source=test/lab/cluster/lib.sh
 . "$(dirname "$0")/../cluster/lib.sh"
-sbd=
+sbd='' kcs=
 if [[ ${1:-} = --sbd && ${2:-} =~ ^[0-9]+$ ]]; then sbd=$2; shift 2; fi
-[[ $# -ge 2 && -d $1 ]] || die "usage: emulate.sh [--sbd SECONDS] PACKAGES NODE..."
+if [[ ${1:-} = --kcs ]]; then kcs=1; shift; fi
+[[ $# -ge 2 && -d $1 ]] || die "usage: emulate.sh [--sbd SECONDS] [--kcs] PACKAGES NODE..."
 packages=$1
 shift
 for node; do need "$node"; done
 if has_systemd || [ "$(cloud)" != novasim ]; then die "this needs a lab with novasim, and without --systemd"; fi
 image=$("$LABDIR/kernel/image.sh") || die "could not build the image"
 
-# The initrd unpacks files.tar at the first boot. The packages' scripts matter only on a running system.
+# The initrd unpacks files.tar at the first boot. The packages' scripts matter only on a running system, where
+# a test can install them from /srv.
 make_disks() (  # NODE
     set -e
     d=$DIR/nodes/$1 etc=$DIR/nodes/$1/files/etc
     enable() { mkdir -p "$etc/systemd/system/$2" && ln -s "/lib/systemd/system/$1.service" "$etc/systemd/system/$2/"; }
     rm -rf "$d/files"
-    mkdir -p "$etc"/{corosync,default,pacemaker}
+    mkdir -p "$etc"/{corosync,default,modules-load.d,pacemaker} "$d/files/srv"
+    cp "$packages"/nova-evac-{common,compute}_*_amd64.deb "$d/files/srv/"
+    [ -z "$kcs" ] || echo ipmi_si >"$etc/modules-load.d/ipmi.conf"  # udev would load it
     for package in common compute; do dpkg --extract "$packages/nova-evac-$package"_*_amd64.deb "$d/files"; done
     cp "$DIR/hosts" "$d/hostname" "$etc/"
     install -m 644 "$DIR/authkey" "$etc/pacemaker/"
@@ -42,6 +47,7 @@ for node; do
     "$LABDIR/power.sh" off "$node" || exit
     make_disks "$node"  # before "||" it would ignore set -e
     is_emulated "$node" || die "could not make the disks of $node"
+    [ -z "$kcs" ] || "$LABDIR/kernel/bmc.sh" "$node" start || exit
     "$LABDIR/power.sh" on "$node" || exit
 done
 

@@ -27,10 +27,15 @@ qemu=(
     -chardev "file,id=journal,path=journal.log,append=on" -device "virtconsole,chardev=journal"
     -chardev "socket,id=agent,path=agent,server=on,wait=off" -device "virtserialport,chardev=agent,nr=1"
 )
+[ ! -d openipmi ] || qemu+=(
+    -chardev "socket,id=kcs,path=kcs,server=on,wait=off"
+    -device "ipmi-bmc-extern,id=bmc,chardev=kcs" -device "isa-ipmi-kcs,bmc=bmc,irq=0"
+)
 # QEMU reports events after a greeting, and only while its input is open.
 exec {monitor}<> <(:)
 while :; do
     [ ! -e qemu.log ] || sleep "$(cat firmware 2>/dev/null || echo $firmware_seconds)"
+    [ ! -d openipmi ] || "$LABDIR/kernel/kcs.py" kcs "$(cat openipmi/port)" &
     echo '{"execute": "qmp_capabilities"}' >&"$monitor"
     events=$(qemu-system-x86_64 "${qemu[@]}" <&"$monitor" | tee -a qemu.log)
     cloud_power off "$node"
