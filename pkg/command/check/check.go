@@ -149,6 +149,10 @@ const (
 	// that Nova has on another host; restart_rules without instance_monitor; how many instances restart_rules selects.
 	// The check asks each monitor from this machine.
 	Monitors Topic = "instance-monitor"
+	// Detection: which of the connected hosts would be recovered early after a power cut, and which after
+	// [a kernel panic](packages.md#logging-kernel-panics); a hint for each reason why others would not. It needs
+	// instance_monitor. It asks no BMC, and cannot see whether one accepts the kernel's event.
+	Detection Topic = "detection"
 	// Resources: an address or a service of the controllers that may also run on compute hosts, or that has no
 	// `resource-stickiness`, so that it moves while hosts are silent.
 	Resources Topic = "resources"
@@ -191,7 +195,7 @@ const (
 var topics = []Topic{
 	Login, Certificates, Policy, Catalogue, Version, NovaAPI, Controllers,
 	Pacemaker, Stonith, Quorum, CIB, Hook, Level, Watchdog, Power, Patience, Gate, ACLs, Queues, Clone, Reconnect,
-	Patching, Masakari, Alerts, Disarmed, Unmanaged, Resources, Health, Monitors,
+	Patching, Masakari, Alerts, Disarmed, Unmanaged, Resources, Health, Monitors, Detection,
 	Names, Hosts, Unstable, Down, Storm, Heartbeats, Timeout, Size, Clock, Instances, NPlusOne, Allocations, Disks,
 	Password,
 }
@@ -207,7 +211,8 @@ type Finding struct {
 	Remedy string `json:"do,omitempty"`
 	// Instances has all names of the instances that Found counts.
 	Instances []string `json:"instances,omitempty"`
-	// Hosts has all hosts of a finding about who shares a storage, or who needs a restart of nova-compute.
+	// Hosts has all hosts of a finding about who shares a storage, who needs a restart of nova-compute, or who is
+	// recovered early.
 	Hosts []string `json:"hosts,omitempty"`
 	// Cause is set for a finding that a script may have to tell from the others of its topic.
 	Cause status.Cause `json:"cause,omitempty"`
@@ -337,6 +342,7 @@ func Findings(f Facts) []Finding {
 	ck.checkServices(f)
 	ck.checkQueues(f)
 	ck.checkMonitors(f)
+	ck.checkDetection(f, h)
 	ck.checkMasakari(f, h)
 	ck.checkRules(f)
 	ck.checkInstances(f)

@@ -278,7 +278,7 @@ func TestFindings(t *testing.T) {
 			[]string{"hint queues "}},
 		{"an instance monitor does not run", nil, func(f *Facts) {
 			f.Monitors = &InstanceMonitors{Errs: map[string]error{"compute-1": instancemonitor.ErrRefused}}
-		}, []string{"warning instance-monitor compute-1"}},
+		}, []string{"warning instance-monitor compute-1", "hint detection power-cut"}},
 
 		// The cloud.
 		{"a login that fails is the first finding, and says nothing of the cloud", nil, func(f *Facts) {

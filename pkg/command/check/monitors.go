@@ -29,6 +29,8 @@ type InstanceMonitors struct {
 	Marks disks.Reports
 	// ShutOff has the IDs of the domains that are shut off, by Nova's name of the host.
 	ShutOff map[string][]string
+	// PanicLogs has an entry for each node whose monitor has answered, even without libvirt.
+	PanicLogs map[string]instancemonitor.PanicLog
 }
 
 // libvirtError is the answer of a monitor that libvirt does not answer.
@@ -62,7 +64,8 @@ func (all listedHypervisors) Hypervisor(_ context.Context, host string) (nova.Hy
 func queryReports(
 	ctx context.Context, monitors instancemonitor.Monitors, nodes []instancemonitor.Node,
 ) InstanceMonitors {
-	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}, ShutOff: map[string][]string{}}
+	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}, ShutOff: map[string][]string{},
+		PanicLogs: map[string]instancemonitor.PanicLog{}}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for _, node := range nodes {
@@ -71,6 +74,9 @@ func queryReports(
 			mu.Lock()
 			defer mu.Unlock()
 			all.Errs[node.Name] = err
+			if err == nil {
+				all.PanicLogs[node.Name] = report.PanicLog
+			}
 			if err == nil && report.LibvirtError != "" {
 				all.Errs[node.Name] = libvirtError(report.LibvirtError)
 			}

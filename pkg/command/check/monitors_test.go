@@ -105,7 +105,7 @@ func TestMonitorsAreAskedAtOnce(t *testing.T) {
 		monitors.OnReport = func(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
 			switch node.Name {
 			case "no libvirt":
-				return instancemonitor.Report{LibvirtError: "no socket"}, nil
+				return instancemonitor.Report{LibvirtError: "no socket", PanicLog: instancemonitor.LogsPanics}, nil
 			case "another key":
 				return instancemonitor.Report{}, instancemonitor.ErrOtherKey
 			}
@@ -122,6 +122,10 @@ func TestMonitorsAreAskedAtOnce(t *testing.T) {
 			if err, asked := got.Errs[node]; !asked || !errors.Is(err, want) {
 				t.Errorf("%s: got %v, want %v", node, err, want)
 			}
+		}
+		logs := map[string]instancemonitor.PanicLog{"first": "", "second": "", "no libvirt": instancemonitor.LogsPanics}
+		if diff := cmp.Diff(logs, got.PanicLogs); diff != "" {
+			t.Error(diff)
 		}
 	})
 }
