@@ -27,6 +27,12 @@ const kernelInstances = 4
 // emulate installs the packages on the controllers, and replaces nodes with emulated machines: see [lab.Lab.Emulate].
 func (c *cluster) emulate(sbd time.Duration, nodes ...string) {
 	c.Helper()
+	c.must(c.Emulate(c.Context(), c.installKernelPackages(), sbd, nodes...))
+}
+
+// installKernelPackages installs the packages on the controllers, and returns their directory.
+func (c *cluster) installKernelPackages() string {
+	c.Helper()
 	dir := dirForNodes(c.T)
 	switch {
 	case *kernelPackages != "":
@@ -39,7 +45,7 @@ func (c *cluster) emulate(sbd time.Duration, nodes ...string) {
 	for _, node := range lab.Controllers {
 		c.shell(node, ownFiles+"\ndpkg --install --no-triggers "+dir+"/nova-evac{,-common}_*.deb")
 	}
-	c.must(c.Emulate(c.Context(), dir, sbd, nodes...))
+	return dir
 }
 
 func (c *cluster) resets(node string) int {

@@ -27,6 +27,13 @@ func (l *Lab) Emulate(ctx context.Context, packages string, sbd time.Duration, n
 	return err
 }
 
+// EmulateWithKCS is [Lab.Emulate] for one node without sbd, whose kernel reaches OpenIPMI's simulator. The port of that
+// BMC is 1000 above the one of [Options.IPMI].
+func (l *Lab) EmulateWithKCS(ctx context.Context, packages, node string) error {
+	_, err := l.run(ctx, upTimeout, unix.SIGTERM, "kernel/emulate.sh", "--kcs", packages, node)
+	return err
+}
+
 // Resets returns how often an emulated machine was reset by its watchdog or its kernel. Power cuts do not count.
 func (l *Lab) Resets(node string) (int, error) {
 	events, err := os.ReadFile(filepath.Join("/tmp/nova-evac-lab-"+l.name, "nodes", node, "qemu.log"))
