@@ -21,7 +21,7 @@ var examples = map[string][]example{
 				"    --project-name service --password-file /etc/nova-evac/password"},
 		{"Add a compute host on which pacemaker_remote runs",
 			"nova-evac setup --add-host compute-4 --address 192.0.2.104 --bmc ipmi-compute-4.example.org \\\n" +
-				"    --bmc-username fence --uuid 4c4c4544-0037-3610-8052-b4c04f4e4d32"},
+				"    --bmc-username fence"},
 		{"Remove a compute host that has no instances", "nova-evac setup --remove-host compute-4"},
 		{"Change a parameter", "nova-evac setup --apply --set max_in_flight=8"},
 	},

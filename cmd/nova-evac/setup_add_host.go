@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -28,7 +29,7 @@ func addHostFlags() []cli.Flag {
 			Usage: "add the compute host `NODE` as a remote node with a fence device, and protect it"},
 		&cli.StringFlag{Name: "address", Usage: with + "the host's `ADDRESS`, with a port if that is not 3121"},
 		&cli.StringFlag{Name: "uuid", Usage: with + "the `UUID` in the host's /sys/class/dmi/id/product_uuid, which " +
-			"its BMC must report; or " + unknownUUID},
+			"its BMC must report; or " + unknownUUID + " (default: ask the host's instance monitor)"},
 		&cli.StringFlag{Name: "bmc", Usage: with + "the `ADDRESS` of the host's BMC"},
 		&cli.StringFlag{Name: "bmc-username", Usage: with + "the `USER` on that BMC"},
 		&cli.StringFlag{Name: "bmc-password-script", Value: "/etc/nova-evac/ipmi-password",
@@ -66,13 +67,13 @@ func bmcOptions(c *cli.Context) (map[string]string, error) {
 	return options, nil
 }
 
-// newHost returns the host that the flags describe, and the UUID of its machine.
+// newHost returns the host that the flags describe, and the UUID of its machine if they give that.
 func newHost(c *cli.Context) (h setup.NewHost, uuid bmc.UUID, err error) {
 	h = setup.NewHost{Node: c.String(addHostFlag), Server: c.String("address"), Agent: c.String("bmc-agent")}
 	if h.BMC, err = bmcOptions(c); err != nil {
 		return h, uuid, err
 	}
-	for _, name := range []string{"address", "bmc", "bmc-username", "uuid"} {
+	for _, name := range []string{"address", "bmc", "bmc-username"} {
 		if c.String(name) == "" {
 			return h, uuid, misuse("setup: --%s requires --%s", addHostFlag, name)
 		}
@@ -95,7 +96,7 @@ func newHost(c *cli.Context) (h setup.NewHost, uuid bmc.UUID, err error) {
 		return h, uuid, misuse("setup: --bmc-agent %s: expected a fence agent, such as fence_redfish", h.Agent)
 	case !filepath.IsAbs(script), strings.ContainsAny(script, " \t"): // an argument could be the password
 		return h, uuid, misuse("setup: --bmc-password-script: expected an absolute path, without arguments")
-	case c.String("uuid") == unknownUUID:
+	case !c.IsSet("uuid"), c.String("uuid") == unknownUUID:
 		return h, uuid, nil
 	}
 	if uuid, err = bmc.ParseUUID(c.String("uuid")); err != nil {
@@ -126,7 +127,11 @@ func (s *clusterSetup) addHost(assigned config.Assignments) error {
 	s.applier.Writing = true // also a dry run needs the resulting configuration, for the trial
 	prepared, err := s.applier.Prepare(s.ctx, state.CIB, in, &plan)
 	if err == nil && !plan.Blocked() {
-		prepared.TryNewHost(s.ctx, state, h, uuid, &plan)
+		source := setup.UUIDFromMonitor(h, connections{}.connectMonitors) // a remote node's address needs no Nova
+		if s.IsSet("uuid") {
+			source = func(context.Context) (bmc.UUID, error) { return uuid, nil }
+		}
+		prepared.TryNewHost(s.ctx, state, h, source, &plan)
 	}
 	s.result.addPlan(plan)
 	if err != nil || plan.Blocked() {

@@ -51,7 +51,9 @@ func addHost(s *site) {
 	s.must(s.SetBMC(newHost, lab.BMCUUID, uuidOf(newHost)))
 	const restart = "; systemctl restart pacemaker_remote"
 	s.run(newHost, "cp /etc/pacemaker/authkey /root/; head -c 4096 /dev/urandom >/etc/pacemaker/authkey"+restart)
-	expectRefusal(withBMC(7104), "its remote node is deleted again")
+	expectRefusal(withBMC(7104), "does not tell the machine's UUID")
+	expectRefusal(strings.Replace(withBMC(7104), "--bmc ", "--uuid "+uuidOf(newHost)+" --bmc ", 1),
+		"its remote node is deleted again")
 	s.run(newHost, "cp /root/authkey /etc/pacemaker/"+restart)
 
 	if out := s.follow(withBMC(7104)); strings.Contains(out, "Nothing proves") {

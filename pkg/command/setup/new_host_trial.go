@@ -3,13 +3,16 @@ package setup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/config"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -47,15 +50,37 @@ func CheckedOptions(ctx context.Context, agent string, given map[string]string) 
 	return checked, nil
 }
 
-// TryNewHost adds to a plan why its NewHost cannot be added now, or what is not proven about it. uuid is that of its
-// machine, or zero. The plan must not be blocked.
-func (p Prepared) TryNewHost(ctx context.Context, s State, h NewHost, uuid bmc.UUID, plan *Proposal) {
+// UUIDSource returns the UUID of a new host's machine, or zero if it has none.
+type UUIDSource func(context.Context) (bmc.UUID, error)
+
+// UUIDFromMonitor asks the instance monitor of a new host. connect is as in supervisor.Options.ConnectMonitors.
+func UUIDFromMonitor(h NewHost, connect func(instancemonitor.Locate) instancemonitor.Monitors) UUIDSource {
+	return func(ctx context.Context) (bmc.UUID, error) {
+		node := instancemonitor.Node{Name: h.Node, Connection: net.JoinHostPort(h.Server, h.Port)}
+		report, err := connect(instancemonitor.Among([]instancemonitor.Node{node})).Report(ctx, node.Key())
+		if err == nil && report.Machine == (instancemonitor.Machine{}) {
+			err = errors.New("it is of an older release")
+		}
+		id, _ := bmc.ParseUUID(report.Machine.UUID) // not every firmware has one
+		return id, err
+	}
+}
+
+// TryNewHost adds to a plan why its NewHost cannot be added now, or what is not proven about it. The plan must not be
+// blocked.
+func (p Prepared) TryNewHost(ctx context.Context, s State, h NewHost, source UUIDSource, plan *Proposal) {
 	plan.requireQuorum(s)
 	plan.requireNoRecord(s, h.Node)
 	if !plan.Blocked() {
 		plan.tryDaemon(ctx, p.cluster, h.Node)
 	}
 	if plan.Blocked() { // a machine that may be off says nothing about its BMC
+		return
+	}
+	uuid, err := source(ctx)
+	if err != nil {
+		plan.refuse(BadBMC, "%s: its instance monitor does not tell the machine's UUID: %v. Install the compute package "+
+			"there and open port %s, or give --uuid from its %s", h.Node, err, instancemonitor.Port, bmc.MachineUUIDFile)
 		return
 	}
 	devices, _ := p.cluster.PowerDevices(h.Node)
