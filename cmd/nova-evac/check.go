@@ -42,7 +42,7 @@ func checkCommand() *cli.Command {
 			if facts.Cluster != nil && facts.Cloud.Reached {
 				accountant := &accountant{c: c}
 				account := accountant.query(c.Context, false)
-				facts.StatusErr = accountant.surveyErr
+				facts.StatusErr, facts.MismatchedBMCs = accountant.surveyErr, account.Warnings.MismatchedBMCs
 				facts.StatusHosts, facts.Unhealthy = account.Hosts, unhealthyHosts(account)
 			}
 			findings := check.Findings(facts)

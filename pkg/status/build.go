@@ -42,6 +42,7 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.drains,         // replaces nothing
 	Sources.verifications,  // adds the arrivals to a listed host
 	Sources.failedAgain,    // takes from those the findings about instances on hosts that are off
+	Sources.wrongBMCs,      // adds its text and urgency to a listed host, and replaces the cause of a mere warning
 	Sources.unstable,       // adds its warning to a listed host
 	Sources.stoppedMembers, // replaces a cause in the setting of disks, and a mere verification
 	Sources.maintenances,   // adds its maintenance to each entry of a host

@@ -56,6 +56,12 @@ func TestBuildListsAHostOnceWithItsFirstEntry(t *testing.T) {
 				t.Errorf("%s beside %s: the supervisor's entries were modified", first.phase, later.phase)
 			}
 		}
+		s := Sources{Known: []Host{{Host: host, Phase: Unprotected, Cause: WrongBMC, WaitingFor: "Wrong BMC."}}}
+		first.add(&s)
+		got := Build(s).Hosts
+		if len(got) != 1 || got[0].Urgency != record.ActionRequired || !strings.Contains(got[0].WaitingFor, "Wrong BMC.") {
+			t.Errorf("%s %s hides a wrong BMC: %+v", first.phase, first.cause, got)
+		}
 	}
 }
 

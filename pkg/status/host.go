@@ -99,6 +99,8 @@ const (
 	NoHook Cause = "no_hook"
 	// Unfenceable: each way to cut the node's power has a failing fence device. The node may be a controller.
 	Unfenceable Cause = "unfenceable"
+	// WrongBMC: a fence device of the host has failed its proof, and may switch another machine.
+	WrongBMC Cause = "wrong_bmc"
 	// Watchdog: a full member's watchdog timeout has expired, but not all evidence agrees that the host is off.
 	Watchdog Cause = "watchdog"
 	// Rebooted: the host is up again, and its guests are off.

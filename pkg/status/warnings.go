@@ -18,6 +18,8 @@ const (
 	ControllerDown Cause = "controller_down"
 	// OutsideCluster: a host has instances, and is no node of the cluster.
 	OutsideCluster Cause = "outside_cluster"
+	// BMCMismatch: a host's BMC has another UUID than the host, and may be a stranger's.
+	BMCMismatch Cause = "bmc_mismatch"
 	// SourcesUnread: a source of the status has been unread for a while.
 	SourcesUnread Cause = "sources_unread"
 )
@@ -25,8 +27,8 @@ const (
 // maxWarned is how many machines or instances one warning lists.
 const maxWarned = 10
 
-// Warnings are about the past, and about machines other than the cluster's compute hosts. They are no entries, because
-// scripts and playbooks take an entry for a host that is not protected now.
+// Warnings are about the past, about doubts, and about machines other than the cluster's compute hosts. They are no
+// entries, because scripts and playbooks take an entry for a host that is not protected now.
 type Warnings struct {
 	// Failed has the last failure of each machine within FailedWithin, newest first.
 	Failed []Failure `json:"failed,omitempty"`
@@ -37,6 +39,8 @@ type Warnings struct {
 	OfflineControllers []string `json:"offline_controllers,omitempty"`
 	// Outside are Nova's hosts that have instances, and are no nodes of the cluster.
 	Outside []string `json:"outside,omitempty"`
+	// MismatchedBMCs are the hosts with the cause BMCMismatch.
+	MismatchedBMCs []string `json:"mismatched_bmcs,omitempty"`
 }
 
 // Warning is a lasting trouble that can wait until the morning.
@@ -66,11 +70,20 @@ func (w Warnings) Open() (open []Warning) {
 			"Add them to the cluster. If that is not wanted, list them or their aggregates in ignore_outside_hosts.")
 		open = append(open, Warning{OutsideCluster, w.Outside, text})
 	}
+	if len(w.MismatchedBMCs) > 0 {
+		text := record.Steps(
+			"Hosts whose BMC has another UUID than their own: "+listed(w.MismatchedBMCs)+". "+
+				"If it is another machine's BMC, a fencing leaves the host running.",
+			"Check the addresses of their fence devices. If this vendor's BMCs have UUIDs of their own, drill the hosts.")
+		open = append(open, Warning{BMCMismatch, w.MismatchedBMCs, text})
+	}
 	return open
 }
 
 // hosts returns the machines that the headline warns of.
-func (w Warnings) hosts() []string { return slices.Concat(w.DeadControllers, w.Outside) }
+func (w Warnings) hosts() []string {
+	return slices.Concat(w.DeadControllers, w.Outside, w.MismatchedBMCs)
+}
 
 // remarks returns the texts that ask for no action, each to be split by record.Lines. A failure whose record is among
 // the entries needs none.

@@ -76,6 +76,7 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 	}
 	hosts = s.withNetworkFindings(s.account().AddTo(hosts, request.Instances))
 	hosts = s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
+	hosts = append(hosts, s.bmcs.Findings().Entries...) // they stay apart: see status.Build
 	if !request.Instances {
 		for n := range hosts {
 			hosts[n].Guests = nil

@@ -60,6 +60,7 @@ func (s *Supervisor) Unread() (u status.Unread) {
 func (s *Supervisor) Site() warnings.Site {
 	services, _ := s.freshServices()
 	site := warnings.Site{Records: s.facts.CachedRecords(), Directory: s.facts.Directory(services)}
+	site.MismatchedBMCs = s.bmcs.Findings().Mismatched
 	if s.monitor == nil {
 		return site
 	}

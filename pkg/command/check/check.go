@@ -95,7 +95,7 @@ const (
 	// reboots immediately; a fenced controller that stays off; a controller without a fence device; compute hosts that
 	// only a BMC can power off; retries that are missing, or that delay a fallback level; devices that are restarted
 	// while unreachable, or whose failures expire; a device that fences no cluster node; two nodes whose devices switch
-	// the same machine.
+	// the same machine; a device that has failed its hourly proof.
 	Power Topic = "power"
 	// Patience: hosts that a network failure can get powered off; a fence_nova_patience or fence_nova_rejoin device that
 	// does not run, whose limits are too low, whose `silence_timeout` is invalid, or that covers a node without levels;
@@ -240,6 +240,8 @@ type Facts struct {
 	StatusHosts []status.Host
 	// StatusErr is why they are unknown.
 	StatusErr error
+	// MismatchedBMCs is that of status.Warnings.
+	MismatchedBMCs []string
 	// Unhealthy are the hosts with a bad health attribute.
 	Unhealthy []string
 	// Disarmed are the operators' maintenance windows.

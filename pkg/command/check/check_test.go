@@ -404,6 +404,10 @@ func TestFindings(t *testing.T) {
 		{"no compute host can be fenced", nil, func(f *Facts) {
 			f.StatusHosts = []status.Host{{Host: "*", Phase: status.Unprotected, Cause: status.Unfenceable, WaitingFor: "None."}}
 		}, []string{"broken power "}},
+		{"two BMCs have failed their proofs", nil, func(f *Facts) {
+			f.StatusHosts = []status.Host{{Host: "c1", Phase: status.Unprotected, Cause: status.WrongBMC, WaitingFor: "Off."}}
+			f.MismatchedBMCs = []string{"c2"}
+		}, []string{"broken power c1", "warning power c2"}},
 		{"a controller cannot", nil, func(f *Facts) {
 			f.StatusHosts = []status.Host{{Host: "ctl2", Phase: status.Unprotected, Cause: status.Unfenceable, WaitingFor: "One."}}
 		}, []string{"warning hosts ctl2"}},

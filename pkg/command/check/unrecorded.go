@@ -18,11 +18,19 @@ func (ck *checker) checkUnrecordedHosts(f Facts) {
 		ck.add(Warning, Hosts, "", "It is unknown whether the hosts are protected: "+oneLine(f.StatusErr),
 			"run nova-evac check on a controller whose supervisor runs")
 	}
+	for _, w := range (status.Warnings{MismatchedBMCs: f.MismatchedBMCs}).Open() {
+		lines := record.Lines(w.Text)
+		ck.add(Warning, Power, soleName(w.Hosts), lines[0], lines[1])
+	}
 	var texts []string
 	hosts := map[string][]string{}
 	for _, h := range f.StatusHosts {
 		if h.Cause == status.Unfenceable && h.Host == record.AllHosts {
 			ck.add(Broken, Power, "", h.WaitingFor, "nova-evac status")
+			continue
+		}
+		if h.Cause == status.WrongBMC {
+			ck.add(Broken, Power, h.Host, h.WaitingFor, "nova-evac status "+h.Host)
 			continue
 		}
 		if h.Phase != status.Unfenced && h.Phase != status.Guests &&

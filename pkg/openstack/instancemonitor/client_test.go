@@ -163,3 +163,15 @@ func TestWhichAnswersAboutGuestsAreAccepted(t *testing.T) {
 		t.Errorf("the guest: got %+v, want %+v", got, want)
 	}
 }
+
+func TestReportHasOnlyItsOwnHostsMachineAndOnlyAsUUIDs(t *testing.T) {
+	const marks = `"marks":{"host":"a","kind":"files"}`
+	r, err := readReport(strings.NewReader(`{` + marks + `,"machine":{"uuid":"` + instance(1) + `","boot_id":"\u001b[2J"}}`))
+	must(t, err)
+	own := Machine{UUID: instance(1)}
+	for host, want := range map[string]Machine{"a": own, "": own, "b": {}} {
+		if got := r.Of(host).Machine; got != want {
+			t.Errorf("as the report of %q: got %+v, want %+v", host, got, want)
+		}
+	}
+}

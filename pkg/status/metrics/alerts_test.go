@@ -96,6 +96,13 @@ func TestAlerts(t *testing.T) {
 			[]samples{up(""), onAll("", `nova_evac_unprotected{host="*",cause="unfenceable"}`, "1x19 stale"),
 				onAll("", `nova_evac_host_needs_operator{host="*"}`, "1x19 stale"), finding("", "power", "_x5 1x60 stale")},
 			firing{"10m": "CannotFence", "30m": ""}},
+		"a host has a wrong BMC": {
+			[]samples{up(""), onAll("", `nova_evac_unprotected{host="c1",cause="wrong_bmc"}`, "1x19 stale"),
+				onAll("", `nova_evac_host_needs_operator{host="c1"}`, "1x19 stale"), finding("", "power", "_x5 1x60 stale")},
+			firing{"10m": "WrongBMC", "30m": ""}},
+		"its BMC has another UUID": {
+			[]samples{up(""), onAll("", `nova_evac_warning{host="c1",cause="bmc_mismatch"}`, "1x19")},
+			firing{"10m": "BMCMismatch"}},
 		"one host cannot": {
 			[]samples{up(""), onAll("", `nova_evac_unprotected{host="c1",cause="unfenceable"}`, "1x19")},
 			firing{"10m": "HostsAtRisk"}},

@@ -201,6 +201,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			sample: `nova_evac_warning{cause="controller_down",host="ctl3"} 1`},
 		"OfflineControllers": {cluster: warned(status.Warnings{OfflineControllers: []string{"ctl3"}}),
 			sample: `nova_evac_quorum 1`, silent: "that is part of each reboot"},
+		"MismatchedBMCs": {cluster: warned(status.Warnings{MismatchedBMCs: one}), event: event.Unprotected,
+			sample: `nova_evac_warning{cause="bmc_mismatch",host="compute-1"} 1`},
 		"Outside": {cluster: warned(status.Warnings{Outside: one}), event: event.Unprotected,
 			sample: `nova_evac_warning{cause="outside_cluster",host="compute-1"} 1`},
 		"Hosts": {cluster: census(status.Census{}), sample: `nova_evac_compute_hosts{state="all"} 3`,
@@ -247,6 +249,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			finding: results(1, verify.NeedsLook, verify.PortDown), event: event.NeedsOperator},
 		state{name: "no host can be fenced", event: event.NeedsOperator,
 			entry: listed(status.Unprotected, status.Unfenceable, says(record.ReasonUnprotected, record.ActionRequired))},
+		state{name: "a wrong BMC", event: event.NeedsOperator,
+			entry: listed(status.Unprotected, status.WrongBMC, says(record.ReasonUnprotected, record.ActionRequired))},
 		state{name: "degraded", degraded: "Keystone refuses the login.", sample: `nova_evac_degraded 1`,
 			event: event.NeedsOperator})
 }

@@ -127,6 +127,8 @@ type host struct {
 	dueAt     time.Time
 	retry     time.Duration
 	isRunning bool
+	// listedAt is since when Findings has had an entry for it.
+	listedAt time.Time
 }
 
 // Standing returns the standing of a node's power devices.
@@ -150,10 +152,9 @@ func (p *Prover) Run(ctx context.Context) {
 	tick := time.NewTicker(roundInterval)
 	defer tick.Stop()
 	for ctx.Err() == nil {
-		site := p.Site()
-		p.follow(site)
+		changes := p.follow()
 		for _, h := range p.beginDue() {
-			proofs.Go(func() { ended <- p.prove(ctx, h, site.Changes) })
+			proofs.Go(func() { ended <- p.prove(ctx, h, changes) })
 		}
 		if err := p.save(ctx); ctx.Err() == nil {
 			p.failures.Observe(err, p.Log, "note the proofs of the BMCs")
@@ -167,10 +168,12 @@ func (p *Prover) Run(ctx context.Context) {
 	}
 }
 
-// follow takes the site's present state. A verdict ends with the devices or the machine that it is about.
-func (p *Prover) follow(site Site) {
+// follow takes the site's present state, and returns Site.Changes. A verdict ends with the devices or the machine that
+// it is about.
+func (p *Prover) follow() (changes uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	site := p.Site()
 	if site.Note != p.stored {
 		p.stored, p.note = site.Note, parseNote(site.Note)
 	}
@@ -203,6 +206,7 @@ func (p *Prover) follow(site Site) {
 			}
 		}
 	}
+	return site.Changes
 }
 
 // beginDue returns the hosts whose proofs begin now. Those that have waited longest come first.
@@ -335,7 +339,7 @@ func (p *Prover) save(ctx context.Context) error {
 	if p.Now().Sub(p.writtenAt) < writeInterval {
 		return nil
 	}
-	next, isNews := p.nextNote()
+	old, next, isNews := p.nextNote()
 	if !isNews {
 		return nil
 	}
@@ -343,16 +347,16 @@ func (p *Prover) save(ctx context.Context) error {
 	if err := p.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	err := p.Cluster.ReplaceNote(ctx, cluster.BMCNote, p.stored, next.encode())
+	err := p.Cluster.ReplaceNote(ctx, cluster.BMCNote, old, next.encode())
 	if errors.Is(err, store.ErrConflict) { // another supervisor has mostly written the same
 		return nil
 	}
 	return err
 }
 
-// nextNote returns the note as it should be, and whether that is news about a host. The entries of other nodes go only
-// with such news, so that supervisors with different lists of hosts do not take turns at writing.
-func (p *Prover) nextNote() (next note, isNews bool) {
+// nextNote returns the note as it is and as it should be, and whether that is news about a host. The entries of other
+// nodes go only with such news, so that supervisors with different lists of hosts do not take turns at writing.
+func (p *Prover) nextNote() (old string, next note, isNews bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	next = note{}
@@ -363,5 +367,5 @@ func (p *Prover) nextNote() (next note, isNews bool) {
 		isNews = isNews || h.isUnsaved || lacksMatch
 	}
 	maps.DeleteFunc(next, func(_ string, e entry) bool { return e == entry{} })
-	return next, isNews
+	return p.stored, next, isNews
 }

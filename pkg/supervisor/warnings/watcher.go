@@ -54,6 +54,8 @@ type Site struct {
 	Controllers map[string]cluster.Node
 	// Fencings are those that have cut the power of a controller.
 	Fencings []history.ControllerFencing
+	// MismatchedBMCs is that of status.Warnings.
+	MismatchedBMCs []string
 }
 
 // Options are the settings and dependencies of a Watcher.
@@ -124,7 +126,7 @@ func (w *Watcher) Run(ctx context.Context) {
 func (w *Watcher) publish(site Site) {
 	found := w.evacuations.findings(site.Census, w.seen.times())
 	found.Warnings.DeadControllers, found.Warnings.OfflineControllers = w.seen.absentControllers(site.Controllers)
-	found.Warnings.Outside = w.outside.hosts(site.Census)
+	found.Warnings.Outside, found.Warnings.MismatchedBMCs = w.outside.hosts(site.Census), site.MismatchedBMCs
 	found.Unread = found.Unread.With(status.SourceOutside, site.Census != nil && !w.outside.isRead())
 	w.findings.Store(&found)
 }

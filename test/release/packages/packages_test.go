@@ -457,6 +457,7 @@ var (
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacNoSupervisor.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacUnhealthy.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacWouldFail.md",
+		"-rw-r--r-- root root /usr/share/doc/nova-evac/runbooks/NovaEvacWrongBMC.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/security.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/tutorial.md",
 		"-rw-r--r-- root root /usr/share/doc/nova-evac/upgrading.md",

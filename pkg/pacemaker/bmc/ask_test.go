@@ -1,0 +1,63 @@
+package bmc
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+)
+
+// answeringIPMITool answers by the BMC's name, and only reads.
+const answeringIPMITool = `#!/bin/sh
+case "$*" in
+*secret*) exit 1;;
+*"-H dead "*) exit 1;;
+*"-H off "*"chassis power status") echo Chassis Power is off;;
+*"chassis power status") echo Chassis Power is on;;
+*"-H known "*"raw 0x06 0x37") echo " 01 02 00 00 00 00 00 00 00 00 00 00 00 00 00 00";;
+*) exit 1;;
+esac
+`
+
+func TestAskerAsksEachLevelAndReadsOnlyAChangedConfiguration(t *testing.T) {
+	bin := t.TempDir()
+	if err := os.WriteFile(filepath.Join(bin, "ipmitool"), []byte(answeringIPMITool), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", bin)
+	var resources, levels string
+	for n, parameters := range []string{
+		`<nvpair name="ip" value="known"/>`,
+		`<nvpair name="port_as_ip" value="1"/><nvpair name="pcmk_host_map" value="other:off;n:known"/>`,
+		`<nvpair name="ipaddr" value="mute"/>`, `<nvpair name="ip" value="off"/>`, `<nvpair name="ip" value="dead"/>`,
+	} {
+		resources += fmt.Sprintf(`<primitive id="d%d" class="stonith" type="fence_ipmilan"><instance_attributes>`+
+			`<nvpair name="password" value="secret"/>%s</instance_attributes></primitive>`, n, parameters)
+		levels += fmt.Sprintf(`<fencing-level target="n" index="%d" devices="d%d,hook"/>`, n+1, n)
+	}
+	c, err := cib.Parse([]byte(`<cib><configuration><resources>` + resources + `<primitive id="hook" class="stonith" type="` +
+		cib.Hook + `"/></resources><fencing-topology>` + levels + `</fencing-topology></configuration></cib>`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	reads, asker := 0, NewAsker()
+	asker.read = func(context.Context) (cib.Config, error) { reads++; return c, nil }
+	known, none := []UUID{{1, 2}}, []UUID{}
+	want := []Level{{cluster.ReportedOn, known}, {cluster.ReportedOn, known}, {cluster.ReportedOn, none},
+		{cluster.ReportedOff, none}, {cluster.PowerSilent, none}}
+	for _, changes := range []uint64{0, 0, 1} {
+		got, err := asker.Ask(t.Context(), Question{"n", c.PowerFingerprint("n"), changes})
+		if diff := cmp.Diff(want, got.Levels); err != nil || diff != "" || reads != int(changes)+1 {
+			t.Errorf("after %d changes and %d reads: %v %s", changes, reads, err, diff)
+		}
+	}
+	if got, err := asker.Ask(t.Context(), Question{"n", "of other devices", 1}); err == nil || reads != 3 {
+		t.Errorf("other devices have answered after %d reads: %v", reads, got)
+	}
+}
