@@ -109,9 +109,10 @@ func probeParameters(switches string) []config.Parameter {
 var SilenceParameter = config.Parameter{
 	Name: "silence_timeout", Kind: config.Seconds, MaxDuration: config.MaxTimeout, Placeholder: "seconds",
 	Short: "how long a single silent host keeps its power",
-	Long: "How long a single silent host keeps its power, in seconds, unless its BMC reports the power as off. " +
-		"'nova-evac setup' sets 50. Meanwhile the cluster recovers nothing else. Set pcmk_off_timeout at least 30 s " +
-		"longer; otherwise the wait is shortened. The value may have a unit, as in 2min.",
+	Long: "How long a single silent host keeps its power, in seconds, unless its BMC reports the power as off, " +
+		"or has just logged a crash. 'nova-evac setup' sets 50. Meanwhile the cluster recovers nothing else. " +
+		"Set pcmk_off_timeout at least 30 s longer; otherwise the wait is shortened. The value may have a unit, " +
+		"as in 2min.",
 }
 
 // PatienceParameter sets the grace period of a Patience without SilenceParameter.

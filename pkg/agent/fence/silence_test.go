@@ -290,6 +290,27 @@ func TestTheLogIsReadOnlyAfterTheBMCHasSaidOn(t *testing.T) {
 	}
 }
 
+func TestARackKeepsItsPowerWithAShortTimeout(t *testing.T) {
+	const on = cluster.ReportedOn
+	three := dead(3, never, 0)
+	heard := sparing.Facts{OthersEarlier: map[string]sparing.Verdict{"compute-2": {Outcome: sparing.SparedAlive}}}
+	for name, d := range map[string]day{
+		"Nova hangs":                    {power: on, answer: three},
+		"Nova hears from it":            {power: on, answer: three, beatsEnd: never},
+		"and has heard from another":    {facts: heard, power: on, answer: three, beatsEnd: never},
+		"its daemons are frozen":        {power: on, answer: three, frozen: true},
+		"its BMCs are silent":           {power: cluster.PowerSilent, answer: three},
+		"its BMCs are slow":             {power: on, bmc: slowBMC(15), answer: three},
+		"one host has a fatal entry":    {crashAt: -time.Second, power: on, answer: three},
+		"the controller is overloaded":  {power: on, answer: three, starved: true},
+		"the tools fail for 15 seconds": {unreadable: func(after time.Duration) bool { return after < 15*time.Second }, power: on, answer: three},
+	} {
+		if code, seconds := d.run(t, ocf.Patience, "action=off silence_timeout=5"); code != exitOK {
+			t.Errorf("%s: after %d s: %s", name, seconds, d.output)
+		}
+	}
+}
+
 // The BMC answers half a second after the change, and before the next regular read of the cluster.
 func TestAChangeWhileTheBMCIsAskedDecidesAboutAHostThatIsOff(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -48,16 +48,17 @@ type Cluster interface {
 }
 
 // Await gathers evidence about a node until a rule decides, and returns that rule with its evidence. If the cluster cannot
-// be read within the timeout, the outcome is Cut. Await calls alone once, with the end of the wait, if only the timeout
-// stands between the node and its power devices. The timeout is 0 in a member's later levels, which follow the first
-// level's verdict on the devices.
+// be read within the timeout, or within Overrun if that is longer, the outcome is Cut. Await calls alone once, with the end
+// of the wait, if only the timeout stands between the node and its power devices. The timeout is 0 in a member's later
+// levels, which follow the first level's verdict on the devices.
 func Await(ctx context.Context, c Cluster, node string, timeout time.Duration, alone func(until time.Time)) (Rule, Evidence) {
 	ctx, cancel := context.WithTimeout(ctx, timeout+Overrun)
 	defer cancel()
 	began := time.Now()
 	q := inquiry{cluster: c, node: node, power: NewPowerWatch(began, timeout, Verdict{}), news: make(chan func())}
 	for err := q.read(ctx); err != nil; err = q.read(ctx) {
-		if q.TimedOut || !loop.Sleep(ctx, readInterval) {
+		hasTriedEnough := timeout == 0 || time.Since(began) >= max(timeout, Overrun)
+		if hasTriedEnough || !loop.Sleep(ctx, readInterval) {
 			return Rule{Outcome: Cut, Reason: fmt.Sprintf("the cluster cannot be read: %v", err)}, q.Evidence
 		}
 	}
@@ -130,7 +131,7 @@ func (q *inquiry) awaitNews(ctx context.Context) {
 		q.power.Describe(&q.Evidence, time.Now())
 		q.Heartbeat = q.heartbeats.Of(q.node, q.Earlier)
 		if q.counted {
-			q.Silent = q.heartbeats.CountSilent(q.Facts, q.unanswered)
+			q.Silent = q.countSilent()
 		}
 		if Decide(q.Evidence).Outcome == Undecided || q.confirmsCut(ctx) {
 			return
@@ -139,6 +140,16 @@ func (q *inquiry) awaitNews(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	_ = q.read(ctx) // a busy cluster must not cost a host its power
+}
+
+// countSilent returns Evidence.Silent. A timeout that is too short to show the host's own heartbeats ignores those of the
+// others too. Otherwise the last hosts of a rack would count as single ones, once the first are known to be alive.
+func (q *inquiry) countSilent() int {
+	silent := q.heartbeats.CountSilent(q.Facts, q.unanswered)
+	if q.power.timeout < beatsSpan {
+		return 1 + len(q.unanswered)
+	}
+	return silent
 }
 
 // confirmsCut reports whether a remote node that is reported off is cut whatever new Facts would show. Only the lack of
