@@ -96,5 +96,8 @@ func parseAnswer(output string) []byte {
 // close logs out, and waits for the program's end.
 func (s *session) close() {
 	fmt.Fprintln(s.input, "quit")
+	if s.output.Err() != nil { // nobody reads its output any more, so it may never get to that line
+		_ = s.command.Cancel()
+	}
 	_ = s.command.Wait() // its status is that of the last request
 }
