@@ -247,22 +247,29 @@ func TestWhenARemoteNodeLosesItsPower(t *testing.T) {
 func TestALoggedCrashEndsOnlyAWaitThatWouldEndInACut(t *testing.T) {
 	const on, just = cluster.ReportedOn, -4 * time.Second
 	one, three := dead(1, never, 0), dead(3, never, 0)
+	boots := func(node string, after time.Duration) cluster.ProbeResult {
+		if after < 2500*time.Millisecond {
+			return dead(1, 0, cluster.Reachable)(node, after)
+		}
+		return cluster.Connectable
+	}
 	member, rejoined := sparing.Facts{Member: true}, sparing.Facts{Member: true, InCorosync: true}
 	for name, c := range map[string]struct {
 		day     day
 		seconds int
 		says    string
 	}{
-		"a panic":                 {day{crashAt: just, power: on, answer: one}, 3, "has logged a crash"},
-		"two panics":              {day{crashAt: just, power: on, answer: dead(2, never, 0)}, 5, "has logged a crash"},
+		"a panic":                 {day{crashAt: just, power: on, answer: one}, 2, "has logged a crash"},
+		"two panics":              {day{crashAt: just, power: on, answer: dead(2, never, 0)}, 4, "has logged a crash"},
 		"a panic ends a lockup":   {day{crashAt: 15 * time.Second, power: on, answer: one}, 19, "has logged a crash"},
 		"it is booting":           {day{crashAt: just, power: on, answer: dead(1, 0, cluster.Reachable)}, 3, "has logged a crash"},
-		"it has booted":           {day{crashAt: just, power: on, answer: dead(1, time.Second, cluster.Connectable)}, 2, "answers"},
+		"its daemon is slow":      {day{crashAt: just, power: on, answer: one, frozen: true}, 3, "has logged a crash"},
+		"it has booted":           {day{crashAt: just, power: on, answer: boots}, 2, "answers"},
 		"an old entry":            {day{crashAt: -time.Hour, power: on, answer: one}, 50, "silent for silence_timeout"},
-		"three panics":            {day{crashAt: just, power: on, answer: three}, 5, "three or more"},
+		"three panics":            {day{crashAt: just, power: on, answer: three}, 4, "three or more"},
 		"the last of the three":   {day{crashAt: just, facts: sparedAs(sparing.SparedSilent), power: on, answer: one}, 10, "last spared"},
 		"it is disarmed":          {day{crashAt: just, facts: sparing.Facts{Disarmed: true}, power: on, answer: one}, 50, "is disarmed"},
-		"the quorum is just lost": {day{crashAt: just, later: &sparing.Facts{NoQuorum: true}, changeAfter: 2900 * time.Millisecond, power: on, answer: one}, 3, "no quorum"},
+		"the quorum is just lost": {day{crashAt: just, later: &sparing.Facts{NoQuorum: true}, changeAfter: 1900 * time.Millisecond, power: on, answer: one}, 2, "no quorum"},
 		"its BMC was silent":      {day{crashAt: just, power: cluster.PowerSilent, bmcBack: 30 * time.Second, answer: one}, 50, "were silent"},
 		"a slow log":              {day{crashAt: just, logTime: 8 * time.Second, power: on, answer: one}, 9, "has logged a crash"},
 		"a log that hangs":        {day{crashAt: just, logTime: never, power: on, answer: one}, 50, "silent for silence_timeout"},

@@ -55,7 +55,10 @@ func Await(ctx context.Context, c Cluster, node string, timeout time.Duration, a
 	ctx, cancel := context.WithTimeout(ctx, timeout+Overrun)
 	defer cancel()
 	began := time.Now()
-	q := inquiry{cluster: c, node: node, power: NewPowerWatch(began, timeout, Verdict{}), news: make(chan func())}
+	q := inquiry{
+		cluster: c, node: node, power: NewPowerWatch(began, timeout, Verdict{}),
+		news: make(chan func()), countNow: make(loop.Wakeup, 1),
+	}
 	for err := q.read(ctx); err != nil; err = q.read(ctx) {
 		hasTriedEnough := timeout == 0 || time.Since(began) >= max(timeout, Overrun)
 		if hasTriedEnough || !loop.Sleep(ctx, readInterval) {
@@ -98,6 +101,8 @@ type inquiry struct {
 	// unanswered are those of Facts.Others that do not answer. It is valid if counted is true.
 	unanswered []string
 	counted    bool
+	// countNow begins the first count before answerTime.
+	countNow loop.Wakeup
 	// nextRead is when the Facts are due again. uncleanSince is when UncleanOnline became true.
 	nextRead, uncleanSince time.Time
 }
@@ -130,6 +135,9 @@ func (q *inquiry) awaitNews(ctx context.Context) {
 		note()
 		q.power.Describe(&q.Evidence, time.Now())
 		q.Heartbeat = q.heartbeats.Of(q.node, q.Earlier)
+		if q.Crashed && q.Probe == cluster.Unreachable { // the host has had its time to answer
+			q.countNow.Signal()
+		}
 		if q.counted {
 			q.Silent = q.countSilent()
 		}
@@ -170,7 +178,7 @@ func (q *inquiry) confirmsCut(ctx context.Context) bool {
 func (q *inquiry) startQueries(ctx context.Context) {
 	limit, lastAnswer := max(q.PowerTime, cluster.UsualDeviceTime), q.power.deadline.Add(Overrun-answerTime)
 	saidOn := make(loop.Wakeup, 1)
-	go q.repeat(ctx, 0, queryInterval, func() func() {
+	go q.repeat(ctx, queryInterval, func() func() {
 		ctx, cancel := context.WithDeadline(ctx, lastAnswer)
 		defer cancel()
 		asked := time.Now()
@@ -183,7 +191,7 @@ func (q *inquiry) startQueries(ctx context.Context) {
 	})
 	// The log is read in the pauses of the power's queries, because a BMC has few sessions. One that is silent, or says
 	// "off", is not asked for it.
-	go q.repeat(ctx, 0, 0, func() func() {
+	go q.repeat(ctx, 0, func() func() {
 		select {
 		case <-saidOn:
 		case <-ctx.Done():
@@ -195,26 +203,33 @@ func (q *inquiry) startQueries(ctx context.Context) {
 	if q.Member {
 		return
 	}
-	go q.repeat(ctx, 0, probeInterval, func() func() {
+	go q.repeat(ctx, probeInterval, func() func() {
 		result := q.cluster.Probe(ctx, q.node)
 		return func() { q.Probe = result }
 	})
 	others := q.Others
-	go q.repeat(ctx, 0, listInterval, func() func() {
+	go q.repeat(ctx, listInterval, func() func() {
 		ctx, cancel := context.WithTimeout(ctx, listTime)
 		defer cancel()
 		listing := q.cluster.Services(ctx)
 		return func() { q.heartbeats.Observe(listing) }
 	})
-	go q.repeat(ctx, answerTime, queryInterval, func() func() {
-		unanswered := q.probeAll(ctx, others)
-		return func() { q.unanswered, q.counted = unanswered, true }
-	})
+	go func() {
+		select {
+		case <-q.countNow:
+		case <-time.After(answerTime):
+		case <-ctx.Done():
+		}
+		q.repeat(ctx, queryInterval, func() func() {
+			unanswered := q.probeAll(ctx, others)
+			return func() { q.unanswered, q.counted = unanswered, true }
+		})
+	}()
 }
 
-// repeat runs a query after a delay, and again after each pause. The query returns a function that notes its result.
-func (q *inquiry) repeat(ctx context.Context, delay, pause time.Duration, query func() func()) {
-	for ; loop.Sleep(ctx, delay); delay = pause {
+// repeat runs a query at once, and again after each pause. The query returns a function that notes its result.
+func (q *inquiry) repeat(ctx context.Context, pause time.Duration, query func() func()) {
+	for ; ctx.Err() == nil; loop.Sleep(ctx, pause) {
 		select {
 		case q.news <- query():
 		case <-ctx.Done():
