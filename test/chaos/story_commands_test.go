@@ -88,6 +88,7 @@ var storyCommands = []storyCommand{
 		s.crash("story", s.compute(host))
 	}},
 	{`(compute-\d+) hangs`, false, func(s *stage, host string) { s.hang("story", s.compute(host)) }},
+	{`(compute-\d+) panics`, false, func(s *stage, host string) { s.panics(s.compute(host)) }},
 	{`(compute-\d+) loses its network`, false, func(s *stage, host string) {
 		s.cutOff(s.compute(host), lines{cluster: true, heartbeats: true})
 	}},
