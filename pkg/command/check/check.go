@@ -149,8 +149,8 @@ const (
 	// that Nova has on another host; restart_rules without instance_monitor; how many instances restart_rules selects.
 	// The check asks each monitor from this machine.
 	Monitors Topic = "instance-monitor"
-	// Detection: which of the connected hosts would be recovered early after a power cut, and which after
-	// [a kernel panic](packages.md#logging-kernel-panics); a hint for each reason why others would not. It needs
+	// Detection: which of the connected hosts would be [recovered early](../detection.md) after a power cut, and which
+	// after a kernel panic; a hint for each reason why others would not. It needs
 	// instance_monitor. It asks no BMC, and cannot see whether one accepts the kernel's event.
 	Detection Topic = "detection"
 	// Resources: an address or a service of the controllers that may also run on compute hosts, or that has no

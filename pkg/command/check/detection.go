@@ -59,8 +59,8 @@ func powerCutDelay(c cib.Config, n node, monitors InstanceMonitors) delay {
 		return delay{reason: "it has no fence device that reports its power"}
 	case !n.remote: // corosync notices a member's loss
 		return delay{}
-	case c.MaySpare(n.name) && !c.SparesSilent(n.name):
-		return delay{"it has a grace period that asks no BMC", "read docs/network.md, then run '" + spareCommand + "'"}
+	case !c.SparesSilent(n.name):
+		return delay{reason: "sparing is off for it"} // the topic Patience has the remedy
 	}
 	return monitorDelay(n.name, monitors)
 }
