@@ -30,7 +30,11 @@ func TestKernelLogsItsPanic(t *testing.T) {
 		c.shell(host, "kdump load")
 		c.awaitPanicFinding("hint", host, "crash kernel would start")
 		c.shell(host, "kexec --load-panic --unload")
+		for _, node := range lab.Controllers {
+			c.awaitShell(node, "ss -Htn state established dport = :3122 | grep .")
+		}
 		took, isByLog := c.panicUntilRecord(host)
+		c.expectEqual("early reports of the connection's failure", c.countLogLines(toldPacemaker), 1)
 		if !isByLog || took >= exampleSilence {
 			c.Errorf("the record came after %v; by the BMC's log: %v", took, isByLog)
 		}
@@ -42,6 +46,7 @@ func TestKernelLogsItsPanic(t *testing.T) {
 		c.awaitShell(host, "grep -x event "+panicSetting) // it has booted since
 		c.awaitPanicFinding("hint", host, "kdump level")
 		took, isByLog := c.panicUntilRecord(host)
+		c.expectEqual("early reports, with that of the first panic", c.countLogLines(toldPacemaker), 1)
 		if isByLog || took < exampleSilence {
 			c.Errorf("the record came after %v; by the BMC's log: %v", took, isByLog)
 		}
