@@ -9,62 +9,61 @@ import (
 	"time"
 )
 
-// closeRuns is how often the close pair plays the plain day. Single runs differ by more than those two do.
-const closeRuns = 3
-
 // match is one run: a contender on a day.
 type match struct {
 	contender *contender
 	day       day
-	// phase is how much of the contender's poll interval passes before the power cut, from 0 to 1.
+	// phase is how much of the contender's poll interval passes before the fault, from 0 to 1.
 	phase float64
 }
 
-// closePair has nova-evac and its closest peer take turns. Their power cuts are spread evenly over their polls.
-func closePair() (matches []match) {
-	for n := range closeRuns {
-		phase := (float64(n) + 0.5) / closeRuns
-		matches = append(matches, match{novaEvac, plainDay, phase}, match{novaEvacuate, plainDay, phase})
+// midway is the phase of a single run.
+const midway = 0.5
+
+// usualMatches has each contender play the usual days that it can tell apart. The slowest plays last.
+func usualMatches() (matches []match) {
+	for _, c := range contenders {
+		for _, d := range usualDays {
+			if c.sees(d) == d {
+				matches = append(matches, match{c, d, midway})
+			}
+		}
 	}
 	return matches
 }
 
-// allMatches adds the other contenders and the bad days. A single run has its power cut midway between two polls.
-// The deployment tools' settings play only the plain day: they are slower than the tuned ones, and no more persistent.
-func allMatches() []match {
-	const midway = 0.5
-	matches := []match{{masakariOfKolla, plainDay, midway}, {novaEvacuateOfTripleO, plainDay, midway}}
-	matches = append(matches, closePair()...)
-	for _, c := range []*contender{novaEvac, novaEvacuate} {
-		matches = append(matches, match{c, failingDay, midway}, match{c, killingDay, midway})
-	}
-	for _, d := range days {
-		matches = append(matches, match{tunedMasakari, d, midway})
-	}
-	return matches
-}
-
-// peers measures nova-evac, NovaEvacuate and Masakari on one real Nova, from a power cut until all instances are
+// peers measures nova-evac, NovaEvacuate and Masakari on one real Nova, from a host's failure until all instances are
 // ACTIVE elsewhere.
 func peers(ctx context.Context) error {
-	s, err := playMatches(ctx, allMatches())
+	s, err := playMatches(ctx, usualMatches())
 	if err != nil {
 		return err
 	}
 	for _, c := range contenders {
-		tell("peers", c.name, s.row(c), "")
+		tell("peers", c.name, s.row(c, usualDays), "")
 	}
-	tell("peers", "the plain day, over the fastest peer's", s.ratio(), "1 ×")
+	for _, r := range s.ratios() {
+		tell(r.part, r.what, r.measured, r.goal)
+	}
 	return nil
 }
 
-// closestPeer is the quick form of peers, with only the close pair on the plain day. It has no rows in the page.
-func closestPeer(ctx context.Context) error {
-	s, err := playMatches(ctx, closePair())
+// peersWithFaults is like peers for a power cut whose evacuation goes wrong. The peers as shipped do not play: they are
+// slower than the tuned ones, and no more persistent.
+func peersWithFaults(ctx context.Context) error {
+	var matches []match
+	for _, c := range faultContenders {
+		for _, d := range faultyDays {
+			matches = append(matches, match{c, d, midway})
+		}
+	}
+	s, err := playMatches(ctx, matches)
 	if err != nil {
 		return err
 	}
-	fmt.Println("the plain day, over the peer's:", s.ratio())
+	for _, c := range faultContenders {
+		tell("peers-faults", c.name, s.row(c, faultyDays), "")
+	}
 	return nil
 }
 
@@ -97,8 +96,9 @@ func (s scores) add(m match, r recovery) {
 	s[m.contender][m.day] = append(s[m.contender][m.day], r)
 }
 
-// medianRecovery returns the middle one of some recoveries.
-func medianRecovery(all []recovery) recovery {
+// median returns a contender's middle recovery on a day, or on the day that looks the same to it.
+func (s scores) median(c *contender, d day) recovery {
+	all := s[c][c.sees(d)]
 	return slices.SortedFunc(slices.Values(all), compareRecoveries)[len(all)/2]
 }
 
@@ -107,25 +107,34 @@ func compareRecoveries(a, b recovery) int {
 	return cmp.Or(cmp.Compare(a.down, b.down), cmp.Compare(a.took, b.took))
 }
 
-// row has a contender's median on each day that it has played.
-func (s scores) row(c *contender) string {
+// row has a contender's median on each of the days.
+func (s scores) row(c *contender, days []day) string {
 	var cells []string
 	for _, d := range days {
-		if all := s[c][d]; len(all) > 0 {
-			cells = append(cells, fmt.Sprintf("%s: %s", d, medianRecovery(all)))
-		}
+		cells = append(cells, fmt.Sprintf("%s: %s", d, s.median(c, d)))
 	}
 	return strings.Join(cells, "; ")
 }
 
-// ratio compares nova-evac's plain day with the best of the peers'.
-func (s scores) ratio() string {
-	var others []recovery
-	for c, played := range s {
-		if c != novaEvac {
-			others = append(others, medianRecovery(played[plainDay]))
-		}
+// ratios compares nova-evac, as shipped, with the peers on each usual day.
+func (s scores) ratios() (all []result) {
+	tunedGoals := map[day]string{powerDay: "0.8 ×", panicDay: "1 ×"}
+	shippedGoals := map[day]string{powerDay: "0.5 ×", panicDay: "0.5 ×"}
+	for _, d := range usualDays {
+		all = append(all,
+			result{"peers", fmt.Sprintf("a %s, over the fastest tuned peer", d), s.ratio(d, tunedPeers), tunedGoals[d]},
+			result{"peers", fmt.Sprintf("a %s, over the fastest peer as shipped", d), s.ratio(d, shippedPeers),
+				shippedGoals[d]})
 	}
-	ours, best := medianRecovery(s[novaEvac][plainDay]), slices.MinFunc(others, compareRecoveries)
-	return fmt.Sprintf("%.2f ×", ours.took.Seconds()/best.took.Seconds())
+	return all
+}
+
+// ratio compares nova-evac's day with the best of some peers'.
+func (s scores) ratio(d day, peers []*contender) string {
+	var theirs []recovery
+	for _, c := range peers {
+		theirs = append(theirs, s.median(c, d))
+	}
+	best := slices.MinFunc(theirs, compareRecoveries)
+	return fmt.Sprintf("%.2f ×", s.median(novaEvac, d).took.Seconds()/best.took.Seconds())
 }

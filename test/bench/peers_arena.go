@@ -2,12 +2,14 @@ package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
 	"time"
+	"uuid"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -16,6 +18,8 @@ import (
 
 const (
 	peerInstances = 20
+	// peerHosts counts novaHost and the destinations. Each is a remote node.
+	peerHosts = 4
 	// peerSpawn is the time of a rebuild on the hypervisors.
 	peerSpawn = 5 * time.Second
 )
@@ -31,10 +35,11 @@ func newArena(ctx context.Context) (arena, error) {
 	if err := install.Run(); err != nil {
 		return arena{}, fmt.Errorf("install the peers: %w", err)
 	}
-	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova, IPMI: true})
+	l, err := lab.Up(ctx, lab.Options{Cloud: lab.Nova, Remotes: peerHosts, IPMI: true, Monitors: true})
 	if err != nil {
 		return arena{}, err
 	}
+	l.LeaveHostsOff()
 	a, err := furnish(ctx, l)
 	if err != nil {
 		return a, errors.Join(err, l.Down())
@@ -50,19 +55,32 @@ func furnish(ctx context.Context, l *lab.Lab) (a arena, err error) {
 	if err != nil {
 		return a, err
 	}
-	a = arena{novaBench{senders{client, settings.DefaultPolicy}, l, destinationNames(3)}}
+	a = arena{novaBench{senders{client, settings.DefaultPolicy}, l, destinationNames(peerHosts - 1)}}
 	for _, host := range append([]string{novaHost}, a.destinations...) {
 		if err := l.SetKnob(host, "storage", "shared"); err != nil {
+			return a, err
+		}
+		if err := l.SetBMC(host, lab.BMCUUID, machineUUID(host)); err != nil {
 			return a, err
 		}
 	}
 	if err := l.SetKnob(novaHost, "volumes", "yes"); err != nil {
 		return a, err
 	}
+	// A dead host closes no connection to RabbitMQ.
+	if err := l.SetKnob(novaHost, "silent_death", "yes"); err != nil {
+		return a, err
+	}
 	if err := a.warmUp(ctx); err != nil {
 		return a, fmt.Errorf("warm-up: %w", err)
 	}
 	return a, a.setRebuildTime(peerSpawn)
+}
+
+// machineUUID returns the UUID that a host and its BMC report.
+func machineUUID(host string) string {
+	sum := sha256.Sum256([]byte(host))
+	return uuid.UUID(sum[:]).String()
 }
 
 // warmUp evacuates a few instances, so that the first contender does not pay for Nova's imports.

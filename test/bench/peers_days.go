@@ -9,16 +9,23 @@ import (
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 )
 
-// day is what goes wrong besides the power cut.
+// day is what goes wrong.
 type day string
 
 const (
-	plainDay   day = "plain"
+	powerDay day = "power cut"
+	// On panicDay and hangDay the host is silent, and has power. Only on panicDay does its BMC log a fatal entry.
+	panicDay day = "logged panic"
+	hangDay  day = "hang"
+	// failingDay and killingDay begin with a power cut.
 	failingDay day = "two failures"
 	killingDay day = "killed"
 )
 
-var days = []day{plainDay, failingDay, killingDay}
+var (
+	usualDays  = []day{powerDay, panicDay, hangDay}
+	faultyDays = []day{failingDay, killingDay}
+)
 
 const (
 	// failingRebuilds is how many rebuilds fail on failingDay.
@@ -32,7 +39,7 @@ const (
 	lookInterval = 200 * time.Millisecond
 )
 
-// recovery is how a match has ended. Its times count from the power cut.
+// recovery is how a match has ended. Its times count from the fault.
 type recovery struct {
 	firstRequest, lastRequest time.Duration
 	// took is the time until the last instance was ACTIVE elsewhere, or until the contender did its last step.
@@ -60,7 +67,7 @@ func (r recovery) details() string {
 	return text
 }
 
-// note updates the recovery with two successive tallies, of which the second is from a time after the power cut.
+// note updates the recovery with two successive tallies, of which the second is from a time after the fault.
 func (r *recovery) note(before, now tally, at time.Duration) {
 	r.down = peerInstances - now.back
 	if now != before {
@@ -91,7 +98,7 @@ func tallyOf(instances []lab.Instance) (t tally) {
 	return t
 }
 
-// play cuts the power of novaHost, and follows the contender's recovery. It fails if the day was not what it should be.
+// play has novaHost fail, and follows the contender's recovery. It fails if the day was not what it should be.
 func (a arena) play(ctx context.Context, m match) (r recovery, err error) {
 	if err := a.prepare(ctx, m.contender); err != nil {
 		return r, err
@@ -103,10 +110,10 @@ func (a arena) play(ctx context.Context, m match) (r recovery, err error) {
 	if err := a.lab.SetKnob(a.destinations[0], "spawn_fail", fmt.Sprint("count=", failures)); err != nil {
 		return r, err
 	}
-	// Without this pause, each power cut would come just after a poll.
+	// Without this pause, each fault would come just after a poll.
 	time.Sleep(time.Duration(m.phase * float64(m.contender.poll)))
 	cut := time.Now()
-	if err := a.lab.Kill(ctx, novaHost, "power"); err != nil {
+	if err := a.harm(ctx, m.day); err != nil {
 		return r, err
 	}
 	r, end, err := a.follow(ctx, m, cut)
@@ -114,6 +121,17 @@ func (a arena) play(ctx context.Context, m match) (r recovery, err error) {
 		err = fmt.Errorf("%d instances have had a fault, and not %d", end.failed, failures)
 	}
 	return r, err
+}
+
+// harm has novaHost fail. It sends nothing as it dies, and its heartbeats end at once.
+func (a arena) harm(ctx context.Context, d day) error {
+	mode := cmp.Or(map[day]string{panicDay: "panic", hangDay: "hang"}[d], "power")
+	if mode == "power" {
+		return a.lab.Kill(ctx, novaHost, mode)
+	}
+	// nova-compute runs outside the node.
+	return together(func() error { return a.lab.Kill(ctx, novaHost, mode) },
+		func() error { return a.lab.ComputeKill(novaHost) })
 }
 
 // follow polls Nova's database until all instances are back, or the contender has given up. On killingDay it kills.

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"regexp"
+	"slices"
 	"testing"
 	"time"
 
@@ -12,18 +13,36 @@ import (
 
 func TestScoresCompareMediansAndNoPeerWinsByGivingUp(t *testing.T) {
 	s := scores{}
-	for c, seconds := range map[*contender][]time.Duration{novaEvac: {40, 24, 20}, novaEvacuate: {30, 19, 32}} {
+	for c, seconds := range map[*contender][]time.Duration{novaEvac: {40, 24, 20}, tunedNovaEvacuate: {30, 19, 32}} {
 		for _, n := range seconds {
-			s.add(match{contender: c, day: plainDay}, recovery{took: n * time.Second})
+			s.add(match{contender: c, day: powerDay}, recovery{took: n * time.Second})
 		}
 	}
-	s.add(match{contender: novaEvacuate, day: failingDay}, recovery{took: time.Minute, down: 2})
-	s.add(match{contender: tunedMasakari, day: plainDay}, recovery{took: time.Second, down: 1})
-	if got, want := s.row(novaEvacuate), "plain: 30 s; two failures: 2 stay down"; got != want {
-		t.Errorf("row: got %q, want %q", got, want)
+	s.add(match{contender: tunedNovaEvacuate, day: failingDay}, recovery{took: time.Minute, down: 2})
+	s.add(match{contender: tunedMasakari, day: powerDay}, recovery{took: time.Second, down: 1})
+	row := s.row(tunedNovaEvacuate, []day{powerDay, failingDay})
+	if want := "power cut: 30 s; two failures: 2 stay down"; row != want {
+		t.Errorf("row: got %q, want %q", row, want)
 	}
-	if got, want := s.ratio(), "0.80 ×"; got != want {
+	if got, want := s.ratio(powerDay, tunedPeers), "0.80 ×"; got != want {
 		t.Errorf("ratio: got %q, want %q", got, want)
+	}
+}
+
+// A run takes too long to find out only at its end that a ratio lacks a match.
+func TestUsualMatchesSufficeForEachRatio(t *testing.T) {
+	seconds := map[day]time.Duration{powerDay: 10, panicDay: 15, hangDay: 40}
+	s := scores{}
+	for _, m := range usualMatches() {
+		s.add(m, recovery{took: seconds[m.day] * time.Second})
+	}
+	var got []string
+	for _, r := range s.ratios() {
+		got = append(got, r.measured)
+	}
+	// A panic is compared with the peers' hang.
+	if want := []string{"1.00 ×", "1.00 ×", "0.38 ×", "0.38 ×", "1.00 ×", "1.00 ×"}; !slices.Equal(got, want) {
+		t.Errorf("ratios: got %q, want %q", got, want)
 	}
 }
 
@@ -46,18 +65,22 @@ func TestTheReadmeHasThePeersFigures(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rows := [][]string{{"", "nothing else fails", "two rebuilds fail once", "the evacuating process is killed"}}
-	for _, c := range contenders {
-		row, begin := []string{c.name}, regexp.QuoteMeta("| `peers` | "+c.name+" |")
-		for _, d := range days {
-			cell := regexp.MustCompile(begin + `[^|]* ` + string(d) + `: ([^;|]*\w)`)
-			figure := "not run"
-			if found := cell.FindSubmatch(text); found != nil {
-				figure = string(found[1])
+	table := func(part string, players []*contender, days []day, headings ...string) {
+		rows := [][]string{append([]string{""}, headings...)}
+		for _, c := range players {
+			row, begin := []string{c.name}, regexp.QuoteMeta("| `"+part+"` | "+c.name+" |")
+			for _, d := range days {
+				cell := regexp.MustCompile(begin + `[^|]* ` + string(d) + `: ([^;|]*\w)`)
+				figure := "not run"
+				if found := cell.FindSubmatch(text); found != nil {
+					figure = string(found[1])
+				}
+				row = append(row, figure)
 			}
-			row = append(row, figure)
+			rows = append(rows, row)
 		}
-		rows = append(rows, row)
+		golden.Table(t, "../../README.md", part, rows)
 	}
-	golden.Table(t, "../../README.md", "peers", rows)
+	table("peers", contenders, usualDays, "a power cut", "a panic that the BMC logs", "a hang that nothing logs")
+	table("peers-faults", faultContenders, faultyDays, "two rebuilds fail once", "the evacuating process is killed")
 }

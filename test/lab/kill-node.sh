@@ -10,9 +10,8 @@
 . "$(dirname "$0")/cluster/lib.sh"
 n=${1:?usage: kill-node.sh NODE [mode]}
 need "$n"
-all() { local p; p=$(node_pid "$n") || die "$n is not running"
-        local ns; ns=$(readlink "/proc/$p/ns/pid"); local q
-        for q in /proc/[0-9]*; do [ "$(readlink "$q/ns/pid" 2>/dev/null)" = "$ns" ] && echo "${q#/proc/}"; done; true; }
+# One process finds them: a node that hangs must stop before it notices that its cable is out.
+all() { local p; p=$(node_pid "$n") || die "$n is not running"; pgrep --ns "$p" --nslist pid; }
 panics() { grep -c 'Kernel panic' "$DIR/nodes/$n/kernel.log"; }
 panics_exceed() { [ "$(panics)" -gt "$1" ]; }
 # novasim sends the heartbeats for an emulated machine's nova-compute, and has to be told of the cable.

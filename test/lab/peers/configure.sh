@@ -7,16 +7,16 @@
 need ctl1
 usage() { die "usage: configure.sh tuned|tripleo|kolla none|ipmi|novaevacuate"; }
 # tuned keeps TripleO's other timers. With setup's, a reconnection fails within 20 s of the fencing. That erases the
-# node attribute by which NovaEvacuate would take up an unfinished evacuation.
+# node attribute by which NovaEvacuate would take up an unfinished evacuation. poll is how often it reads that.
 case ${1:-} in
-tuned)   timers='reconnect_interval=60 op start interval=0 timeout=60s op monitor interval=3s timeout=10s' ;;
-tripleo) timers='reconnect_interval=60 op start interval=0 timeout=60s op monitor interval=20s' ;;
-kolla)   timers='op monitor interval=60s timeout=30s' ;;
+tuned)   timers='reconnect_interval=60 op start interval=0 timeout=60s op monitor interval=3s timeout=10s' poll=1s ;;
+tripleo) timers='reconnect_interval=60 op start interval=0 timeout=60s op monitor interval=20s' poll=10s ;;
+kolla)   timers='op monitor interval=60s timeout=30s' poll=10s ;;
 *)       usage ;;
 esac
 
 remotes() {
-    for n in 1 2 3; do echo "primitive compute-$n ocf:pacemaker:remote params server=@NET@.10$n $timers"; done
+    for n in 1 2 3 4; do echo "primitive compute-$n ocf:pacemaker:remote params server=@NET@.10$n $timers"; done
 }
 # A fenced host stays off, as under nova-evac.
 ipmi() {
@@ -31,11 +31,12 @@ ipmi() {
 novaevacuate() {
     cat <<C
 primitive fence-nova stonith:fence_compute params auth_url=@AUTH_URL@ login=admin passwd=secret tenant_name=admin \
-    record_only=1 pcmk_host_list=compute-1,compute-2,compute-3 op monitor interval=60s timeout=180s
+    record_only=1 pcmk_host_list=compute-1,compute-2,compute-3,compute-4 op monitor interval=60s timeout=180s
 primitive nova-evacuate ocf:openstack:NovaEvacuate params auth_url=@AUTH_URL@ username=admin password=secret \
-    tenant_name=admin op monitor interval=10s timeout=600s
+    tenant_name=admin op monitor interval=$poll timeout=600s
 location nova-evacuate-on-controllers nova-evacuate resource-discovery=never rule -inf: #kind ne cluster
-fencing_topology $(for n in 1 2 3; do echo -n "ctl$n: ipmi-ctl$n compute-$n: ipmi-compute-$n,fence-nova "; done)
+fencing_topology $(for n in 1 2 3; do echo -n "ctl$n: ipmi-ctl$n "; done) \
+    $(for n in 1 2 3 4; do echo -n "compute-$n: ipmi-compute-$n,fence-nova "; done)
 C
 }
 

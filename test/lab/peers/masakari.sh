@@ -70,7 +70,7 @@ restart_nova_api() {  # restart_nova_api [OPTION...]
         wait_port "$P_NOVA" 240 nova-api
 }
 start_engine() { start masakari-engine masakari-engine --config-file "$CONF"; }
-has_seen_hosts() { grep -qs "Recognized 'compute-3'" "$DIR/nodes/$1/disk/var-log/masakari.log"; }
+has_seen_hosts() { grep -qs "Recognized 'compute-4'" "$DIR/nodes/$1/disk/var-log/masakari.log"; }
 
 case "${1:-} ${2:-}" in
 "start kolla" | "start tuned")
@@ -86,7 +86,7 @@ case "${1:-} ${2:-}" in
     start masakari-api masakari-api --config-file "$CONF"
     start_engine
     wait_http $PORT / 240 masakari-api || die "its API does not answer"
-    $PY "$LABDIR/peers/register.py" add "http://$CLOUD_IP:$PORT/v1" compute-{1..3} ;;
+    $PY "$LABDIR/peers/register.py" add "http://$CLOUD_IP:$PORT/v1" compute-{1..4} ;;
 "monitors ")
     for node in ctl{1..3}; do
         disk=$DIR/nodes/$node/disk
