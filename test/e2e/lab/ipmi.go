@@ -57,6 +57,8 @@ const (
 	BMCPassword BMCSetting = "bmc-password"
 	// BMCUUID is what it reports as its machine's GUID. By default it lacks that command.
 	BMCUUID BMCSetting = "bmc-uuid"
+	// MachineUUID is what the node's fake instance monitor reports. By default that is BMCUUID.
+	MachineUUID BMCSetting = "machine-uuid"
 	// BMCLog is its event log, which is empty by default. [Lab.LogInBMC] adds to it.
 	BMCLog BMCSetting = "bmc-log"
 )
