@@ -128,7 +128,11 @@ func (p *siteProcess) askMonitor(_ context.Context, node instancemonitor.Node) (
 	if !p.reachesMonitor(node.Name) {
 		return instancemonitor.Report{}, instancemonitor.ErrSilent
 	}
-	return p.s.cloud.Monitor(node.Name)
+	report, err := p.s.cloud.Monitor(node.Name)
+	if err == nil {
+		p.s.locked(func() { report.Machine = p.s.compute(node.Name).machine() })
+	}
+	return report, err
 }
 
 func (p *siteProcess) askDisks(

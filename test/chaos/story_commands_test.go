@@ -158,7 +158,8 @@ func (st *story) add(line string) bool {
 			return true
 		}
 	}
-	all := slices.Concat(storyCommands, repairCommands, maintenanceCommands, disarmCommands, diskCommands, rebuildCommands)
+	all := slices.Concat(storyCommands, repairCommands, maintenanceCommands, disarmCommands, diskCommands, rebuildCommands,
+		bmcCommands)
 	for _, c := range all {
 		if parts := match(c.pattern); parts != nil {
 			st.commands = append(st.commands, func(s *stage) {
