@@ -1,9 +1,10 @@
-// Package bmc proves that a fence device would switch its own machine. It only reads, and never switches any power.
+// Package bmc proves that a fence device would switch its own machine, and reads event logs. It never changes a BMC.
 //
 //	Try      asks a new device for the power, and every node's BMC for its machine's UUID
 //	Trial    holds the answers; Judge is the pure verdict
 //	Asker    asks the devices that a node has, for package bmcproof
 //	Identify says whose machine a BMC has, for both
+//	ReadLog  reads the end of the event log, and HasCrashed looks for a fatal entry there
 //
 // A password comes from the device's parameters or its script, and reaches no program's arguments.
 package bmc
