@@ -31,6 +31,8 @@ func TestEvidenceIsJudgedByTheUUIDsAndThePower(t *testing.T) {
 	after := func(v verdict) change { return func(e *evidence) { e.earlier = v } }
 	hasTwin := func(e *evidence) { e.others["twin"] = []bmc.UUID{ours} }
 	isProven, hasSaidOn := verdict{Standing: proven}, verdict{Standing: saidOn}
+	lacksUUID := func(e *evidence) { e.own = bmc.UUID{} }
+	tellsNoBoot := func(e *evidence) { e.hasBootID, e.earlier = false, hasSaidOn }
 	ofNeighbour := verdict{Finding: Finding{OtherHost, "n2"}}
 	const open, settled = true, false
 	for name, c := range map[string]struct {
@@ -45,7 +47,7 @@ func TestEvidenceIsJudgedByTheUUIDsAndThePower(t *testing.T) {
 		"a PDU in a second level":           {levels{on(ours), on()}, nil, hasSaidOn, settled},
 		"a second level that cannot report": {levels{on(ours), {}}, nil, hasSaidOn, settled},
 		"no level can report":               {levels{{}}, nil, verdict{}, settled},
-		"the host has no UUID":              {levels{on(strangers)}, func(e *evidence) { e.own = bmc.UUID{} }, hasSaidOn, settled},
+		"the host has no UUID":              {levels{on(strangers)}, lacksUUID, hasSaidOn, settled},
 		"hosts share the UUID":              {levels{on(ours)}, hasTwin, hasSaidOn, settled},
 		"and its BMC has its own":           {levels{on(strangers)}, hasTwin, hasSaidOn, settled},
 
@@ -61,7 +63,7 @@ func TestEvidenceIsJudgedByTheUUIDsAndThePower(t *testing.T) {
 
 		"off":                      {levels{off(ours)}, after(isProven), failed(SaysOff), open},
 		"off in a second level":    {levels{on(ours), off()}, nil, failed(SaysOff), open},
-		"off, and no boot is told": {levels{off()}, func(e *evidence) { e.hasBootID, e.earlier = false, hasSaidOn }, verdict{}, open},
+		"off, and no boot is told": {levels{off()}, tellsNoBoot, verdict{}, open},
 		"on again":                 {levels{on()}, after(failed(SaysOff)), hasSaidOn, settled},
 
 		"silence gives no standing":                 {levels{silent}, nil, verdict{}, open},

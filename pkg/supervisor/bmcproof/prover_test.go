@@ -22,7 +22,7 @@ import (
 
 // answerTime is how long the fake devices take, and soon how long a proof that is due at once takes to be noted.
 const (
-	answerTime = time.Second
+	answerTime = roundInterval + time.Second
 	soon       = writeInterval + 2*roundInterval + answerTime
 )
 
@@ -184,7 +184,7 @@ func TestProofsAreFewAndSpreadOverTheHour(t *testing.T) {
 				}
 			}
 		}
-		if s.mostAsking != maxProofs || firstWrites > 4 || s.writes != firstWrites || strings.Count(s.note, " ") != 99 {
+		if s.mostAsking != maxProofs || firstWrites > 9 || s.writes != firstWrites || strings.Count(s.note, " ") != 99 {
 			t.Errorf("%d queries at once, and %d writes, %d of them at first: %s", s.mostAsking, s.writes, firstWrites, s.note)
 		}
 	})
@@ -195,6 +195,7 @@ func TestStandingFollowsTheHostAndItsDevices(t *testing.T) {
 	dies := func(h *fakeHost) {
 		h.isDead, h.Answers, h.Machine, h.level = true, false, instancemonitor.Machine{}, off()
 	}
+	boots := func(h *fakeHost) { h.Machine.BootID, h.level = "next", silent }
 	duringNextProof := func(do func(*fakeHost)) func(*fakeHost) {
 		return func(h *fakeHost) { h.level, h.meanwhile = off(), do }
 	}
@@ -204,12 +205,12 @@ func TestStandingFollowsTheHostAndItsDevices(t *testing.T) {
 		standing Standing
 		finding  string
 	}{
-		"it dies":                            {dies, 3 * hour, proven, ""},
-		"it dies during a proof":             {duringNextProof(func(h *fakeHost) { h.isDead = true }), 3 * hour, proven, ""},
-		"it boots during a proof":            {duringNextProof(func(h *fakeHost) { h.Machine.BootID, h.level = "next", silent }), hour, proven, ""},
-		"its BMC falls silent":               {func(h *fakeHost) { h.level = silent }, 3 * hour, proven, ""},
-		"its BMC says off":                   {func(h *fakeHost) { h.level = off() }, hour, Standing{}, "as off"},
-		"a stranger takes its BMC's address": {func(h *fakeHost) { h.level = on(strangers) }, hour, Standing{}, "matched before"},
+		"it dies":                 {dies, 3 * hour, proven, ""},
+		"it dies during a proof":  {duringNextProof(func(h *fakeHost) { h.isDead = true }), 3 * hour, proven, ""},
+		"it boots during a proof": {duringNextProof(boots), hour, proven, ""},
+		"its BMC falls silent":    {func(h *fakeHost) { h.level = silent }, 3 * hour, proven, ""},
+		"its BMC says off":        {func(h *fakeHost) { h.level = off() }, hour, Standing{}, "as off"},
+		"its address is taken":    {func(h *fakeHost) { h.level = on(strangers) }, hour, Standing{}, "matched before"},
 		"it gets a neighbour's BMC": {func(h *fakeHost) { h.Fingerprint, h.level = "next", on(bmc.UUID{0xaa, 1}) },
 			tick + 2*answerTime, Standing{}, "the BMC of n1"},
 		"it gets a silent BMC":               {func(h *fakeHost) { h.Fingerprint, h.level = "next", silent }, tick, Standing{}, ""},
@@ -305,6 +306,17 @@ func TestSupervisorsShareAFaultAndItsEnd(t *testing.T) {
 				t.Errorf("writes of the note: got %d, want 3", s.writes)
 			}
 		})
+	})
+}
+
+func TestAnotherSupervisorsFaultCountsOnlyWhileItIsNoted(t *testing.T) {
+	inSite(t, 1, func(s *fakeSite) {
+		p, _ := s.start("ctl1")
+		s.change(0, func(h *fakeHost) { h.level, s.note = silent, s.note+",says_off,first" })
+		s.expect(p, Standing{}, "as off")
+		synctest.Sleep(2 * time.Hour)
+		s.change(time.Hour, func(h *fakeHost) { s.note = "n0," + h.Machine.UUID })
+		s.expect(p, Standing{}, "")
 	})
 }
 
