@@ -89,14 +89,9 @@ func (s *seen) observe(ctx context.Context, site Site) error {
 	return errors.Join(err, s.save())
 }
 
-// hasFailed reports whether a record stands for a failure, and not for a reboot, a shutdown or a late boot.
-func hasFailed(r record.Stored) bool {
-	return r.Err == nil && !r.IsReboot() && r.HasCause() && !r.ShutDown && !r.Late
-}
-
 func (s *seen) noteRecords(ctx context.Context, site Site) error {
 	for _, r := range site.Records {
-		if !hasFailed(r) || time.Since(r.Since) > s.period {
+		if r.Err != nil || !r.IsFailure() || time.Since(r.Since) > s.period {
 			continue
 		}
 		m := site.Directory.Of(r.Record)
