@@ -27,7 +27,7 @@ func (h Host) advice(view Viewer) []string {
 // displayLines returns the messages and steps of the host's status, worded for a screen.
 func (h Host) displayLines(now time.Time) []string {
 	own := record.Lines(cmp.Or(record.DisplayText(h.textAt(now)), h.activity()))
-	return slices.Concat(own, record.Lines(h.Unstable), h.maintenanceLines())
+	return slices.Concat(own, h.bmcLines(), record.Lines(h.Unstable), h.maintenanceLines())
 }
 
 // activity explains a record that has no status while its owner returns the host to service. That may take minutes.

@@ -46,6 +46,7 @@ var sources = []func(Sources, []Host) []Host{
 	Sources.unstable,       // adds its warning to a listed host
 	Sources.stoppedMembers, // replaces a cause in the setting of disks, and a mere verification
 	Sources.maintenances,   // adds its maintenance to each entry of a host
+	Sources.bmcEntries,     // adds to the record of a failure
 	Sources.noSupervisor,   // is listed first
 	Sources.membership,     // only corrects the power of a listed member
 }

@@ -47,6 +47,8 @@ type Host struct {
 	Guests []Guest `json:"guests,omitempty"`
 	// Unstable is the warning that the host keeps failing, if it is listed for another cause.
 	Unstable string `json:"unstable,omitempty"`
+	// BMCEntries are what its BMC has logged around the failure of its record.
+	BMCEntries []BMCEntry `json:"bmc_entries,omitempty"`
 	// SharesDisksWith are the other hosts that use its storage now. Only the command fills it in.
 	SharesDisksWith []string `json:"shares_disks_with,omitempty"`
 	// Instances are those that remain on the host. They are listed only on request.

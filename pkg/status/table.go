@@ -153,7 +153,7 @@ func Table(hosts []Host, view Viewer) string {
 			}
 			text = screen.OneLine(record.DisplayText(text))
 			own := record.Lines(cmp.Or(text, h.activity()))
-			text = record.Steps(slices.Concat(own, record.Lines(h.Unstable), h.maintenanceLines())...)
+			text = record.Steps(slices.Concat(own, h.bmcLines(), record.Lines(h.Unstable), h.maintenanceLines())...)
 			cells = append(cells, screen.Cell{Text: cmp.Or(text, "-"), Style: adviceStyle(h)})
 		}
 		b.WriteString(view.Row(cells, widths))

@@ -33,6 +33,8 @@ type Warnings struct {
 	// Failed has the last failure of each machine within FailedWithin, newest first.
 	Failed []Failure `json:"failed,omitempty"`
 	Series Series    `json:"series,omitzero"`
+	// BMCEntries has the hosts whose BMCs have logged something around their last failure, sorted by name.
+	BMCEntries []HostBMCEntries `json:"bmc_entries,omitempty"`
 	// DeadControllers have failed, and are still offline. OfflineControllers are the other offline ones: they may have
 	// left cleanly, and raise no alert.
 	DeadControllers    []string `json:"dead_controllers,omitempty"`
@@ -90,7 +92,7 @@ func (w Warnings) hosts() []string {
 func (w Warnings) remarks(entries []Host) (texts []string) {
 	isListed := func(f Failure) bool { return slices.ContainsFunc(Named(entries, f.Host), Host.HasRecord) }
 	if past := slices.DeleteFunc(slices.Clone(w.Failed), isListed); len(past) > 0 {
-		texts = append(texts, describeFailures(past))
+		texts = append(texts, w.withBMCEntries(describeFailures(past), past[:min(len(past), maxWarned)]))
 	}
 	if len(w.OfflineControllers) > 0 {
 		texts = append(texts, "Controllers that are offline: "+listed(w.OfflineControllers)+".")

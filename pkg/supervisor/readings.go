@@ -56,7 +56,7 @@ func (s *Supervisor) Unread() (u status.Unread) {
 	return u.With(status.SourceNetworks, hasNetworks && !s.networks.IsSettled())
 }
 
-// Site returns what a warnings.Watcher needs of the supervisor.
+// Site returns what a warnings.Watcher and a bmclog.Reader need of the supervisor.
 func (s *Supervisor) Site() warnings.Site {
 	services, _ := s.freshServices()
 	site := warnings.Site{Records: s.facts.CachedRecords(), Directory: s.facts.Directory(services)}
@@ -65,7 +65,7 @@ func (s *Supervisor) Site() warnings.Site {
 		return site
 	}
 	account, view := s.account(), s.facts.Views.Last()
-	site.Census = &account.Census
+	site.Census, site.Rank = &account.Census, s.facts.Rank(view)
 	if account.Census.Starting || !view.Quorum {
 		return site
 	}

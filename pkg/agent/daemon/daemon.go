@@ -76,7 +76,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.Observer = events
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	s = supervisor.New(options)
-	state := d.withWarnings(s)
+	state := d.withWarnings(s, events.Observer)
 	events.snapshots.supervisorState = state
 
 	group, ctx := errgroup.WithContext(ctx)
@@ -85,6 +85,7 @@ func (d Daemon) Run(ctx context.Context) error {
 		detected := newDetections(events.Observer, log)
 		events.Sinks = append(events.Sinks, detected.observe)
 		go detected.run(ctx)
+		go state.bmcLogs.Run(ctx)
 		go cluster.NewPowerRelay().Serve(ctx, s.Changes)
 	}
 	var attributes sync.WaitGroup // they are cleared before the process exits

@@ -4,22 +4,38 @@ import (
 	"context"
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/bmclog"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/warnings"
 )
 
-// withWarnings is a supervisor's state together with what a warnings.Watcher has found.
+// withWarnings is a supervisor's state together with what a warnings.Watcher and a bmclog.Reader have found.
 type withWarnings struct {
 	*supervisor.Supervisor
 	watcher *warnings.Watcher
+	bmcLogs *bmclog.Reader
 }
 
-func (d Daemon) withWarnings(s *supervisor.Supervisor) withWarnings {
-	return withWarnings{s, warnings.New(warnings.Options{
+func (d Daemon) withWarnings(s *supervisor.Supervisor, events *event.Observer) withWarnings {
+	watcher := warnings.New(warnings.Options{
 		Settings: s.Settings, Nova: d.Nova, Site: s.Site, Windows: s.Records.Disarmed, StateDir: d.StateDir, Log: s.Log,
-	})}
+	})
+	return withWarnings{s, watcher, &bmclog.Reader{
+		Site: s.Site, ReadLog: readBMCLog, Emit: events.OnBMCLog, StateDir: d.StateDir, Log: s.Log,
+	}}
+}
+
+func readBMCLog(ctx context.Context, node string) (bmc.Log, error) {
+	config, err := cluster.ReadConfig(ctx)
+	if err != nil {
+		return bmc.Log{}, err
+	}
+	return bmc.ReadLog(ctx, config, node)
 }
 
 // Status returns the supervisor's entries, and then those of the unstable hosts.
@@ -31,7 +47,11 @@ func (s withWarnings) Unread() status.Unread {
 	return slices.Concat(s.Supervisor.Unread(), s.watcher.Findings().Unread)
 }
 
-func (s withWarnings) Warnings() status.Warnings { return s.watcher.Findings().Warnings }
+func (s withWarnings) Warnings() status.Warnings {
+	w := s.watcher.Findings().Warnings
+	w.BMCEntries = s.bmcLogs.Entries()
+	return w
+}
 
 // Handle answers a request on the control socket.
 func (s withWarnings) Handle(ctx context.Context, r control.Request) control.Response {
@@ -40,8 +60,7 @@ func (s withWarnings) Handle(ctx context.Context, r control.Request) control.Res
 	}
 	unread := s.Unread()
 	response := s.Supervisor.Handle(ctx, r)
-	found := s.watcher.Findings()
-	response.Hosts = append(response.Hosts, found.Unstable...)
-	response.Unread, response.Warnings = unread, found.Warnings
+	response.Hosts = append(response.Hosts, s.watcher.Findings().Unstable...)
+	response.Unread, response.Warnings = unread, s.Warnings()
 	return response
 }

@@ -29,7 +29,7 @@ func TestABrowserDrawsThePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.CommandContext(t.Context(), browser, "--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--enable-logging=stderr",
-		"--user-data-dir="+filepath.Join(dir, "profile"), "--window-size=1200,900", "--screenshot="+picture, "file://"+page)
+		"--user-data-dir="+filepath.Join(dir, "profile"), "--window-size=1200,1100", "--screenshot="+picture, "file://"+page)
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
 	if err != nil {

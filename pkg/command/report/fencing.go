@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
 
@@ -45,6 +46,8 @@ type Fencing struct {
 	Verifications []event.Event
 	// Failure is when the host had failed, by a controller's clock, or zero if that is unknown.
 	Failure cluster.Failure
+	// BMCLog is the journal's last reading of the host's BMC, by the clock of Here, or nil.
+	BMCLog *status.BMCLog
 	// WaitBegan is when a fence agent began to wait for the silent host, by a controller's clock; zero if none did.
 	WaitBegan time.Time
 	// FencingFailed has the times at which the supervisor reported that the host could not be fenced, from all its
@@ -76,6 +79,7 @@ func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fenc
 	}
 	unknown.Here = here
 	failures, waits := map[key]cluster.Failure{}, map[key]time.Time{}
+	bmcLogs := map[key]*status.BMCLog{}
 	for _, e := range events {
 		switch {
 		case e.Name == event.Unfenced && e.Reason == record.ReasonFencingFailed:
@@ -88,6 +92,9 @@ func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fenc
 			continue
 		case e.Name == event.Detected: // it may follow the end of its fencing
 			failures[key{e.ID, e.Gen}] = e.Failure
+			continue
+		case e.Name == event.BMCLogged:
+			bmcLogs[key{e.ID, e.Gen}] = e.BMCLog
 			continue
 		case e.Name == event.Waited:
 			waits[key{e.ID, e.Gen}] = e.Since
@@ -122,7 +129,7 @@ func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fenc
 	}
 	for n, k := range order {
 		f := *of[k]
-		f.Failure, f.WaitBegan, f.Superseded = failures[k], waits[k], n < len(order)-1
+		f.Failure, f.WaitBegan, f.BMCLog, f.Superseded = failures[k], waits[k], bmcLogs[k], n < len(order)-1
 		f.Verifications, f.FencingFailed = unknown.Verifications, unknown.FencingFailed
 		if f.Superseded && f.Until.IsZero() { // the journal ends before the fencing of the record
 			f.Until = r.Since

@@ -18,8 +18,8 @@ const (
 	gapReturnTimes = "the recovery time of %d of the instances: Nova overwrote the migration's time when the host " +
 		"restarted, and the launch time when the instance was rebuilt"
 	gapRestartTimes = "the restart time of %d of the instances that waited for their host: Nova does not record it"
-	gapJournal      = "owners, takeovers, holds and refused requests: this machine has no journal of this fencing in " +
-		"its state_dir. Each controller keeps its own, so try another one"
+	gapJournal      = "owners, takeovers, holds, refused requests and the BMC's log: this machine has no journal of " +
+		"this fencing in its state_dir. Each controller keeps its own, so try another one"
 	gapUnobserved = "takeovers and holds %s: this machine's supervisor did not run all that time. Each controller " +
 		"keeps its own journal, so try another one"
 	gapDeparted = "any instance that was deleted since, or that waited for the host and has left it: only the " +

@@ -41,6 +41,9 @@ type pageData struct {
 	Origin string
 
 	Findings []finding
+	// BMCRows has no header.
+	BMCSummary string
+	BMCRows    [][]string
 	// Interruptions is a table with a header. Notes explain the downtimes.
 	Interruptions [][]string
 	Notes         []string
@@ -114,7 +117,7 @@ func (r Report) view() pageData {
 	v := pageData{Title: sanitize(r.title()), Summary: sanitize(r.summary()), Incidents: r.incidents(),
 		Downtime: sanitize(r.interruptionSummary()), Verified: r.hasVerification, Findings: r.findingTexts(),
 		Interruptions: r.interruptionRows(), Notes: r.interruptionNotes(), Generated: r.Generated.Format(time.RFC3339),
-		Style: screen.PageStyle}
+		BMCSummary: sanitize(r.bmcSummary()), BMCRows: r.bmcRows(), Style: screen.PageStyle}
 	for _, row := range v.Interruptions {
 		row[0] = sanitize(row[0])
 	}

@@ -4,8 +4,8 @@
 //
 // The instances, their states and their attempts come from Nova and the record, so every controller reports the same. A
 // supervisor's journal only adds what neither of them keeps: owners, holds, refused requests, why an instance was
-// skipped, the bounds of a fencing whose record is gone, the times of the failure and of the guests' recovery, and the
-// instances that were deleted or have left the host since. A report lists its own gaps.
+// skipped, the bounds of a fencing whose record is gone, the times of the failure and of the guests' recovery, the
+// BMC's log, and the instances that were deleted or have left the host since. A report lists its own gaps.
 package report
 
 import (
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
 
@@ -34,6 +35,8 @@ type Report struct {
 	Rebooted bool `json:"rebooted,omitempty"`
 	// Failure is when the host had failed, or zero if the cluster does not know.
 	Failure cluster.Failure `json:"failure,omitzero"`
+	// BMCLog is what the host's BMC has logged around the failure. It is nil if this machine has not tried to read it.
+	BMCLog *status.BMCLog `json:"bmc_log,omitempty"`
 	// Superseded is when the report of an earlier fencing ends: the record was deleted, or the host was fenced again.
 	// It is zero for the last fencing.
 	Superseded time.Time `json:"superseded,omitzero"`

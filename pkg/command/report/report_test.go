@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 	"github.com/nova-evac/nova-evac/test/support/golden"
@@ -44,6 +45,13 @@ func eventful() Facts {
 		host(80, event.Event{Name: event.Skipped, Instance: "id-6", InstanceName: "build<script>alert(1)</script>-6",
 			Why: "Nova does not evacuate an instance that is suspended"}),
 	}
+	bmcLog := &status.BMCLog{State: status.BMCRead, ReadAt: after(7),
+		Entries: []status.BMCEntry{
+			{Record: "0100020ca2a3692000040c106f01ffff", Time: after(-140), Text: "memory: uncorrectable error (sensor 0x10)"},
+			{Record: "0200028fa2a369410003204b6fa16572", Time: after(-9), IsFatal: true,
+				Text: "operating system: critical stop (kernel panic)"},
+			{Record: "0300f020004b65726e656c2070616e69", Text: "vendor's record of type 0xf0"},
+		}}
 	record := func(id int, instance, dest string, status nova.Status, began, ended int) nova.Migration {
 		return nova.Migration{ID: id, Instance: instance, Source: "compute-1", Dest: dest, Status: status, Created: after(began), Updated: after(ended)}
 	}
@@ -59,7 +67,7 @@ func eventful() Facts {
 	}
 	launched := func(seconds int, s nova.Server) nova.Server { s.Launched = after(seconds); return s }
 	return Facts{
-		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r,
+		Fencing: Fencing{Gen: 1, ID: r.ID, Since: t0, By: "ctl1", Here: "ctl2", Seen: after(1), Record: &r, BMCLog: bmcLog,
 			Events: events, Failure: timedOut,
 			Verifications: []event.Event{{Time: after(41), Name: event.Working, Evacuation: 1}}},
 		ProjectNames: map[string]string{"p1": "shop", "p2": "shop", "p4": "=billing"},

@@ -26,6 +26,12 @@ func (r Report) Text(terminal screen.Terminal) string {
 			b.WriteString(screen.Indented(line, screen.Plain, terminal))
 		}
 	}
+	if summary := r.bmcSummary(); summary != "" {
+		b.WriteString("\n" + screen.Note(summary, terminal))
+	}
+	if rows := r.bmcRows(); rows != nil {
+		b.WriteString(screen.Grid(slices.Insert(rows, 0, []string{"TIME", "AFTER", "ENTRY"}), terminal))
+	}
 	rows := [][]string{{"TIME", "AFTER", "EVENT"}}
 	for _, e := range r.Events {
 		rows = append(rows, []string{clockTime(e.Time), r.elapsed(e.Time), e.What})

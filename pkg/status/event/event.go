@@ -23,6 +23,9 @@ type Name string
 const (
 	// Fenced: a host was fenced and recorded.
 	Fenced Name = "fenced"
+	// BMCLogged: the failed host's BMC has logged entries around the failure. It is sent again, with all entries, if
+	// the next boot adds some.
+	BMCLogged Name = "bmc_log"
 	// Begun: the evacuation of the host's first instance was requested.
 	Begun Name = "begun"
 	// Held: the evacuation is paused; the reason gives the cause and what to do.
@@ -163,6 +166,8 @@ type Event struct {
 
 	// Failure is when the host had failed, for Detected.
 	Failure cluster.Failure `json:"failure,omitzero"`
+	// BMCLog is set for BMCLogged. The journal has that event for each reading, and the last one has all entries.
+	BMCLog *status.BMCLog `json:"bmc_log,omitempty"`
 	// Heartbeat is the last one that this supervisor has seen of the host while it was not forced down, by Nova's
 	// clock. Only the changes of a record have it.
 	Heartbeat time.Time `json:"heartbeat,omitzero"`

@@ -2,12 +2,14 @@ package event
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
@@ -30,9 +32,21 @@ type Journal struct {
 	size int64 // 0 means maxJournalSize
 }
 
+// journalLine is the stored form of an event.
+type journalLine struct {
+	Event
+	// BMCOf takes the place of Host for BMCLogged, which may follow the end of its fencing. Release 0.9.0 skips a line
+	// without a host. With one, its report would take the event for the return of a lost record.
+	BMCOf string `json:"bmc_of,omitempty"`
+}
+
 // Append writes an event to the end of the journal.
 func (j Journal) Append(e Event) error {
-	line, err := json.Marshal(e)
+	stored := journalLine{Event: e}
+	if e.Name == BMCLogged {
+		stored.Host, stored.BMCOf = "", e.Host
+	}
+	line, err := json.Marshal(stored)
 	if err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
@@ -57,8 +71,8 @@ func (j Journal) Append(e Event) error {
 }
 
 // ReadJournal returns the events in a state_dir, oldest first, and the number of lines that could not be parsed. A
-// missing journal is not an error.
-func ReadJournal(dir string) (events []Event, malformed int, err error) {
+// missing journal is not an error. Given any names, it returns only the events with those.
+func ReadJournal(dir string, only ...Name) (events []Event, malformed int, err error) {
 	for _, name := range []string{rotatedName, journalName} {
 		file, err := os.Open(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
@@ -71,12 +85,15 @@ func ReadJournal(dir string) (events []Event, malformed int, err error) {
 		lines := bufio.NewScanner(file)
 		lines.Buffer(nil, maxLineSize)
 		for lines.Scan() {
-			var e Event
+			var e journalLine
 			if json.Unmarshal(lines.Bytes(), &e) != nil || e.Name == "" {
 				malformed++ // a supervisor died while it wrote, or the disk was full
 				continue
 			}
-			events = append(events, e)
+			e.Host = cmp.Or(e.Host, e.BMCOf)
+			if len(only) == 0 || slices.Contains(only, e.Name) {
+				events = append(events, e.Event)
+			}
 		}
 		if err := lines.Err(); err != nil {
 			return nil, 0, fmt.Errorf("journal: %s: %w", file.Name(), err)

@@ -42,6 +42,8 @@ type Notification struct {
 	// Reason is for people, and ReasonCode for programs.
 	Reason     string        `json:"reason,omitempty"`
 	ReasonCode record.Reason `json:"reason_code,omitempty"`
+	// BMCEntries are the entries that Reason lists, for BMCLogged.
+	BMCEntries []status.BMCEntry `json:"bmc_entries,omitempty"`
 	// Urgency says whether an operator has to act.
 	Urgency record.Urgency `json:"urgency"`
 	// Done and Total count the instances of the host.
@@ -156,6 +158,12 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 	case GuestCrashed, GuestRestarted, GuestRemoved:
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
 		n.Urgency, n.localOnly = record.NoAction, e.Name != GuestCrashed
+	case BMCLogged:
+		if e.Repeated {
+			return n, false
+		}
+		n.BMCEntries, n.Reason = e.BMCLog.Entries, status.ListBMCEntries(e.BMCLog.Entries, status.MaxBMCEntries)
+		n.Urgency, discriminator = record.NoAction, identifyBMCEntries(n.BMCEntries)
 	case Spared:
 		n.Urgency, discriminator = record.NoAction, fmt.Sprint(e.Since.Unix())
 	case NotVerified:

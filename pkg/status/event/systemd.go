@@ -10,6 +10,7 @@ import (
 // messageIDs are the MESSAGE_IDs in systemd's journal. They never change.
 var messageIDs = map[Name]string{
 	Fenced:            "af88d79855f547cc86e0ee19ae9ff8d7",
+	BMCLogged:         "9b7c41e0d5a2483f8e16c03b72f4ad59",
 	Begun:             "0c0de57777f94d2fba1eef7b2a7282ec",
 	Held:              "01ad3d5201d94e15b30c145c82adca22",
 	Resumed:           "bf5bfa4721a6444bbe45c3a172041bcf",

@@ -80,6 +80,8 @@ func (n Notification) sentences(quote func(string) string) string {
 	switch n.Name {
 	case Fenced:
 		what = host + " was fenced."
+	case BMCLogged:
+		what = "Around the failure of " + host + ", its BMC has logged:"
 	case Begun:
 		what = "The evacuation of " + host + " has begun."
 	case Held:

@@ -224,6 +224,28 @@ func TestTheAlertOfASeriesNamesTheInstanceThatWasOnEachHost(t *testing.T) {
 		}}}}})
 }
 
+func TestTheAlertOfAFailedHostListsTheEntriesOfItsBMC(t *testing.T) {
+	const alert = "NovaEvacHostFailed"
+	rules := allRules(t)
+	description := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations["description"]
+	var alerts []object
+	for host, summary := range map[string]string{
+		"c1": "c1 failed 1m 0s ago, and its BMC has logged memory: corrected error; processor: overheated",
+		"c2": "c2 failed 1m 0s ago",
+	} {
+		alerts = append(alerts, object{"exp_labels": object{"severity": "warning", "host": host}, "exp_annotations": object{
+			"summary": summary, "description": strings.ReplaceAll(description, "{{ $labels.host }}", host),
+		}})
+	}
+	evaluateRules(t, []object{{"interval": "1m",
+		"input_series": inputOf(onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "0x9"),
+			onAll("", `nova_evac_host_failed_timestamp_seconds{host="c2"}`, "0x9"),
+			onAll("", `nova_evac_host_bmc_entries{host="c1",entry="processor: overheated"}`, "1x9"),
+			onAll("", `nova_evac_host_bmc_entries{host="c1",entry="memory: corrected error"}`, "2x9"),
+			onAll("b", `nova_evac_host_bmc_entries{host="c2",entry="drive: failed"}`, "1x9")),
+		"alert_rule_test": []object{{"alertname": alert, "eval_time": "1m", "exp_alerts": alerts}}}})
+}
+
 func TestTheAlertForAnOperatorHasTheReasonAndTheInstances(t *testing.T) {
 	const alert = "NovaEvacNeedsOperator"
 	rules := allRules(t)

@@ -195,6 +195,9 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 		"Warnings": {sample: `nova_evac_quorum 1`, silent: "all is well"},
 		"Failed": {cluster: warned(status.Warnings{Failed: []status.Failure{{Host: "compute-1", At: time.Unix(60, 0)}}}),
 			sample: `nova_evac_host_failed_timestamp_seconds{host="compute-1"} 60`, silent: "fenced has reported it"},
+		"BMCEntries": {cluster: warned(status.Warnings{BMCEntries: troubled.Warnings.BMCEntries}),
+			sample: `nova_evac_host_bmc_entries{entry="memory: corrected error",host="compute-1"} 2`,
+			silent: "bmc_log has reported it"},
 		"Series": {cluster: warned(status.Warnings{Series: status.Series{Hosts: one}}), event: event.Unprotected,
 			sample: `nova_evac_warning{cause="failure_series",host="*"} 1`},
 		"DeadControllers": {cluster: warned(status.Warnings{DeadControllers: []string{"ctl3"}}), event: event.Unprotected,
@@ -432,7 +435,7 @@ func prometheusCase(t *testing.T, s state, metrics, sample string, mustAct bool)
 	if s.likeAnother {
 		return nil
 	}
-	series, _, _ := strings.Cut(sample, " ")
+	series, _, _ := strings.CutLast(sample, " ")
 	name, _, _ := strings.Cut(series, "{")
 	// A panel shows the sample if its query returns exactly that, with all labels.
 	shows := []string{"(vector(0) > 0)"}

@@ -124,7 +124,7 @@ func asScraped(page, cluster string) map[string]string {
 		if strings.HasPrefix(line, "#") {
 			continue
 		}
-		series, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		series, value, _ := strings.CutLast(strings.TrimSpace(line), " ")
 		name, labels, _ := strings.Cut(strings.TrimSuffix(series, "}"), "{")
 		if labels != "" {
 			labels += ","

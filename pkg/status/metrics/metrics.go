@@ -74,6 +74,7 @@ var countedEvents = []event.Name{
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt, event.DiskReplaced,
 	event.DiskProven, event.GuestCrashed, event.GuestRestarted, event.GuestRemoved, event.Spared, event.Waited,
+	event.BMCLogged,
 }
 
 // watch registers the gauges that each scrape reads from s.

@@ -38,6 +38,10 @@ func (s fakeSupervisor) Degraded() string          { return s.refused }
 
 var troubled = status.Snapshot{Census: &status.Census{Hosts: 3}, Warnings: status.Warnings{
 	Failed: []status.Failure{{Host: "compute-1", At: at}},
+	BMCEntries: []status.HostBMCEntries{{Host: "compute-1", Entries: []status.BMCEntry{
+		{Time: at, Text: "memory: corrected error"}, {Time: at, Text: "memory: corrected error"},
+		{Text: "memory: corrected error"},
+	}}},
 	Series: status.Series{Hosts: []string{"compute-1"}, Suspects: []status.Suspect{{ID: "8d7e", Hosts: 3}}},
 }}
 

@@ -216,7 +216,7 @@ type object = map[string]any
 
 // steadySeries turns the metrics whose names begin with prefix into series that keep their value for 20 intervals.
 func steadySeries(metrics, prefix string) (series []object) {
-	for _, sample := range regexp.MustCompile(`(?m)^(`+prefix+`\S*) (\d+)$`).FindAllStringSubmatch(metrics, -1) {
+	for _, sample := range regexp.MustCompile(`(?m)^(`+prefix+`.*) (\d+)$`).FindAllStringSubmatch(metrics, -1) {
 		series = append(series, object{"series": sample[1], "values": sample[2] + "+0x20"})
 	}
 	return series

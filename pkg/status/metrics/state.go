@@ -47,6 +47,10 @@ var (
 		[]string{"source"}, nil)
 	failedDesc = prometheus.NewDesc("nova_evac_host_failed_timestamp_seconds",
 		"When a compute host or a controller has last failed, as Unix time. Absent after a day.", []string{"host"}, nil)
+	bmcDesc = prometheus.NewDesc("nova_evac_host_bmc_entries",
+		"Entries that a host's BMC has logged around its last failure, by nova-evac's description: eight at most, and "+
+			"none whose time is unknown. Absent after a day, unless the host still has its record.",
+		[]string{"host", "entry"}, nil)
 	warningDesc = prometheus.NewDesc("nova_evac_warning",
 		"1 for each warning that is no entry of nova-evac status, by cause: controller_down, outside_cluster, "+
 			"bmc_mismatch, and failure_series with the host *.",
@@ -149,6 +153,17 @@ var is = map[bool]float64{true: 1}
 func collectWarnings(gauge gaugeFunc, w status.Warnings) {
 	for _, f := range w.Failed {
 		gauge(failedDesc, float64(f.At.Unix()), f.Host)
+	}
+	for _, logged := range w.BMCEntries {
+		count := map[string]int{}
+		for _, e := range logged.Entries {
+			if !e.Time.IsZero() { // an alert has no room to say that an entry may be years old
+				count[e.Text]++
+			}
+		}
+		for text, n := range count {
+			gauge(bmcDesc, float64(n), logged.Host, text)
+		}
 	}
 	for _, open := range w.Open() {
 		for _, host := range open.Hosts {

@@ -56,6 +56,8 @@ type Site struct {
 	Fencings []history.ControllerFencing
 	// MismatchedBMCs is that of status.Warnings.
 	MismatchedBMCs []string
+	// Rank is the number of live supervisors that come before this one by name.
+	Rank int
 }
 
 // Options are the settings and dependencies of a Watcher.
