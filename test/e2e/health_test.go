@@ -31,6 +31,7 @@ type storageLab struct {
 type pager struct {
 	mu              sync.Mutex
 	pages, warnings []event.Notification
+	bmcLogs         []event.Notification
 }
 
 // ServeHTTP drops repetitions and the parts of a group, as the manual tells a receiver to.
@@ -45,6 +46,8 @@ func (p *pager) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	switch {
 	case n.Name == event.Unprotected:
 		p.warnings = append(p.warnings, n)
+	case n.Name == event.BMCLogged:
+		p.bmcLogs = append(p.bmcLogs, n)
 	case n.Name == event.NeedsOperator && !isRepeated:
 		p.pages = append(p.pages, n)
 	}
