@@ -95,8 +95,12 @@ func (s *Supervisor) lostHosts(services []nova.Service) []string {
 
 // fencedHosts returns what this supervisor knows about the fenced hosts, for an owner and an observer alike.
 func (s *Supervisor) fencedHosts(directory hostname.Directory) evacuate.FencedHosts {
+	maybeRunning := s.facts.MaybeRunning(directory)
+	for host, write := range s.lastWrites() { // a rebuild may have started a guest there
+		maybeRunning[host] = maybeRunning[host] || write.IsCurrent
+	}
 	return evacuate.FencedHosts{
-		PoweredOn: s.facts.PoweredOn(directory), MaybeRunning: s.facts.MaybeRunning(directory),
+		PoweredOn: s.facts.PoweredOn(directory), MaybeRunning: maybeRunning,
 		KeptOff: s.keptOffHosts(directory), QueuePurgeable: s.queues.Purgeable(directory), Unhealthy: s.avoidedHosts(),
 		Controllers: s.facts.Controllers.Fencings(), GuestReports: s.guestReports(),
 	}

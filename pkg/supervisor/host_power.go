@@ -46,8 +46,10 @@ type sourcePower struct {
 	// neverOff is true if every probe has found the machine on, starting before it could have rebooted: the fencing did
 	// not power it off.
 	neverOff bool
-	series   cluster.ProbeSeries
-	liveness history.Liveness // according to the heartbeats at the engine's last poll
+	// hasOutlivedFencing is true once the host's mark has refuted that it is off. If it answers again, it has not booted.
+	hasOutlivedFencing bool
+	series             cluster.ProbeSeries
+	liveness           history.Liveness // according to the heartbeats at the engine's last poll
 	// suspectUntil is how long the host counts as one that may send heartbeats; see suspectBoot.
 	suspectUntil time.Time
 	// refenceErr is the error of the last attempt to fence the host again; nil if it succeeded or there was none.
@@ -69,7 +71,10 @@ func (e *evacuator) source(liveness history.Liveness) evacuate.SourceState {
 	if liveness == history.Alive {
 		e.power.power = record.ComputeRunning
 	}
-	return e.power.source(e.record.Record, e.canProbe())
+	if source := e.power.source(e.record.Record, e.canProbe()); source != evacuate.SourceOff {
+		return source
+	}
+	return e.sourceByMark()
 }
 
 // suspectBoot takes the services of an evacuation's first poll. Nobody watches a held host, so it may have booted

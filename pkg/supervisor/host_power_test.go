@@ -65,6 +65,8 @@ func TestWhichHostIsFencedAgain(t *testing.T) {
 		{"it has just been fenced", func(*state) {}, true},
 		{"it was off for longer, and nothing was sent", func(s *state) { s.quick = false }, false},
 		{"it was off for longer, and others were sent", func(s *state) { s.quick, s.now.Begun = false, true }, true},
+		{"it has only been cut off", func(s *state) { s.seen.hasOutlivedFencing = true }, false},
+		{"the same, and others were sent", func(s *state) { s.seen.hasOutlivedFencing, s.now.Begun = true, true }, true},
 		{"nobody has seen it off just now", func(s *state) { s.boots, s.now.Begun = false, true }, false},
 		{"no instance is left to run there", func(s *state) { s.now.Held = 0 }, false},
 		{"a request has no answer", func(s *state) { s.now.Held, s.now.Unanswered = 0, 1 }, true},

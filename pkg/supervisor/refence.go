@@ -69,7 +69,7 @@ func (p sourcePower) shouldRefence(r record.Record, now evacuate.Progress, booti
 		return booting || p.starting
 	}
 	// If nothing was submitted, a host that was off for longer returns to service with its instances.
-	return booting && (now.Begun || quick)
+	return booting && (now.Begun || quick && !p.hasOutlivedFencing)
 }
 
 // refence has the host fenced again. The decision is recorded first, so that it happens once even if this supervisor

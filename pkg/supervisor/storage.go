@@ -37,16 +37,22 @@ func (l *lastListing) get() ([]nova.Service, disks.Heartbeats) {
 	return l.services, l.heartbeats
 }
 
+// listedName returns the name of r's host in the last list of Nova's services, or "". It sends no query.
+func (s *Supervisor) listedName(r record.Record) string {
+	services, _ := s.listing.get()
+	if m := s.facts.Directory(services).Of(r); m.State == hostname.Unique {
+		return m.Service.Host
+	}
+	return ""
+}
+
 // storageOf returns what a record and this supervisor know of a host's storage. It sends no query.
 func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	if s.monitors == nil {
 		return r.Storage
 	}
-	services, heartbeats := s.listing.get()
-	host := ""
-	if m := s.facts.Directory(services).Of(r); m.State == hostname.Unique {
-		host = m.Service.Host
-	}
+	_, heartbeats := s.listing.get()
+	host := s.listedName(r)
 	unheard := heartbeats.StorageOf(host, r.Since, s.facts.FencedAt(r))
 	return r.Storage.With(unheard).With(disks.ReportedStorage(s.guestFindings().LastMarks, host))
 }
@@ -112,7 +118,7 @@ func (e *evacuator) monitors() instancemonitor.Monitors {
 // notingMonitors has each answer about disks noted before the engine acts on it.
 type notingMonitors struct {
 	instancemonitor.Monitors
-	note func(instancemonitor.DiskAnswer) error
+	note func(source string, answer instancemonitor.DiskAnswer) error
 }
 
 func (m notingMonitors) Disks(
@@ -122,13 +128,14 @@ func (m notingMonitors) Disks(
 	if err != nil {
 		return answer, err
 	}
-	return answer, m.note(answer)
+	return answer, m.note(q.Source, answer)
 }
 
 // disks returns what is known of the disks of the claimed host, and the means to store more.
 func (e *evacuator) disks() evacuate.Disks {
 	return evacuate.Disks{
 		KnownGroup: e.s.knownGroup, Mute: e.s.muteHosts,
+		AwaitMark: func(ctx context.Context, host string) { e.s.marks.AwaitReading(ctx, host) },
 		HasHadYes: e.claimed.Storage.IsShared, WasSilent: e.claimed.Silent > 0,
 		IsFullMember: func() bool { return e.s.isFullMember(e.claimed) },
 		LastMark: func() (time.Time, bool) {
@@ -143,9 +150,16 @@ func (e *evacuator) disks() evacuate.Disks {
 
 // noteSharing notes an answer that shows a disk beside a fresh mark. Only that tells a later owner that a blank disk
 // was not given up. Files are lost if it errs, so for them the answer counts only once the record has it.
-func (e *evacuator) noteSharing(answer instancemonitor.DiskAnswer) error {
+// The mark may also show that the host lives.
+func (e *evacuator) noteSharing(source string, answer instancemonitor.DiskAnswer) error {
 	r := e.stored().Record
-	if r.Storage.IsShared || !disks.ShowsSharing(answer, e.s.storageOf(r).LastMark) {
+	if !disks.ShowsSharing(answer, e.s.storageOf(r).LastMark) {
+		return nil
+	}
+	if e.s.marks != nil {
+		e.s.marks.Note(source, answer)
+	}
+	if r.Storage.IsShared {
 		return nil
 	}
 	e.mu.Lock()

@@ -72,8 +72,10 @@ type host struct {
 
 	storage storage
 	monitor MonitorState
-	refusal instancemonitor.Refusal
-	marks   instancemonitor.Marks // what its monitor reports
+	// isolatedAt is zero unless its monitor writes silent marks; see HostChange.Isolated.
+	isolatedAt time.Time
+	refusal    instancemonitor.Refusal
+	marks      instancemonitor.Marks // what its monitor reports
 	// remover is nil until the monitor's present process has had a GuestRequest.
 	remover     *monitor.Remover
 	stopRemover func()
@@ -203,6 +205,9 @@ type HostChange struct {
 	StorageHangs *bool `json:"storage_hangs,omitempty"`
 	// Monitor is the state of the host's instance monitor.
 	Monitor MonitorState `json:"monitor,omitempty"`
+	// Isolated is true while the host has no management network, until its power is cut at most. Its monitor then writes
+	// silent marks. It does so also after a kill in the same change, which stands for a nova-compute without its broker.
+	Isolated *bool `json:"isolated,omitempty"`
 	// Refusal restarts the monitor, and has it keep guests: KeepsGuests, NoAccess or RemovalFailed. An empty one ends
 	// that. The last two show only after a request for a removal. With BlockDevice, the host attaches volumes as block
 	// devices, as for iSCSI.
@@ -241,6 +246,9 @@ func (c *Cloud) ChangeHost(name string, change HostChange) error {
 	h.address = cmp.Or(change.Address, h.address)
 	if change.Monitor != "" {
 		c.setMonitor(h, change.Monitor)
+	}
+	if change.Isolated != nil {
+		c.setIsolated(h, *change.Isolated)
 	}
 	if change.Refusal != nil {
 		h.refusal = *change.Refusal
@@ -332,7 +340,7 @@ func (h *host) setHang(on bool) {
 func (c *Cloud) changePower(h *host, change HostChange) {
 	switch {
 	case change.Power == "off" && h.power:
-		h.power, h.marks = false, instancemonitor.Marks{}
+		h.power, h.marks, h.isolatedAt = false, instancemonitor.Marks{}, time.Time{}
 		h.cuts++
 		h.endMonitor()
 		if h.compute {

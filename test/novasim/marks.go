@@ -43,7 +43,7 @@ func (c *Cloud) setMonitor(h *host, state MonitorState) {
 	if state == MonitorRuns || state == MonitorUnreachable {
 		return
 	}
-	h.marks = instancemonitor.Marks{}
+	h.marks, h.isolatedAt = instancemonitor.Marks{}, time.Time{}
 	h.endMonitor()
 	if state != MonitorStopped {
 		c.eraseMarks(h)
@@ -86,13 +86,43 @@ func (c *Cloud) markUntil(now time.Time) {
 		c.marked = c.marked.Add(late.Truncate(instancemonitor.MarkInterval))
 		c.writeMarks(c.marked)
 	}
+	for _, h := range c.hosts {
+		h.writeSilentMark(now)
+	}
+}
+
+// noticeTime is how long a monitor takes to notice that it is cut off.
+const noticeTime = 3 * time.Second
+
+func (c *Cloud) setIsolated(h *host, isIsolated bool) {
+	switch {
+	case isIsolated && h.isolatedAt.IsZero() && h.compute && h.monitor == MonitorRuns:
+		h.isolatedAt = c.now
+	case !isIsolated && !h.isolatedAt.IsZero():
+		h.isolatedAt = time.Time{}
+		h.storage.visible().marks[h.name] = c.now.UTC()
+	}
+}
+
+// writeSilentMark writes the last one that is due.
+func (h *host) writeSilentMark(now time.Time) {
+	first := h.isolatedAt.Add(noticeTime)
+	if h.isolatedAt.IsZero() || now.Before(first) || h.storage.hangs {
+		return
+	}
+	interval := instancemonitor.SilentMarkInterval
+	if now.Sub(first) > instancemonitor.LongSilence {
+		interval = instancemonitor.SlowSilentMarkInterval
+	}
+	s, at := h.storage.visible(), first.Add(now.Sub(first).Truncate(interval)).UTC()
+	s.marks[h.name], s.silentMarks[h.name] = at, at
 }
 
 // writeMarks has all monitors write their marks, and then read the others'.
 func (c *Cloud) writeMarks(at time.Time) {
 	var writers []*host
 	for _, h := range c.hosts {
-		if !h.power || (h.monitor != MonitorRuns && h.monitor != MonitorUnreachable) {
+		if !h.power || !h.isolatedAt.IsZero() || (h.monitor != MonitorRuns && h.monitor != MonitorUnreachable) {
 			continue
 		}
 		s, err := h.look()
@@ -135,6 +165,7 @@ func (c *Cloud) AskDisks(host string, q instancemonitor.DiskQuestion) (instancem
 	}
 	s := h.storage.visible()
 	answer := instancemonitor.DiskAnswer{Storage: where, Mark: s.marks[q.Source]}
+	answer.MarkInSilence = !answer.Mark.IsZero() && answer.Mark.Equal(s.silentMarks[q.Source])
 	for _, id := range q.Instances {
 		if s.disks[id] != nil {
 			answer.Found = append(answer.Found, id)

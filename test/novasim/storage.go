@@ -18,10 +18,13 @@ type store struct {
 	kind  instancemonitor.StorageKind
 	disks map[string]*disk     // by instance
 	marks map[string]time.Time // by host
+	// silentMarks has each host's last silent mark, which its present one may be.
+	silentMarks map[string]time.Time
 }
 
 func newStore() *store {
-	return &store{kind: instancemonitor.Files, disks: map[string]*disk{}, marks: map[string]time.Time{}}
+	return &store{kind: instancemonitor.Files, disks: map[string]*disk{}, marks: map[string]time.Time{},
+		silentMarks: map[string]time.Time{}}
 }
 
 // disk is all that one store has of an instance.

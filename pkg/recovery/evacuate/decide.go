@@ -60,6 +60,8 @@ func Decide(s Situation, p settings.Policy) Plan {
 		send(&plan, s, p, min(free, headroom))
 	}
 	isBusy := len(inFlight)+len(plan.Send)+len(plan.MarkError) > 0
+	// Even if nothing has to move, a host that may run must not count as evacuated: that would end its alert.
+	plan.PowerUnknown = plan.PowerUnknown || s.Source.MayWrite() && !s.AdmitRequested
 	plan.Finished = plan.Service.ForcedDown && !plan.ForceDown && !plan.PowerUnknown && !isBusy &&
 		plan.count(func(m stateTraits) bool { return m.mustMove }) == 0
 	plan.ChangesAt = until(plan, s)
@@ -73,7 +75,7 @@ func decideHost(plan *Plan, s Situation) {
 	// them. So the host counts as off if it sends no heartbeats and its machine is unreachable now. So it does if a
 	// gate holds its nova-compute: the gate opens only after the evacuation, so waiting for heartbeats would deadlock.
 	off := !service.Up && s.Heartbeat == history.Silent &&
-		(s.MachineOff && s.Source == SourceOff || s.Source == SourceGated)
+		(s.MachineOff && s.Source.seemsOff() || s.Source == SourceGated)
 	plan.Returned = !s.ForcedDownConfirmed && (backInService(s.History) || s.History.HeartbeatAfterFencing && !off)
 	// Nova shows a dead host as up for a minute, so an operator's word needs a heartbeat or a machine that may be on.
 	alive := s.Heartbeat == history.Alive

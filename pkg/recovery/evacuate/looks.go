@@ -34,6 +34,8 @@ type Disks struct {
 	Mute func(host string, asked []string) map[string]bool
 	// IsFullMember reports whether the host is a full member of the cluster. It is called like Mute.
 	IsFullMember func() bool
+	// AwaitMark returns when the state SourceUnread of a host may have ended, or ctx has. It is called once at most.
+	AwaitMark func(ctx context.Context, host string)
 	// HasHadYes is true if an earlier owner had a yes. WasSilent is true if that owner has called an operator for a
 	// silence.
 	HasHadYes, WasSilent bool
@@ -320,6 +322,16 @@ func (e *Engine) awaitFirstLooks(ctx context.Context, servers []nova.Server) {
 		ctx, cancel := context.WithTimeout(ctx, firstLookWait)
 		defer cancel()
 		e.looker.await(ctx)
+	}
+}
+
+// awaitMark waits briefly for the first reading of the host's mark, which was requested long before. That saves a poll.
+func (e *Engine) awaitMark(ctx context.Context) {
+	if e.Disks.AwaitMark != nil && e.source() == SourceUnread {
+		ctx, cancel := context.WithTimeout(ctx, firstLookWait)
+		defer cancel()
+		e.Disks.AwaitMark(ctx, e.Host)
+		e.Disks.AwaitMark = nil // a storage that hangs must not slow down each poll
 	}
 }
 

@@ -75,8 +75,10 @@ func forceDown(host string) string {
 func splitBrainMessage(plan Plan, s Situation) record.Message {
 	host, signs := s.History.Host, "is on again"
 	switch {
+	case s.Source.MayWrite(), s.Source == SourceUnread && plan.Held > 0:
+		return markMessage(host, s.Source)
 	case len(plan.Instances) == plan.Count(record.InstanceSkipped),
-		s.Source == SourceOff,
+		s.Source.seemsOff(),
 		s.Source == SourceGated,
 		s.Source == SourceUnknown && plan.Held == 0:
 		return record.Message{}
@@ -115,6 +117,28 @@ func splitBrainMessage(plan Plan, s Situation) record.Message {
 		Action: record.Steps(
 			"To keep them there: nova-evac admit "+host,
 			fenceAdvice+host),
+	}
+}
+
+// markMessage says why a host's mark holds its evacuation.
+func markMessage(host string, source SourceState) record.Message {
+	switch source {
+	case SourceUnread:
+		return record.NoActionNeeded(record.ReasonHostPoweredOn,
+			fmt.Sprintf("No other host has said yet whether %s still writes to the shared storage.", host),
+			"Its evacuation waits for that, for a minute at most.")
+	case SourceMayWrite:
+		return record.NoActionNeeded(record.ReasonHostPoweredOn,
+			fmt.Sprintf("%s has written to the shared storage until recently, and may still be on.", host),
+			"It is evacuated when it has not written for about a minute.")
+	}
+	return record.Message{
+		Reason: record.ReasonHostPoweredOn,
+		Problem: fmt.Sprintf("%s is recorded as off, but still writes to the shared storage: it is on. "+
+			"It was declared off by mistake, or its fence device has switched another machine.", host),
+		Next: "nova-evac evacuates nothing until that has stopped for a minute.",
+		Action: record.Steps("Repair its network, and it returns to service. Or cut its power by hand.",
+			"Check its fence device, and which machines are off."),
 	}
 }
 
@@ -231,7 +255,7 @@ func instanceMessage(i Verdict, inst history.Instance, s Situation) record.Messa
 	// A skipped instance runs again when its host does.
 	skipped := func(problem string, args ...any) record.Message {
 		m := record.NoActionNeeded(record.ReasonInstancesSkipped, fmt.Sprintf(problem, args...), s.restartOutlook())
-		if !s.CanReturn {
+		if !s.CanReturn && s.Source != SourceRuns {
 			// The host may have been shut down for a repair.
 			return m.Requiring(fmt.Sprintf("To start it, wait until all other instances have moved. "+
 				"Then, if nobody is working on %s, purge its RPC queue and power it on.", host))

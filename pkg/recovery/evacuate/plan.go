@@ -95,7 +95,8 @@ type Plan struct {
 	// nova-evac sets them to error in Nova. Otherwise, with resume_guests_state_on_host_boot, the host would start a
 	// second copy (nova/compute/manager.py, _init_instance).
 	MarkError []string
-	// PowerUnknown is true until it is known whether the host was off, which decides whether MarkError applies.
+	// PowerUnknown is true until it is known whether the host was off, which decides whether MarkError applies, and
+	// while its mark may advance.
 	PowerUnknown bool
 	// Tier is the current tier; later ones wait. TierBegins is when its first instance may be submitted, or zero for
 	// now.

@@ -53,9 +53,10 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 		return s, err
 	}
 	e.awaitFirstLooks(ctx, snapshot.Servers)
+	e.awaitMark(ctx)
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
-	snapshot.SeenPoweredOn = source != SourceOff
+	snapshot.SeenPoweredOn = !source.seemsOff()
 	s = Situation{
 		Now: snapshot.Now, DisabledReason: e.fencing.AddTo(e.Marker).DisabledReason(), Heartbeat: e.heartbeat,
 		Source: source, InFlight: e.inFlight, TakenOver: e.PriorClaim != "" || e.Unconfirmed, Sent: e.Ledger.sent,

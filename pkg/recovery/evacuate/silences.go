@@ -99,7 +99,7 @@ func silenceMessage(plan Plan, s Situation) record.Message {
 		}
 		kept = append(kept, inst)
 	}
-	if len(kept) == 0 || plan.Held > 0 {
+	if len(kept) == 0 || plan.Held > 0 && !s.Source.seemsOff() { // the same silence may keep its mark from being read
 		return record.Message{}
 	}
 	return record.Message{

@@ -16,6 +16,15 @@ const (
 	SourceOn
 	// SourceRuns: the host's nova-compute was seen running.
 	SourceRuns
+
+	// In these states all evidence has the host as off, except its mark in the shared storage.
+
+	// SourceUnread: no other host has read that mark yet.
+	SourceUnread
+	// SourceMayWrite: the host has written it in its silence, and it has not stood still for long.
+	SourceMayWrite
+	// SourceWrites: it still advances, so the host is on.
+	SourceWrites
 )
 
 // Safe reports whether instances may be evacuated from the host, because no guest can be running there.
@@ -23,3 +32,9 @@ func (s SourceState) Safe() bool { return s == SourceOff || s == SourceGated }
 
 // On reports whether the host is powered on and no gate blocks its nova-compute.
 func (s SourceState) On() bool { return s == SourceOn || s == SourceRuns }
+
+// MayWrite reports whether the host's mark suggests or proves that it has never been off.
+func (s SourceState) MayWrite() bool { return s == SourceMayWrite || s == SourceWrites }
+
+// seemsOff reports whether nothing but its mark indicates that the host is powered on.
+func (s SourceState) seemsOff() bool { return s == SourceOff || s == SourceUnread || s.MayWrite() }

@@ -60,6 +60,7 @@ const (
 	vetoNoInstances  veto = "Nova has no running instance on it"
 	vetoNoProbe      veto = "its machine cannot be probed"
 	vetoResponds     veto = "its network still responds"
+	vetoWrites       veto = "it has written to the shared storage in the last ten minutes"
 	vetoReturning    veto = "other silent hosts have just returned"
 	vetoNoSupervisor veto = "no supervisor runs on this controller"
 	vetoNoUptime     veto = "Nova does not provide the machine's uptime"

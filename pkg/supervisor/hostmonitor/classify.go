@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -35,6 +36,8 @@ type Facts struct {
 	ControllerLoss history.ControllerLoss
 	// Unparked are the remote nodes that have left cleanly, and could not be parked.
 	Unparked []string
+	// LastWrites has the hosts whose marks have advanced in their silence, by their names in Nova.
+	LastWrites map[string]lifesign.Write
 	// Disks is what finder.Finder has found.
 	Disks finder.Findings
 	// Directory has Nova's services. It is empty if NovaErr is set, as it has been since NovaFailedAt.

@@ -35,6 +35,8 @@ const (
 	unconfirmedReset
 	// confirmedReachable: an operator has confirmed that the host is off, but its machine is reachable.
 	confirmedReachable
+	// confirmedWrites: the host is confirmed off, but its mark in the shared storage has not stopped.
+	confirmedWrites
 	// confirmedHeartbeat: the host is confirmed off, but Nova has a heartbeat from after the failed fencing.
 	confirmedHeartbeat
 	// confirmedUnprobeable: the host is confirmed off, but there is no address at which to probe it.
@@ -143,6 +145,7 @@ var namings = map[condition]naming{
 	unconfirmedReachable:     {status.FencingFailed, true},
 	unconfirmedReset:         {status.FencingFailed, true},
 	confirmedReachable:       {status.FencingFailed, true},
+	confirmedWrites:          {status.FencingFailed, true},
 	confirmedHeartbeat:       {status.FencingFailed, true},
 	confirmedUnprobeable:     {status.FencingFailed, true},
 	confirmedNovaUnavailable: {status.FencingFailed, true},

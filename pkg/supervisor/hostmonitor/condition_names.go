@@ -14,6 +14,7 @@ var conditionNames = [conditionCount]string{
 	unconfirmedReachable:     "unconfirmed_reachable",
 	unconfirmedReset:         "unconfirmed_reset",
 	confirmedReachable:       "confirmed_reachable",
+	confirmedWrites:          "confirmed_writes",
 	confirmedHeartbeat:       "confirmed_heartbeat",
 	confirmedUnprobeable:     "confirmed_unprobeable",
 	confirmedNovaUnavailable: "confirmed_nova_unavailable",

@@ -69,6 +69,8 @@ func (h host) judgeFailure() condition {
 		return unconfirmed
 	case h.probe.On():
 		return confirmedReachable
+	case h.stillWrites():
+		return confirmedWrites
 	case h.probe == cluster.NotProbed:
 		return confirmedUnprobeable
 	case !novaKnows:
@@ -129,6 +131,8 @@ func (h host) recorded() bool {
 func (h host) whyNotOff() string {
 	wasSpared := h.verdict.Outcome.LeavesUnreached() && (h.cover.Member || h.failed().IsZero())
 	switch {
+	case h.stillWrites():
+		return h.name + " is cut off, and still writes to the shared storage: it is on, and the cluster cannot switch it off"
 	case !wasSpared:
 		return "The cluster could not power off " + h.name
 	case h.verdict.Outcome == sparing.SparedNoDevice, h.verdict.Power == cluster.PowerSilent:
@@ -175,6 +179,13 @@ func (c condition) fencingMessage(node, name string, instances int, failed strin
 	case confirmedReachable:
 		return record.Message{Reason: record.ReasonFencingFailed,
 			Problem: confirmed + ", but it still responds.", Next: remain, Action: off}
+	case confirmedWrites:
+		return record.Message{
+			Reason:  record.ReasonFencingFailed,
+			Problem: confirmed + ", but it has been writing to the shared storage until just now.",
+			Next:    fmt.Sprintf("nova-evac evacuates %s only when that has stopped for a minute.", all),
+			Action:  "If this lasts, the host is on. Repair its network, or cut its power by hand.",
+		}
 	case confirmedHeartbeat:
 		return record.Message{
 			Reason:  record.ReasonFencingFailed,

@@ -79,6 +79,8 @@ func TestOnlyWhereAllAgreesAHostCountsAsOff(t *testing.T) {
 		{"a device has succeeded before a human has confirmed", func(l *host) { l.fencings = tried(t, "F30 S90 H300") }, notRecorded},
 		{"a device has succeeded, and then it failed", func(l *host) { l.fencings = tried(t, "F30 H40 S90 F200") }, unconfirmed},
 		{"its machine answers", func(l *host) { l.probe = cluster.Connectable }, confirmedReachable},
+		{"its mark advances", func(l *host) { l.lastWrite.IsCurrent = true }, confirmedWrites},
+		{"its mark has stopped", func(l *host) { l.lastWrite.At = after(400) }, confirmedOff},
 		{"its kernel alone answers", func(l *host) { l.probe = cluster.Reachable }, confirmedReachable},
 		{"its machine was asked once", func(l *host) { l.series.Failures = 1 }, confirmedEarly},
 		{"nobody knows its address", func(l *host) { l.probe = cluster.NotProbed }, confirmedUnprobeable},

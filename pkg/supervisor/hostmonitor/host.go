@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
 )
 
 // host is all that is known about one compute host at one poll.
@@ -53,6 +54,8 @@ type host struct {
 	unparked bool
 	// disks is its entry in Facts.Disks, or zero.
 	disks disks.Trouble
+	// lastWrite is its entry in Facts.LastWrites, or zero.
+	lastWrite lifesign.Write
 	// departed are all compute hosts that have left the cluster without a fencing, and that are not parked.
 	departed []string
 	// lastReturn is the latest returnedAt of all hosts.
@@ -117,6 +120,7 @@ func (f Facts) nodes() []host {
 			permit.Disabled.If(h.disabledByOperator())
 		_, h.inMaintenance = hostname.Maintenance(chosen, record.Record{Host: h.cover.Plug, Node: node}, h.nova.Service.Host)
 		h.disarmed = isDisarmed(chosen, h.cover.Plug, node, h.nova.Service.Host)
+		h.lastWrite = f.LastWrites[h.novaName()]
 		h.disks = f.Disks.Troubles[h.nova.Service.Host]
 		h.awaitsDiskVerdict = f.WatchesDisks && !f.Final && !f.Disks.IsJudged[h.nova.Service.Host]
 		all = append(all, h)
@@ -247,6 +251,9 @@ func (h host) isOnOrConnected() bool {
 
 // isAbsent reports whether the cluster has no connection to the host, and nothing shows that it is on.
 func (h host) isAbsent() bool { return !h.isConnected() && !h.machineIsOn() && !h.isUp() }
+
+// stillWrites reports whether the host's mark in the shared storage advances, which proves that it is on.
+func (h host) stillWrites() bool { return h.lastWrite.IsCurrent }
 
 // unreachable reports whether several consecutive probes have failed.
 func (h host) unreachable() bool { return h.series.IsUnreachable() }

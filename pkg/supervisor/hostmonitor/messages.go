@@ -47,6 +47,9 @@ func (c condition) entries(hosts []host) []status.Host {
 				entry.Updated = h.fencings[0].Completed
 			}
 			message = h.withFencingOffer(c, c.fencingMessage(h.name, entry.Host, h.instances(), h.whyNotOff()))
+			if c == unconfirmed && h.stillWrites() {
+				message.Action = record.Steps("Repair its network.", "Or evacuate it. "+message.Action)
+			}
 		case c == silent: // two hosts share one message too
 			message = c.message(hosts)
 		case c.isUnhealthy():

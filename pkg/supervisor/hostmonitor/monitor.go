@@ -22,6 +22,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -105,6 +106,8 @@ type Options struct {
 	FindDisks func(context.Context, finder.Request) (finder.Findings, error)
 	// Marks returns what the hosts' instance monitors report. It is nil without instance_monitor.
 	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) disks.Reports
+	// LastWrites returns the value of Facts.LastWrites.
+	LastWrites func() map[string]lifesign.Write
 	// WatchesDisks is true if WatchDisks will run. No host counts as protected before its verdict then.
 	WatchesDisks bool
 	// Recovery is nil in a survey, which only names hosts.

@@ -175,6 +175,7 @@ func (m *Monitor) readState(ctx context.Context, age freshness) error {
 	}
 	f := &m.facts
 	f.Now, f.View, f.Records, f.Unparked = m.Now(), view, records, m.Unparked()
+	f.LastWrites = m.LastWrites()
 	f.Directory, f.NovaErr, f.NovaFailedAt = m.State.Directory(last.services), last.err, last.failedAt
 	return nil
 }

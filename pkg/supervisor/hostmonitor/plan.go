@@ -133,6 +133,8 @@ func (h host) fencingVeto() veto {
 		return vetoNova
 	case h.count.running == 0:
 		return vetoNoInstances
+	case h.now.Sub(h.lastWrite.At) < goneTimeout: // a mark counts like a heartbeat
+		return vetoWrites
 	case h.mayBeStraggler():
 		return vetoReturning
 	case h.answersInVain():

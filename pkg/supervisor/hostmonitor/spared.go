@@ -222,16 +222,19 @@ func (s subject) silentSince() time.Time {
 // areSilent reports a failure of the network, or of the hosts' power and their BMCs'. It offers to declare a host off
 // only if that host's own BMC is known to be silent.
 func (s subject) areSilent() record.Message {
+	signs, writers := "The guests may well be running.", s.countWriters()
+	if writers > 0 {
+		signs = fmt.Sprintf("On, and writing to the storage: %d of %d.", writers, len(s))
+	}
 	m := record.Message{
 		Reason: record.ReasonNotRecorded, Next: s.sparedOutlook(),
-		Problem: fmt.Sprintf("Silent since %s UTC: %s. The guests may well be running.",
-			s.silentSince().UTC().Format(time.TimeOnly), s),
+		Problem: fmt.Sprintf("Silent since %s UTC: %s. %s", s.silentSince().UTC().Format(time.TimeOnly), s, signs),
 	}
 	m.Action = "Check the network. To cut the power and evacuate now: nova-evac host --fence " + s.arguments()
 	if s[0].isInTrial() { // the evacuation is then held, and status names the command that resumes it
 		m.Action = "Check the network. To cut the power now: nova-evac host --fence " + s.arguments()
 	}
-	withoutBMC := s.withPower(cluster.PowerSilent)
+	withoutBMC := slices.DeleteFunc(s.withPower(cluster.PowerSilent), host.stillWrites)
 	switch {
 	case len(withoutBMC) > 0:
 		which := "BMCs"
@@ -240,7 +243,9 @@ func (s subject) areSilent() record.Message {
 		}
 		m.Problem += " " + which + " are silent too: this may be a power failure."
 		m.Action = withoutBMC.howToDeclareOff()
-	case len(s.withPower(cluster.ReportedOn)) == len(s):
+	case len(s.withPower(cluster.PowerSilent)) > 0: // no fencing would reach them
+		m.Action = "Check the network."
+	case len(s.withPower(cluster.ReportedOn)) == len(s) && writers < len(s):
 		m.Problem += s.powerWasOn()
 	}
 	return m
@@ -260,6 +265,11 @@ const noCutWithoutDevices = "No host is fenced while its power devices are silen
 
 func (s subject) howToDeclareOff() string {
 	return "If you have seen the machines off: nova-evac host --i-have-powered-it-off " + s.arguments()
+}
+
+// countWriters returns how many hosts have a mark that advances.
+func (s subject) countWriters() int {
+	return len(s) - len(slices.DeleteFunc(slices.Clone(s), host.stillWrites))
 }
 
 // withPower returns the hosts that were spared with this answer of their BMCs.
@@ -290,6 +300,8 @@ func (s subject) sparedOutlook() string {
 		return noCutWithoutDevices
 	case !slices.ContainsFunc(s, getsLongWait):
 		return "A single host that stays silent is normally fenced within five minutes."
+	case s.countWriters() > 0:
+		return fmt.Sprintf("A host is fenced %d minutes after its last write.", int(goneTimeout.Minutes()))
 	}
 	return fmt.Sprintf("After %d minutes without a heartbeat a host is fenced, unless too many are down.",
 		int(goneTimeout.Minutes()))

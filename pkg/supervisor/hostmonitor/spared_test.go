@@ -54,6 +54,19 @@ func TestTheAdviceForSilentHostsFollowsTheirBMCs(t *testing.T) {
 	}
 }
 
+func TestTheMessageAboutSilentHostsSuggestsNoPowerFailureOfOneThatWrites(t *testing.T) {
+	for writers, want := range []string{"off c1 c2", "--i-have-powered-it-off c2", "Check the network."} {
+		hosts := silentHosts("c%d", 2, cluster.PowerSilent)
+		for n := range writers {
+			hosts[n].lastWrite.IsCurrent = true
+		}
+		m := hosts.areSilent()
+		if !strings.HasSuffix(m.Action, want) || strings.Contains(m.Problem, "power failure") == (writers == len(hosts)) {
+			t.Errorf("%d hosts write: %s", writers, m)
+		}
+	}
+}
+
 func TestTheMessageAboutSilentHostsHasRoomForLongNames(t *testing.T) {
 	for _, format := range []string{"compute-%03d.dc1.org", "overcloud-novacompute-%03d.rack12.fra1.example.org"} {
 		for _, n := range []int{1, 2, 3, 200} {
@@ -61,6 +74,8 @@ func TestTheMessageAboutSilentHostsHasRoomForLongNames(t *testing.T) {
 				hosts := silentHosts(format, n, power)
 				hosts[n-1].verdict.Power = cluster.ReportedOn
 				hosts[0].verdict.Power = power
+				wording.CheckMessage(t, hosts.areSilent())
+				hosts[n-1].lastWrite.IsCurrent = true
 				wording.CheckMessage(t, hosts.areSilent())
 				wording.CheckMessage(t, hosts.wereNeverReached())
 				wording.CheckMessage(t, subjectOf(hosts, hosts[0]).areOnlyHeard())
