@@ -233,6 +233,7 @@ func (w *world) answerDisks(
 	answer, err := instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
 	if !isSilent {
 		answer, err = w.look(ctx, host, q)
+		answer.MarkInSilence = answer.MarkInSilence && !w.guards.noSilentMarks
 	}
 	switch {
 	case errors.Is(err, instancemonitor.ErrSilent):

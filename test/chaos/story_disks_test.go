@@ -38,7 +38,7 @@ var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, []
 })
 
 // diskCommands are more storyCommands.
-var diskCommands = slices.Concat(sharingCommands, silenceCommands, []storyCommand{
+var diskCommands = slices.Concat(sharingCommands, silenceCommands, markCommands, []storyCommand{
 	{someHosts + ` loses? the mount`, false, changeHosts(novasim.HostChange{Mounted: new(false)})},
 	{someHosts + ` (?:has|have) the mount again`, false, changeHosts(novasim.HostChange{Mounted: new(true)})},
 	{`the storage of ` + someHosts + ` hangs`, false, changeHosts(novasim.HostChange{StorageHangs: new(true)})},
