@@ -25,6 +25,8 @@ func TestTheReferenceHasTheWaits(t *testing.T) {
 		{"three or more", spellWait(timing.GoneTime)},
 		{"only Nova", unexportedWait(t, "pkg/supervisor/hostmonitor/classify.go", "gracePeriod")},
 		{"has returned", unexportedWait(t, "pkg/supervisor/hostmonitor/spared.go", "stragglerTime")},
+		{"has stopped writing", unexportedWait(t, "pkg/supervisor/lifesign/rules.go", "silentStandstill")},
+		{"to read its mark", unexportedWait(t, "pkg/supervisor/lifesign/rules.go", "answerTimeout")},
 		{"shuts down", spellWait(depart.AnswerTimeout)},
 		{"has left cleanly", spellWait(timing.GoneTime)},
 		{"a second host", spellWait(timing.DownDetection)},
