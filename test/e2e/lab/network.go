@@ -9,6 +9,11 @@ import (
 // CutOff drops all traffic of the nodes, except that with the BMCs. Only with real guests does that include nova-compute's.
 func (l *Lab) CutOff(ctx context.Context, nodes ...string) error { return l.network(ctx, "cut", nodes) }
 
+// CutOffManagement is like CutOff, but the nodes still reach Ceph.
+func (l *Lab) CutOffManagement(ctx context.Context, nodes ...string) error {
+	return l.network(ctx, "cut-management", nodes)
+}
+
 // Reject has a firewall on the nodes reject the port of pacemaker_remote.
 func (l *Lab) Reject(ctx context.Context, nodes ...string) error {
 	return l.network(ctx, "reject", nodes)
@@ -19,7 +24,7 @@ func (l *Lab) LoseBMCs(ctx context.Context, nodes ...string) error {
 	return l.network(ctx, "lose-bmcs", nodes)
 }
 
-// Reconnect ends what CutOff, Reject or LoseBMCs has begun. It fails for a node that is powered off.
+// Reconnect ends what the methods above have begun. It fails for a node that is powered off.
 func (l *Lab) Reconnect(ctx context.Context, nodes ...string) error {
 	return l.network(ctx, "mend", nodes)
 }
