@@ -20,7 +20,7 @@ import (
 const someHosts = `(compute-\d+(?:\.\.\d+)?)`
 
 // storageCommands describe the site, like layoutCommands.
-var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, []storyCommand{
+var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, markSiteCommands, []storyCommand{
 	{someHosts + ` (?:has|have) a shared directory`, false,
 		changeHosts(novasim.HostChange{Storage: "nfs", StorageKind: instancemonitor.Files})},
 	{someHosts + ` (?:has|have) a pool in Ceph`, false,

@@ -15,6 +15,11 @@ import (
 
 // ---- the commands of a story in which a host that still writes is taken for off: see story_test.go
 
+// markSiteCommands describe the site.
+var markSiteCommands = []storyCommand{
+	{`no (BMC) can be proven`, false, func(s *stage, _ string) { s.guards.noBMCProof = true }},
+}
+
 // markCommands are more storyCommands.
 var markCommands = []storyCommand{
 	{someHosts + ` lose their network`, false, func(s *stage, hosts string) {
@@ -30,19 +35,13 @@ var markCommands = []storyCommand{
 	{`a switch fails, and cuts off (compute-\d+) and its BMC`, false, func(s *stage, host string) {
 		s.cutOff(s.compute(host), lines{cluster: true, heartbeats: true, bmc: true})
 	}},
-	{`the fence device of (compute-\d+) gets the address of a stranger's BMC`, false, func(s *stage, host string) {
-		s.locked(func() { s.compute(host).hasStrangersBMC = true })
+	{`a stranger takes the address of the BMC of (compute-\d+)`, false, func(s *stage, host string) {
+		s.locked(func() { s.compute(host).hasStrangersBMC, s.compute(host).isAddressTaken = true, true })
 	}},
 	{`an operator confirms that (compute-\d+) is off, and is wrong`, false, (*stage).confirmFalsely},
 	{`an operator declares (compute-\d+) off, and is wrong`, false, (*stage).declareFalsely},
 	{`somebody switches (compute-\d+) on, and it boots within 45 s`, false, func(s *stage, host string) {
 		s.locked(func() { s.setPower(s.compute(host), true, 35*time.Second) })
-	}},
-	{`the supervisors (restart)`, false, func(s *stage, _ string) {
-		for _, name := range siteControllers {
-			s.kill(name)
-		}
-		s.startCluster("story")
 	}},
 	{`the storage of ` + someHosts + ` answers again`, false, changeHosts(novasim.HostChange{StorageHangs: new(false)})},
 	{`expect no alert to say "(.+)"`, true, func(s *stage, text string) {

@@ -130,7 +130,7 @@ func markMessage(host string, source SourceState) record.Message {
 	case SourceMayWrite:
 		return record.NoActionNeeded(record.ReasonHostPoweredOn,
 			fmt.Sprintf("%s has written to the shared storage until recently, and may still be on.", host),
-			"It is evacuated when it has not written for about a minute.")
+			"It is evacuated once that has stopped, usually within a minute.")
 	}
 	return record.Message{
 		Reason: record.ReasonHostPoweredOn,

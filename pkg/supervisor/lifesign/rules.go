@@ -28,6 +28,9 @@ const (
 	silentStandstill = 1 * time.Minute
 	// ordinaryStandstill is that of any other mark: its interval, a slow look, and a margin.
 	ordinaryStandstill = instancemonitor.MarkInterval + instancemonitor.LookTimeout + 10*time.Second
+	// provenStandstill takes their place after a proven BMC's cut. It is long enough for the next silent mark to be read:
+	// the proof may be an hour old, and another machine may have taken the BMC's address since.
+	provenStandstill = 15 * time.Second
 	// answerTimeout is how long a storage that does not answer holds an evacuation.
 	answerTimeout = 1 * time.Minute
 	// maxStep is the most that one reading adds to a standstill. While the storage hangs, a living host cannot write.
@@ -82,6 +85,7 @@ var rules = []struct {
 	verdict Verdict
 }{
 	{facts.refutesClaim, Writes}, // also while nobody answers: the claim is known to be false
+	{facts.mayHaveOutlivedProvenCut, MayWrite},
 	{facts.isCutByProvenBMC, NoObjection},
 	{facts.isAnswerOverdue, NoObjection},
 	{facts.mayStillWrite, MayWrite},
@@ -109,6 +113,11 @@ func (f facts) refutesClaim() bool {
 }
 func (f facts) isCutByProvenBMC() bool { return f.claim == CutByProvenBMC }
 func (f facts) awaitsReading() bool    { return !f.sinceClaim.isRead && !f.sinceClaim.lacksNeighbours }
+
+func (f facts) mayHaveOutlivedProvenCut() bool {
+	isRecent := f.stillFor < provenStandstill && f.now.Sub(f.readAt) < provenStandstill
+	return f.isCutByProvenBMC() && f.isSilent && isRecent
+}
 
 func (f facts) isAnswerOverdue() bool {
 	return f.now.Sub(f.sinceClaim.began) >= answerTimeout && f.now.Sub(f.readAt) >= answerTimeout

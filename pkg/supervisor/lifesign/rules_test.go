@@ -47,6 +47,7 @@ func TestRulesJudgeEachClaim(t *testing.T) {
 	type byClaim struct{ fenced, declared, proven Verdict }
 	var none byClaim
 	waits, refuted := byClaim{MayWrite, MayWrite, NoObjection}, byClaim{Writes, Writes, Writes}
+	allWait := byClaim{MayWrite, MayWrite, MayWrite}
 	advancing := []reading{{0, 0, silent}, {2, 2, silent}, {4, 4, silent}}
 	for _, c := range []struct {
 		name     string
@@ -64,16 +65,18 @@ func TestRulesJudgeEachClaim(t *testing.T) {
 		{"a crash, and a last mark read late", []reading{{0, -300, ordinary}, {2, -240, ordinary}}, 2,
 			byClaim{declared: MayWrite}},
 
-		{"a silent mark", []reading{{0, -3, silent}}, 0, waits},
-		{"a silent mark, and another read late", []reading{{-5, -9, silent}, {0, -3, silent}, {2, -1, silent}}, 2, waits},
+		{"a silent mark", []reading{{0, -3, silent}}, 14, allWait},
+		{"it is not read for 15 s", []reading{{0, -3, silent}}, 15, waits},
+		{"it stands still for 15 s", still(0, 15, -1, silent), 15, waits},
+		{"a silent mark, and another read late", []reading{{-5, -9, silent}, {0, -3, silent}, {2, -1, silent}}, 2, allWait},
 		{"it stands still for 55 s", still(0, 55, -1, silent), 59, waits},
 		{"it stands still for a minute", still(0, 60, -1, silent), 60, none},
 		{"it has stood still before the claim", still(-60, 0, -70, silent), 0, none},
-		{"it advances after its standstill", append(still(0, 60, -1, silent), reading{65, 64, silent}), 65, waits},
+		{"it advances after its standstill", append(still(0, 60, -1, silent), reading{65, 64, silent}), 65, allWait},
 		{"the storage hangs for 59 s", []reading{{0, -1, silent}}, 59, waits},
 		{"the storage hangs for a minute", []reading{{0, -1, silent}}, 60, none},
 		{"the storage answers again", []reading{{0, -1, silent}, {100, -1, silent}}, 100, waits},
-		{"a neighbour of 0.9.0 reads it too", []reading{{0, -1, silent}, {2, -1, ordinary}}, 2, waits},
+		{"a neighbour of 0.9.0 reads it too", []reading{{0, -1, silent}, {2, -1, ordinary}}, 2, allWait},
 		{"a copy of the storage is read", append(advancing[:1:1], still(5, 55, -9000, ordinary)...), 55, waits},
 		{"the host was reached, and crashed", []reading{{-200, -201, silent}, {0, -195, ordinary}}, 0,
 			byClaim{declared: MayWrite}},
@@ -134,6 +137,9 @@ func TestLastWriteNeedsAnAdvanceInTheSilence(t *testing.T) {
 func TestTiming(t *testing.T) {
 	if silentStandstill <= instancemonitor.SlowSilentMarkInterval+instancemonitor.LookTimeout+usualPause {
 		t.Error("the standstill of a silent mark does not cover a slow one")
+	}
+	if provenStandstill <= instancemonitor.SlowSilentMarkInterval+holdPause {
+		t.Error("the standstill after a proven cut does not cover a slow mark")
 	}
 	if ordinaryStandstill <= instancemonitor.MarkInterval+instancemonitor.LookTimeout+usualPause {
 		t.Error("the standstill of an ordinary mark does not cover a slow one")
