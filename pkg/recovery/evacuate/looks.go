@@ -316,20 +316,15 @@ func (e *Engine) mayHaveDisk(s nova.Server) bool {
 	return has
 }
 
-// awaitFirstLooks waits briefly for the first answers, if all instances need them. That saves a poll.
+// awaitFirstLooks waits briefly for the first answers, if all instances need them, and for the first reading of the
+// host's mark, which was requested long before. That saves a poll.
 func (e *Engine) awaitFirstLooks(ctx context.Context, servers []nova.Server) {
+	ctx, cancel := context.WithTimeout(ctx, firstLookWait)
+	defer cancel()
 	if e.looker != nil && !slices.ContainsFunc(servers, func(s nova.Server) bool { return !e.mayHaveDisk(s) }) {
-		ctx, cancel := context.WithTimeout(ctx, firstLookWait)
-		defer cancel()
 		e.looker.await(ctx)
 	}
-}
-
-// awaitMark waits briefly for the first reading of the host's mark, which was requested long before. That saves a poll.
-func (e *Engine) awaitMark(ctx context.Context) {
 	if e.Disks.AwaitMark != nil && e.source() == SourceUnread {
-		ctx, cancel := context.WithTimeout(ctx, firstLookWait)
-		defer cancel()
 		e.Disks.AwaitMark(ctx, e.Host)
 		e.Disks.AwaitMark = nil // a storage that hangs must not slow down each poll
 	}

@@ -53,7 +53,6 @@ func (e *Engine) situation(ctx context.Context, snapshot history.Snapshot) (s Si
 		return s, err
 	}
 	e.awaitFirstLooks(ctx, snapshot.Servers)
-	e.awaitMark(ctx)
 	snapshot.Events, snapshot.EventsFetchedAt = eventsOf(e.failedEvents())
 	source := e.source()
 	snapshot.SeenPoweredOn = !source.seemsOff()
