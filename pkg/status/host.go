@@ -200,6 +200,9 @@ func OfRecord(r record.Record, malformed error) Host {
 		Host: r.Host, Node: r.Node, Phase: phase, Cause: cause, Gen: r.Gen, Owner: r.Owner, Power: power[r.Power],
 		Counts: r.Counts, Since: r.Since, Updated: r.Updated,
 	}.WithStatus(r.Status)
+	if h.isFoundOn() && r.Power == record.PowerOff { // only its mark shows that, which the record does not keep
+		h.Power = "on"
+	}
 	// An owner's status may be unwritten, as while Pacemaker does not answer. Its timeout must not count from the last
 	// write, which may be minutes old.
 	h.Updated = timing.Later(h.Updated, r.Status.TroubleSince())
@@ -268,5 +271,10 @@ func (h Host) downWithHost() (n int, counted bool) {
 // mayRun reports whether the instances may be running: the host has not been powered off, or is powered on again.
 func (h Host) mayRun() bool {
 	return h.Phase == Asked || h.Cause == Silent || h.Phase == Unfenced && h.Cause != Rebooted && h.Cause != ShutDown ||
-		h.Phase == Held && (h.Power == "on" || h.Power == "running")
+		h.Phase == Held && (h.Power == "on" || h.Power == "running") || h.isFoundOn()
+}
+
+// isFoundOn reports whether the host's evacuation calls an operator because the host is on.
+func (h Host) isFoundOn() bool {
+	return h.Phase == record.Evacuating && h.Reason == record.ReasonHostPoweredOn && h.Urgency == record.ActionRequired
 }

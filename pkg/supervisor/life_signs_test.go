@@ -1,12 +1,14 @@
 package supervisor_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -42,6 +44,11 @@ func TestSupervisorEvacuatesNoHostThatStillWrites(t *testing.T) {
 				r, sent := w.record(), len(w.cloud.Migrations("compute-1"))
 				if sent > 0 || r.Status.Reason != record.ReasonHostPoweredOn || !r.Status.Pages() {
 					w.Fatalf("%d evacuations, and the record %s", sent, r.Encode())
+				}
+				shown := status.OfRecord(r, nil)
+				headline := status.Summary([]status.Host{shown}, status.Pace{}, status.Viewer{Now: time.Now()})
+				if shown.Power != "on" || strings.Contains(headline, "Down") {
+					w.Errorf("status has the power as %s, and says: %s", shown.Power, headline)
 				}
 				w.must(w.cloud.ChangeHost("compute-1", novasim.HostChange{Power: "off"}))
 				w.awaitRecord("evacuated", func(r record.Record) bool { return !r.Unfinished() && r.Done == c.instances })
