@@ -46,9 +46,14 @@ func TestWhyAHostHasDied(t *testing.T) {
 	c.awaitEvacuated(host)
 	awaitOnEachController("nova-evac status "+host, fatal)
 
-	_, err := c.execOnAnyController("nova-evac", "admit", "--yes", host)
-	c.must(err)
+	admitted := make(chan error, 1)
+	go func() { // the command waits until the host is in service
+		_, err := c.execOnAnyController("nova-evac", "admit", "--yes", host)
+		admitted <- err
+	}()
+	c.awaitHost(host, time.Minute, "to be powered on", func(h status.Host) bool { return h.Power == "on" })
 	c.must(c.LogInBMC(c.Context(), host, lab.MemoryError, 0))
+	c.must(<-admitted)
 	c.awaitReturn(host)
 	awaitOnEachController("nova-evac status", fatal, atBoot)
 	awaitOnEachController("nova-evac report "+host, fatal, atBoot)
