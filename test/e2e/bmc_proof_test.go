@@ -29,7 +29,7 @@ func TestBMCsAreProven(t *testing.T) {
 	}
 	c.pager, c.began = c.startPager(), time.Now()
 	c.applySetup("--set", "webhook=http://"+c.Network()+".250:"+webhookPort+"/")
-	c.shell("nova-evac setup --yes --save /root/removal.xml --remove-host " + stranger)
+	c.shell("nova-evac setup --yes --remove-host " + stranger)
 	awaitNote := func(want string) {
 		c.awaitShell("ctl1", "crm_attribute --quiet --query --name bmc-proofs | grep -qE '"+want+"'")
 	}
@@ -80,7 +80,7 @@ func TestBMCsAreProven(t *testing.T) {
 		awaitOnAll(saysNothing)
 	})
 	step("a host is added without --uuid", func() {
-		add := "nova-evac setup --yes --save /root/addition.xml --add-host " + stranger + " --address " + c.Network() +
+		add := "nova-evac setup --yes --add-host " + stranger + " --address " + c.Network() +
 			".104 --bmc " + c.Network() + ".254 --bmc-option ipport=7104 --bmc-username fence " +
 			"--bmc-password-script /usr/sbin/ipmi-password"
 		c.must(c.StopMonitors(c.Context(), stranger))
