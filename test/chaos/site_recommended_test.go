@@ -36,13 +36,14 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Settings = defaultSettings()
 	p.s.chooseLocalDisks(o)
 	o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
-	o.Broker, o.Forecast = p, p.forecast
+	o.Broker, o.Forecast, o.Connections = p, p.forecast, siteConnections{p}
 	p.monitorWith(o)
 	o.Probe = func(context.Context, string) cluster.ProbeResult { return cluster.NotProbed } // Nova has no addresses
 }
 
 func (p *siteProcess) monitorWith(o *supervisor.Options) {
-	p.monitors = novasim.Monitors{OnReport: p.askMonitor, OnDisks: p.askDisks, OnGuests: p.askGuests}
+	p.monitors = novasim.Monitors{OnReport: p.askMonitor, OnDisks: p.askDisks, OnGuests: p.askGuests,
+		OnKeepalive: p.openKeepalive}
 	o.InstanceMonitor, o.ConnectMonitors = true, p.monitors.Connect
 }
 
