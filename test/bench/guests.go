@@ -104,7 +104,7 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 		cloud.seen, cloud.markedAt = map[string]time.Time{}, time.Now().Truncate(time.Second)
 	}
 	for range hosts {
-		if err := cloud.addHost(ctx, agent.Server{KeyFile: key, Log: log}, &running); err != nil {
+		if err := cloud.addHost(ctx, agent.Server{KeyFile: key, OnSilence: func(bool) {}, Log: log}, &running); err != nil {
 			return err
 		}
 	}
@@ -140,7 +140,8 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 		fmt.Sprintf("%.0f ms of CPU at both ends (fetching alone: %.0f ms), %.1f MB; %d requests to Nova (first round: %d)",
 			ms(round), ms(baseline), memory/(1<<20), cloud.requests.Load(), first), "no request")
 	if share {
-		return judgeMarks(ctx, cloud.hosts, watcher.Findings().Marks, round)
+		return errors.Join(judgeMarks(ctx, cloud.hosts, watcher.Findings().Marks, round),
+			idleDetection(ctx, client, cloud.hosts))
 	}
 	return nil
 }

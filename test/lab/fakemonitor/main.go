@@ -35,6 +35,7 @@ func main() {
 		Hypervisor: guests, Host: func() string { return host }, Now: time.Now, Log: log})
 	server := monitor.Server{KeyFile: keyFile, Domains: guests.Domains, Marks: disks.marks,
 		Answer: disks.answer, Guests: remover.Answer, OnSilence: disks.onSilence, Log: log}
+	server.PanicLog = func() instancemonitor.PanicLog { return instancemonitor.LogsPanics } // as kill-node.sh has it
 	server.Machine = labNode(filepath.Join(filepath.Dir(keyFile), "nodes", host)).machine
 	go func() { log.Fatal(disks.writeMarks()) }()
 	log.Fatal(server.Serve(ctx, listener))
