@@ -69,11 +69,12 @@ func (h FailureHistory) Before(node string, fenced time.Time) Failure {
 		seconds, err := strconv.ParseInt(op.Attr("last-rc-change"), 10, 64)
 		at, action := time.Unix(seconds, 0).UTC(), op.Attr("operation")
 		switch {
-		case err != nil, at.After(fenced.Add(stampTolerance)):
+		case err != nil:
 		case op.Attr("rc-code") == "0" && action != "stop":
 			recoveries = append(recoveries, at)
 		case strings.HasSuffix(op.Attr("id"), "_last_failure_0") && at.After(failure.Detected):
-			if f := h.failureOf(connection, op, at); !f.IsZero() {
+			// After a reported failure, a monitor that was in flight can time out after the fencing, and replace that.
+			if f := h.failureOf(connection, op, at); !f.IsZero() && !f.Latest.After(fenced.Add(stampTolerance)) {
 				failure = f
 			}
 		}
