@@ -101,6 +101,20 @@ func (a *Asker) configFor(ctx context.Context, q Question) (cib.Config, error) {
 	return c, nil
 }
 
+// AskPower is cluster.AskPower, but asks only the BMC of a node that has an IPMI device. That takes a fraction of the time
+// that its agent needs to start.
+func AskPower(ctx context.Context, c cib.Config, node string) cluster.PowerStatus {
+	device, whyNone := ipmiDevice(c, node)
+	if whyNone != "" {
+		return cluster.AskPower(ctx, c, node)
+	}
+	own, err := connect(ctx, c, device)
+	if err != nil {
+		return cluster.PowerSilent
+	}
+	return own.ipmiStatus(ctx)
+}
+
 // askDevice returns a device's report of the power, and the machine that it would switch, or zero.
 func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) (cluster.PowerStatus, UUID) {
 	own, err := connect(ctx, c, device)
@@ -108,11 +122,9 @@ func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node str
 		return cluster.PowerSilent, UUID{}
 	}
 	own.options["ip"] = own.addressFor(device, node)
-	power := cluster.PowerSilent
+	var power cluster.PowerStatus
 	if own.isIPMI() { // its agent would pass the password to ipmitool as an argument
-		if isOn, err := own.ipmiPower(ctx); err == nil {
-			power = map[bool]cluster.PowerStatus{true: cluster.ReportedOn, false: cluster.ReportedOff}[isOn]
-		}
+		power = own.ipmiStatus(ctx)
 	} else {
 		power = cluster.AskDevice(ctx, c, device, node)
 	}

@@ -25,12 +25,33 @@ case "$*" in
 esac
 `
 
-func TestAskerAsksEachLevelAndReadsOnlyAChangedConfiguration(t *testing.T) {
+// installIPMITool leaves no other program on the PATH, and so no fence agent.
+func installIPMITool(t *testing.T) {
 	bin := t.TempDir()
 	if err := os.WriteFile(filepath.Join(bin, "ipmitool"), []byte(answeringIPMITool), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("PATH", bin)
+}
+
+func TestAskPowerNeedsNoAgentForIPMI(t *testing.T) {
+	installIPMITool(t)
+	for device, want := range map[[2]string]cluster.PowerStatus{
+		{"fence_ipmilan", "known"}: cluster.ReportedOn, {"fence_ipmilan", "off"}: cluster.ReportedOff,
+		{"fence_ipmilan", "dead"}: cluster.PowerSilent, {"fence_redfish", "off"}: cluster.PowerUnknown,
+	} {
+		c, err := cib.Parse(fmt.Appendf(nil, `<cib><configuration><resources><primitive id="d" class="stonith" type=%q>
+			<instance_attributes><nvpair name="ip" value=%q/></instance_attributes></primitive></resources>
+			<fencing-topology><fencing-level target="n" index="1" devices="d"/></fencing-topology></configuration></cib>`,
+			device[0], device[1]))
+		if got := AskPower(t.Context(), c, "n"); err != nil || got != want {
+			t.Errorf("%v: got %v and %v, want %v", device, got, err, want)
+		}
+	}
+}
+
+func TestAskerAsksEachLevelAndReadsOnlyAChangedConfiguration(t *testing.T) {
+	installIPMITool(t)
 	var resources, levels string
 	for n, parameters := range []string{
 		`<nvpair name="ip" value="known"/>`,

@@ -75,6 +75,16 @@ func (a access) ipmiPower(ctx context.Context) (isOn bool, err error) {
 	return false, errors.New("ipmitool has reported no status")
 }
 
+func (a access) ipmiStatus(ctx context.Context) cluster.PowerStatus {
+	switch isOn, err := a.ipmiPower(ctx); {
+	case err != nil:
+		return cluster.PowerSilent
+	case isOn:
+		return cluster.ReportedOn
+	}
+	return cluster.ReportedOff
+}
+
 // ipmiSystems sends Get System GUID.
 func (a access) ipmiSystems(ctx context.Context) []System {
 	out, _ := a.ipmitool(ctx, "raw", "0x06", "0x37") // a BMC need not know that request

@@ -68,12 +68,12 @@ func WhyNoCrashProof(c cib.Config, node string) string {
 	if c.AwaitsDump(node) {
 		return "it has a kdump level, and its crash kernel needs the time"
 	}
-	_, whyNone := logDevice(c, node)
+	_, whyNone := ipmiDevice(c, node)
 	return whyNone
 }
 
-// logDevice returns the first of a node's power devices whose log can be read, or why there is none.
-func logDevice(c cib.Config, node string) (device cib.Primitive, whyNone string) {
+// ipmiDevice returns the first of a node's power devices that ipmitool can ask directly, or why there is none.
+func ipmiDevice(c cib.Config, node string) (device cib.Primitive, whyNone string) {
 	devices, _ := c.PowerDevices(node)
 	n := slices.IndexFunc(devices, func(d cib.Primitive) bool { return access{agent: d.Type}.isIPMI() })
 	switch {
@@ -88,7 +88,7 @@ func logDevice(c cib.Config, node string) (device cib.Primitive, whyNone string)
 }
 
 func readLog(ctx context.Context, c cib.Config, node string, isLast func(Entry) bool) (Log, error) {
-	device, whyNone := logDevice(c, node)
+	device, whyNone := ipmiDevice(c, node)
 	if whyNone != "" {
 		return Log{}, fmt.Errorf("%w: %s", ErrNoLog, whyNone)
 	}

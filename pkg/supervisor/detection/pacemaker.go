@@ -40,7 +40,7 @@ func (p *Pacemaker) Connections(ctx context.Context, controller string) (map[str
 
 // Power implements Cluster.
 func (p *Pacemaker) Power(ctx context.Context, node string) cluster.PowerStatus {
-	return cluster.AskPower(ctx, *p.config.Load(), node)
+	return bmc.AskPower(ctx, *p.config.Load(), node)
 }
 
 // HasCrashed implements Cluster.
