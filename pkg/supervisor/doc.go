@@ -20,9 +20,10 @@
 //	releases        every 2 minutes for a released host              shows the release in the marker, for a gate
 //
 // The others are described in their packages: gates, queues, reserve, hostmonitor, parking, guests, sharing, lifesign,
-// verifier and hostnetwork. Supervisor.wire chooses them. A shell, a records file, a survey and a rehearsal each name
-// the Duties that they leave out. The main loop never queries Nova, so that a hanging API delays no takeover. In the
-// watch, the first supervisor by name acts, and each other one has its turn half a minute after its predecessor.
+// detection, bmcproof, verifier and hostnetwork. Supervisor.wire chooses them. A shell, a records file, a survey and a
+// rehearsal each name the Duties that they leave out. The main loop never queries Nova, so that a hanging API delays no
+// takeover. In the watch, the first supervisor by name acts, and each other one has its turn half a minute after its
+// predecessor.
 //
 // A loop polls, decides and acts; a notification only wakes it. Three things notify: Pacemaker's alerts, the hook on
 // this controller, and the CIB's file, which Pacemaker replaces after each change. Alerts about a connection or a fence
