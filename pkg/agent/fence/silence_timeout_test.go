@@ -51,7 +51,7 @@ func TestAnAgentDecidesWithinItsDevicesLimit(t *testing.T) {
 		"the cluster's limit":     {pacemaker2, "n", "90", "", 30, "after 1m0s"},
 		"Pacemaker's units":       {pacemaker3, "n", "2min", "3min", 120, ""},
 		"ISO 8601":                {pacemaker3, "n", "PT2M", "150", 120, ""},
-		"a unit that is ignored":  {pacemaker2, "n", "2min", "3min", 2, "after 3s"},
+		"a unit that is ignored":  {pacemaker2, "n", "2min", "3min", 20, "after 3s"}, // no decision fits that limit
 		"a limit that is ignored": {pacemaker3, "n", "90", "PT5M", 30, "after 1m0s"},
 		"an overflow":             {pacemaker3, "n", "5124096hr", "900", 50, `"5124096hr"`},
 		"zero":                    {pacemaker3, "n", "0", "70", 40, `is "0"`},
