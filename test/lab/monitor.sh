@@ -8,16 +8,17 @@ action=$1
 shift
 for node; do
     need "$node"
-    init=$(node_pid "$node") || die "$node has no power"
+    node_init=$(node_pid "$node") || die "$node has no power"
     state=$DIR/nova/state/$node
     command="$DIR/fakemonitor $DIR/authkey $state"
-    running=$(pgrep --ns "$init" --nslist pid --full --exact "$command")
+    running=$(pgrep --ns "$node_init" --nslist pid --full --exact "$command")
     if [[ $action = stop && $running ]]; then
-        kill "$running" && wait_for 10 test ! -e "/proc/$running/fd/0" || die "the monitor of $node does not stop"
+        kill "$running"
+        wait_for 10 test ! -e "/proc/$running/fd/0" || die "the monitor of $node does not stop"
     elif [[ $action = start && ! $running ]]; then
         mkdir -p "$state" || exit
         # The node's init adopts it. A parent outside would stop with it, and keep the node from ending.
-        detached "$DIR/nodes/$node/monitor.log" nsenter --target "$init" --net --pid -- \
+        detached "$DIR/nodes/$node/monitor.log" nsenter --target "$node_init" --net --pid -- \
             setsid --fork "$DIR/fakemonitor" "$DIR/authkey" "$state"
     fi
 done
