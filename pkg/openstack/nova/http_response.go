@@ -122,8 +122,12 @@ func listUntil[T row](
 // nextPage returns the marker of the next page from a list's links, or "" after the last page. It ignores the rest
 // of the link: behind a proxy, Nova may not know its own address.
 func nextPage(raw json.RawMessage) string {
-	var links []struct{ Rel, Href string }
-	_ = json.Unmarshal(raw, &links) // most lists have none
+	type link struct{ Rel, Href string }
+	var links []link
+	var ofKeystone struct{ Next string }
+	if json.Unmarshal(raw, &links) != nil && json.Unmarshal(raw, &ofKeystone) == nil { // most lists have none
+		links = []link{{"next", ofKeystone.Next}}
+	}
 	for _, l := range links {
 		if u, err := url.Parse(l.Href); l.Rel == "next" && err == nil {
 			return u.Query().Get("marker")
@@ -181,7 +185,7 @@ func decodePage[T row](body []byte, name string) (page []T, links json.RawMessag
 		case key == name:
 			found = true
 			page, err = items[T](decoder)
-		case key == name+"_links":
+		case key == name+"_links", key == "links":
 			err = decoder.Decode(&links)
 		default:
 			err = decoder.Decode(new(json.RawMessage))
