@@ -46,7 +46,7 @@ func TestJournalHidesTheHostOfABMCLogFromEarlierReleases(t *testing.T) {
 	if err := (Journal{Dir: dir}).Append(logged); err != nil {
 		t.Fatal(err)
 	}
-	line, err := os.ReadFile(filepath.Join(dir, journalName))
+	line, err := os.ReadFile(filepath.Join(dir, JournalName))
 	var asBefore Event
 	if err != nil || json.Unmarshal(line, &asBefore) != nil || asBefore.Host != "" {
 		t.Errorf("want a line without the key host, got %s (%v)", line, err)

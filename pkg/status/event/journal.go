@@ -15,10 +15,10 @@ import (
 )
 
 const (
-	// journalName is the journal's file in the state_dir. A full file is renamed to rotatedName, which replaces the
+	// JournalName is the journal's file in the state_dir. A full file is renamed to rotatedName, which replaces the
 	// previous one.
-	journalName = "journal.jsonl"
-	rotatedName = journalName + ".1"
+	JournalName = "journal.jsonl"
+	rotatedName = JournalName + ".1"
 	// maxJournalSize limits each of the two files, because /run is a tmpfs. It holds about ten thousand events.
 	maxJournalSize = 4 << 20
 	// maxLineSize exceeds any file, even one that a power cut has filled with zeros.
@@ -50,7 +50,7 @@ func (j Journal) Append(e Event) error {
 	if err != nil {
 		return fmt.Errorf("journal: %w", err)
 	}
-	path, size := filepath.Join(j.Dir, journalName), j.size
+	path, size := filepath.Join(j.Dir, JournalName), j.size
 	if size == 0 {
 		size = maxJournalSize
 	}
@@ -73,7 +73,7 @@ func (j Journal) Append(e Event) error {
 // ReadJournal returns the events in a state_dir, oldest first, and the number of lines that could not be parsed. A
 // missing journal is not an error. Given any names, it returns only the events with those.
 func ReadJournal(dir string, only ...Name) (events []Event, malformed int, err error) {
-	for _, name := range []string{rotatedName, journalName} {
+	for _, name := range []string{rotatedName, JournalName} {
 		file, err := os.Open(filepath.Join(dir, name))
 		if errors.Is(err, fs.ErrNotExist) {
 			continue

@@ -45,7 +45,7 @@ func TestALineThatIsNoEventIsCounted(t *testing.T) {
 	if err := f.Append(Event{Name: RecordDeleted}); err != nil {
 		t.Fatal(err)
 	}
-	file, err := os.OpenFile(filepath.Join(dir, journalName), os.O_APPEND|os.O_WRONLY, 0)
+	file, err := os.OpenFile(filepath.Join(dir, JournalName), os.O_APPEND|os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
