@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"io"
 	"slices"
@@ -55,6 +56,34 @@ func (p printout) print(c *cli.Context, format string) error {
 	t, out := terminalOf(c.App.Writer)
 	_, err := io.WriteString(out, p.text(t))
 	return err
+}
+
+// printByLines prints what write writes, in pieces of whole lines. The sanitizer would replace a character that a
+// writer's buffer has cut in two.
+func printByLines(c *cli.Context, write func(io.Writer) error) error {
+	lines := &lineWriter{out: c.App.Writer}
+	if err := write(lines); err != nil {
+		return err
+	}
+	_, err := lines.out.Write(lines.pending)
+	return err
+}
+
+// lineWriter collects text, and passes its whole lines on when they are many.
+type lineWriter struct {
+	out     io.Writer
+	pending []byte
+}
+
+func (w *lineWriter) Write(text []byte) (n int, err error) {
+	const enough = 32 << 10
+	w.pending = append(w.pending, text...)
+	if len(w.pending) >= enough {
+		end := bytes.LastIndexByte(w.pending, '\n') + 1
+		_, err = w.out.Write(w.pending[:end])
+		w.pending = append(w.pending[:0], w.pending[end:]...)
+	}
+	return len(text), err
 }
 
 // sanitizer strips control characters from output, which mostly goes to a terminal. Some text comes from Nova or a

@@ -10,9 +10,12 @@ import (
 
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/agent/daemon"
+	"github.com/nova-evac/nova-evac/pkg/command/report"
 	"github.com/nova-evac/nova-evac/pkg/config"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/status/archive"
 	"github.com/nova-evac/nova-evac/pkg/status/metrics"
 )
 
@@ -89,6 +92,13 @@ func supervise(ctx context.Context, cfg config.Config, node, stateDir string, mi
 	conn := connections{cfg, client, b}
 	d := daemon.Daemon{Config: cfg, StateDir: stateDir, Version: version, Nova: client, Metrics: registry,
 		Supervisor: conn.supervisorOptions(node, log)}
+	d.NewHistory = func(state func() status.Snapshot, projectNames func() map[string]string) daemon.History {
+		return &report.Keeper{
+			Dir: archive.Of(stateDir), StateDir: stateDir, Controller: node, Snapshot: state, ProjectNames: projectNames,
+			Sources: func(ctx context.Context) (report.Sources, error) { return conn.reportSources(ctx, stateDir) },
+			Log:     log,
+		}
+	}
 	if mirrored {
 		d.Mirror = new(conn.manualEvacuation())
 	}

@@ -20,6 +20,8 @@ const (
 	OutsideCluster Cause = "outside_cluster"
 	// BMCMismatch: a host's BMC has another UUID than the host, and may be a stranger's.
 	BMCMismatch Cause = "bmc_mismatch"
+	// HistoryUnwritable: a controller cannot write its history of outages.
+	HistoryUnwritable Cause = "history_unwritable"
 	// SourcesUnread: a source of the status has been unread for a while.
 	SourcesUnread Cause = "sources_unread"
 )
@@ -43,6 +45,14 @@ type Warnings struct {
 	Outside []string `json:"outside,omitempty"`
 	// MismatchedBMCs are the hosts with the cause BMCMismatch.
 	MismatchedBMCs []string `json:"mismatched_bmcs,omitempty"`
+	// History is zero while this supervisor's history is written.
+	History HistoryTrouble `json:"history,omitzero"`
+}
+
+// HistoryTrouble is why a controller cannot write its history of outages.
+type HistoryTrouble struct {
+	Controller string `json:"controller"`
+	Error      string `json:"error"`
 }
 
 // Warning is a lasting trouble that can wait until the morning.
@@ -79,12 +89,23 @@ func (w Warnings) Open() (open []Warning) {
 			"Check the addresses of their fence devices. If this vendor's BMCs have UUIDs of their own, drill the hosts.")
 		open = append(open, Warning{BMCMismatch, w.MismatchedBMCs, text})
 	}
+	if h := w.History; h.Error != "" {
+		text := record.Steps(
+			h.Controller+" cannot write its history of outages ("+record.Foreign(h.Error)+"). "+
+				"Recoveries are not affected, but a reboot would lose the latest outages there.",
+			"Make room on that disk, or repair it. The supervisor then catches up.")
+		open = append(open, Warning{HistoryUnwritable, []string{h.Controller}, text})
+	}
 	return open
 }
 
 // hosts returns the machines that the headline warns of.
 func (w Warnings) hosts() []string {
-	return slices.Concat(w.DeadControllers, w.Outside, w.MismatchedBMCs)
+	hosts := slices.Concat(w.DeadControllers, w.Outside, w.MismatchedBMCs)
+	if w.History.Error != "" {
+		hosts = append(hosts, w.History.Controller)
+	}
+	return hosts
 }
 
 // remarks returns the texts that ask for no action, each to be split by record.Lines. A failure whose record is among

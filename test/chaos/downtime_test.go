@@ -2,6 +2,7 @@ package chaos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,11 +11,15 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	reports "github.com/nova-evac/nova-evac/pkg/command/report"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/status/archive"
 	events "github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
@@ -33,23 +38,44 @@ type morning struct {
 	mu       sync.Mutex
 	journals map[string][]events.Event
 	outages  map[string][]trueOutage // by the instance's name, oldest first
+	// keepers write each controller's history.
+	keepers map[string]*reports.Keeper
 }
 
-func newMorning(s *stage) *morning {
-	m := &morning{stage: s, journals: map[string][]events.Event{}, outages: map[string][]trueOutage{}}
+func newMorning(ctx context.Context, t *testing.T, s *stage) *morning {
+	m := &morning{stage: s, journals: map[string][]events.Event{}, outages: map[string][]trueOutage{},
+		keepers: map[string]*reports.Keeper{}}
 	configure := s.configure
 	s.configure = func(p *siteProcess, o *supervisor.Options) {
 		configure(p, o)
+		keeper := m.keeperOf(ctx, t, p.node, o.Log)
 		observer := s.reporterOf(p).observer
 		observer.Sinks = append(observer.Sinks, func(e events.Event) {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if !p.dead.Load() {
 				m.journals[p.node] = append(m.journals[p.node], e)
+				keeper.OnJournaled(e)
 			}
 		})
 	}
 	return m
+}
+
+// keeperOf returns a controller's keeper, which runs until ctx ends. It does not yield to evacuations, so it also
+// stores versions of an outage that are soon outdated.
+func (m *morning) keeperOf(ctx context.Context, t *testing.T, node string, log *logrus.Entry) *reports.Keeper {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.keepers[node] == nil {
+		dir := t.TempDir()
+		m.keepers[node] = &reports.Keeper{Dir: archive.Of(dir), StateDir: dir, Controller: node, Log: log,
+			Snapshot:     func() status.Snapshot { return status.Snapshot{} },
+			ProjectNames: func() map[string]string { return nil },
+			Sources:      func(ctx context.Context) (reports.Sources, error) { return m.sources(ctx, node) }}
+		go m.keepers[node].Run(ctx)
+	}
+	return m.keepers[node]
 }
 
 // noteOutages reads the guests' last outages. An instance must not have two between two calls.
@@ -91,38 +117,42 @@ func (c reportCloud) RecentEvacuations(ctx context.Context, within time.Duration
 	return all, nil
 }
 
-// period returns what `report --since` says on a machine.
-func (m *morning) period(t *testing.T, machine string) reports.Period {
-	t.Helper()
-	ctx, cloud := t.Context(), reportCloud{novasim.Direct{Cloud: m.cloud}}
-	check := func(err error) {
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	services, err := cloud.Services(ctx)
-	check(err)
+// sources returns what a machine knows, apart from its history.
+func (m *morning) sources(ctx context.Context, machine string) (reports.Sources, error) {
+	cloud := reportCloud{novasim.Direct{Cloud: m.cloud}}
+	services, servicesErr := cloud.Services(ctx)
 	from := reports.Sources{Cloud: cloud, Directory: hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())),
-		VerifyTimeout: 3 * time.Minute, Here: machine, Now: time.Now}
-	from.Records, err = m.records.Query(ctx)
-	check(err)
-	from.Verifications, err = verify.Load(ctx, m.records)
-	check(err)
+		VerifyTimeout: 3 * time.Minute, Here: machine, Now: time.Now, JournalRead: time.Now().Add(-time.Nanosecond)}
+	var recordsErr, verificationsErr error
+	from.Records, recordsErr = m.records.Query(ctx)
+	from.Verifications, verificationsErr = verify.Load(ctx, m.records)
 	m.mu.Lock()
+	defer m.mu.Unlock()
 	from.Journal = slices.Clone(m.journals[machine])
-	m.mu.Unlock()
-	site, err := reports.NewSite(ctx, from, "")
-	check(err)
-	p, err := site.Since(ctx, "", m.began)
-	check(err)
+	return from, errors.Join(servicesErr, recordsErr, verificationsErr)
+}
+
+// period returns what `report --since` says on a machine.
+func (m *morning) period(t *testing.T, machine string, histories []archive.Dir) reports.Period {
+	t.Helper()
+	from, sourcesErr := m.sources(t.Context(), machine)
+	from.Archives = histories
+	site, siteErr := reports.NewSite(t.Context(), from, "")
+	p, err := site.Between(t.Context(), "", m.began, time.Time{})
+	if err := errors.Join(sourcesErr, siteErr, err); err != nil {
+		t.Error(err)
+	}
 	return p
 }
 
+// intervalWidths has the widths of the stated intervals, by an instance's name and the number of its outage.
+type intervalWidths map[string][]time.Duration
+
 // compare checks each downtime that a machine states, and adds the width of each whole interval to widths. Without a
-// journal, an outage may be missing.
-func (m *morning) compare(t *testing.T, machine string, widths map[string][]time.Duration) {
+// journal or a history, an outage may be missing.
+func (m *morning) compare(t *testing.T, machine string, widths intervalWidths, histories ...archive.Dir) {
 	t.Helper()
-	p, rows := m.period(t, machine), map[string]int{}
+	p, rows := m.period(t, machine, histories), map[string]int{}
 	if *seed != 0 {
 		for _, r := range p.Outages {
 			t.Logf("%s:\n%s", machine, r.Text(screen.Terminal{}))
@@ -152,10 +182,18 @@ func (m *morning) compare(t *testing.T, machine string, widths map[string][]time
 			}
 		}
 	}
+	var truth time.Duration
 	for name, outages := range m.outages {
-		if got := rows[name]; got > len(outages) || got < len(outages) && machine != noJournal {
+		mayLack := machine == noJournal && len(histories) == 0
+		if got := rows[name]; got > len(outages) || got < len(outages) && !mayLack {
 			t.Errorf("%s: the outages of %s: got %d, want %d", machine, name, got, len(outages))
 		}
+		for _, o := range outages {
+			truth += o.to.Sub(o.from)
+		}
+	}
+	if sum := p.Total.Downtime; truth.Seconds() < sum.Min || len(p.Outages) > 0 && sum.Max != nil && truth.Seconds() > *sum.Max {
+		t.Errorf("%s: the instances were down for %v, and the report says:\n%s", machine, truth, p.Text(screen.Terminal{}))
 	}
 }
 
@@ -208,9 +246,11 @@ func TestReportedDowntimesEncloseTheTrueOnes(t *testing.T) {
 				}
 			}
 			synctest.Test(t, func(t *testing.T) {
-				m = newMorning(newStage(newStorySite(t, st.layout, guards{})))
+				ctx, stopKeepers := context.WithCancel(t.Context())
+				m = newMorning(ctx, t, newStage(newStorySite(t, st.layout, guards{})))
 				m.begin()
 				defer m.end()
+				defer stopKeepers()
 				time.Sleep(storyTime + quietOffset - time.Since(m.began))
 				m.beginTranscript()
 				for _, command := range st.commands {
@@ -220,17 +260,23 @@ func TestReportedDowntimesEncloseTheTrueOnes(t *testing.T) {
 				if len(m.outages) == 0 {
 					t.Error("no instance has been down, and has come back")
 				}
-				widths := map[string][]time.Duration{}
+				journaled, kept, merged := intervalWidths{}, intervalWidths{}, intervalWidths{}
+				var all []archive.Dir
 				for _, p := range m.processes() {
-					m.compare(t, p.node, widths)
+					m.compare(t, p.node, journaled)
+					m.compare(t, noJournal, kept, m.keepers[p.node].Dir)
+					all = append(all, m.keepers[p.node].Dir)
 				}
-				m.compare(t, noJournal, widths)
-				for name, outages := range m.outages {
-					for n := range outages {
-						got := widths[fmt.Sprint(name, " ", n)]
-						if c.width > 0 && (len(got) == 0 || slices.Min(got) > c.width) {
-							t.Errorf("the intervals for outage %d of %s: got the widths %v, want %v at most",
-								n+1, name, got, c.width)
+				m.compare(t, noJournal, journaled)
+				m.compare(t, noJournal, merged, all...)
+				for source, widths := range map[string]intervalWidths{"journal": journaled, "history": kept, "merge": merged} {
+					for name, outages := range m.outages {
+						for n := range outages {
+							got := widths[fmt.Sprint(name, " ", n)]
+							if c.width > 0 && (len(got) == 0 || slices.Min(got) > c.width) {
+								t.Errorf("the %s's intervals for outage %d of %s: got the widths %v, want %v at most",
+									source, n+1, name, got, c.width)
+							}
 						}
 					}
 				}

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Debian gives a word, rpm how many versions are left. What the operator has written stays: the
-# files in /etc/nova-evac, and in /var/lib/nova-evac what undoes a setup.
+# files in /etc/nova-evac, and in /var/lib/nova-evac what undoes a setup. Only a purge deletes the
+# history of outages.
 set -e
 case $1 in remove|purge|0)
     [ ! -d /run/systemd/system ] || systemctl stop nova-evac-check.timer nova-evac-check.service 2>/dev/null || :
@@ -10,5 +11,5 @@ esac
 case $1 in purge|0)
     rm -f /etc/systemd/system/timers.target.wants/nova-evac-check.timer /var/lib/systemd/timers/stamp-nova-evac-check.timer;;
 esac
-[ "$1" != purge ] || rm -f /var/log/nova-evac.log*
+[ "$1" != purge ] || rm -rf /var/log/nova-evac.log* /var/lib/nova-evac/history
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :

@@ -21,6 +21,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
+	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/status/metrics"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
@@ -47,6 +49,16 @@ type Daemon struct {
 	// Mirror, if not nil, makes the daemon maintain NovaEvacuate's node attribute `evacuate`. It records the hosts
 	// whose evacuation is requested through that attribute.
 	Mirror *operator.ManualEvacuation
+	// NewHistory returns the writer of the controller's history. state and projectNames make no query.
+	NewHistory func(state func() status.Snapshot, projectNames func() map[string]string) History
+}
+
+// History keeps the outages on the controller's disk. *report.Keeper has the contracts of its methods.
+type History interface {
+	Run(ctx context.Context)
+	OnJournaled(event.Event)
+	Trouble() error
+	Flush()
 }
 
 // Run runs the supervisor and its control socket until ctx ends or either fails. It returns an error that wraps
@@ -76,7 +88,7 @@ func (d Daemon) Run(ctx context.Context) error {
 	options.Observer = events
 	options.ShellGone = func() bool { return shellGone(d.StateDir) }
 	s = supervisor.New(options)
-	state := d.withWarnings(s, events.Observer)
+	state := d.withWarnings(s, events)
 	events.snapshots.supervisorState = state
 
 	group, ctx := errgroup.WithContext(ctx)

@@ -24,6 +24,7 @@ type eventSinks struct {
 	// snapshots has the state that the announcer observes. Its supervisor is set once there is one.
 	snapshots *snapshots
 	projects  *projectNames
+	history   History
 }
 
 // announceInterval is how often the announcer compares the state. That takes no query.
@@ -44,6 +45,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 	if d.Supervisor.Cluster != nil {
 		e.snapshots.asked, e.snapshots.members.query = fence.QueryGracePeriods, queryStoppedMembers
 	}
+	e.history = d.NewHistory(e.snapshots.Snapshot, func() map[string]string { return *e.projects.names.Load() })
 	e.announcer = &event.Announcer{Machine: d.Supervisor.Machine, Notify: e.notify}
 	if cfg.Webhook != "" {
 		to := WebhookReceiver(cfg)
@@ -54,7 +56,7 @@ func (d Daemon) newEventSinks(first func(context.Context) (bool, error)) *eventS
 	}
 	var notifications event.Notifications
 	e.Observer = &event.Observer{Machine: d.Supervisor.Machine, Now: time.Now, Sinks: []func(event.Event){
-		func(seen event.Event) { e.journal.add(func() { write(seen) }) },
+		func(seen event.Event) { e.journal.add(func() { write(seen); e.history.OnJournaled(seen) }) },
 		func(seen event.Event) { logInstance(seen, log) },
 		func(seen event.Event) {
 			if n, wanted := notifications.Of(seen); wanted {
@@ -84,6 +86,7 @@ func (e *eventSinks) OnRecords(records []record.Stored) {
 func (e *eventSinks) run(ctx context.Context) {
 	go e.snapshots.run(ctx)
 	go e.projects.run(ctx)
+	go e.history.Run(ctx)
 	var webhook sync.WaitGroup
 	defer webhook.Wait()
 	if e.webhook != nil {
@@ -106,8 +109,9 @@ func WebhookReceiver(cfg config.Config) event.Receiver {
 	return to
 }
 
-// flush waits until both journals have all events, for two flushTimeouts at most.
+// flush waits until both journals and the history have all events, for two flushTimeouts at most.
 func (e *eventSinks) flush() {
+	e.journal.add(e.history.Flush)
 	e.journal.flush()
 	e.systemd.flush()
 }

@@ -7,27 +7,27 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/status"
-	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/bmclog"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/warnings"
 )
 
-// withWarnings is a supervisor's state together with what a warnings.Watcher and a bmclog.Reader have found.
+// withWarnings is a supervisor's state together with what the daemon's other loops have found.
 type withWarnings struct {
 	*supervisor.Supervisor
 	watcher *warnings.Watcher
 	bmcLogs *bmclog.Reader
+	history History
 }
 
-func (d Daemon) withWarnings(s *supervisor.Supervisor, events *event.Observer) withWarnings {
+func (d Daemon) withWarnings(s *supervisor.Supervisor, events *eventSinks) withWarnings {
 	watcher := warnings.New(warnings.Options{
 		Settings: s.Settings, Nova: d.Nova, Site: s.Site, Windows: s.Records.Disarmed, StateDir: d.StateDir, Log: s.Log,
 	})
 	return withWarnings{s, watcher, &bmclog.Reader{
 		Site: s.Site, ReadLog: readBMCLog, Emit: events.OnBMCLog, StateDir: d.StateDir, Log: s.Log,
-	}}
+	}, events.history}
 }
 
 func readBMCLog(ctx context.Context, node string) (bmc.Log, error) {
@@ -50,6 +50,9 @@ func (s withWarnings) Unread() status.Unread {
 func (s withWarnings) Warnings() status.Warnings {
 	w := s.watcher.Findings().Warnings
 	w.BMCEntries = s.bmcLogs.Entries()
+	if err := s.history.Trouble(); err != nil {
+		w.History = status.HistoryTrouble{Controller: s.Owner, Error: err.Error()}
+	}
 	return w
 }
 

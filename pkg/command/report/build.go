@@ -39,8 +39,8 @@ type Facts struct {
 	ReplacedDisks map[string]bool
 	// ProjectNames has the names of the projects by ID, as far as Keystone tells them.
 	ProjectNames map[string]string
-	// Projects, unless it is empty, limits the report to the instances of the projects with these IDs.
-	Projects []string
+	// Fencings has the known times of each host's fencings, by its name in Nova.
+	Fencings map[string][]time.Time
 	// Gaps lists the facts that could not be gathered.
 	Gaps []string
 }
@@ -80,6 +80,10 @@ func Build(f Facts) Report {
 		if r.hasVerification {
 			i.Interruption = b.interruption(r, i)
 		}
+		if r.hasVerification && i.State == Back && b.hasNewHostFailed(i) {
+			i.NewHostFailed, i.Verification.Certain, i.Verification.Explanation = true, false, nil
+			i.Interruption.Repair = nil
+		}
 		r.Instances = append(r.Instances, i)
 	}
 	r.Events = b.timeline(r)
@@ -97,7 +101,7 @@ func Build(f Facts) Report {
 	}
 	r.Gaps = append(r.Gaps, b.journalGaps()...)
 	if f.Fencing.Gen > 1 {
-		r.Gaps = append(r.Gaps, fmt.Sprintf(gapEarlierFencing, f.Fencing.Gen, f.Fencing.Gen-1))
+		r.Gaps = append(r.Gaps, r.earlierFencingGap())
 	}
 	slices.SortStableFunc(r.Instances, worstFirst)
 	return r
@@ -114,6 +118,7 @@ func (r Report) periodEnd() time.Time { return cmp.Or(r.Superseded, r.Generated)
 
 // summarize sets Counts, Downtime and Completed.
 func (r *Report) summarize() {
+	r.Counts, r.Downtime, r.Completed = Counts{}, Downtime{}, time.Time{}
 	c := &r.Counts
 	c.Instances = len(r.Instances)
 	var down []Seconds

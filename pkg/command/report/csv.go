@@ -7,7 +7,9 @@ import (
 	"io"
 	"regexp"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // csvColumns are the columns of the CSV. Their names and their order are a public interface: add new ones at the end.
@@ -26,10 +28,12 @@ var csvColumns = []struct {
 	{"was_stopped", func(_ Report, i Instance) string { return strconv.FormatBool(i.Stopped) }},
 	{"last_sign_of_life", func(_ Report, i Instance) string { return i.unlessStopped(csvTime(i.Interruption.Began)) }},
 	{"seen_working", func(_ Report, i Instance) string { return i.unlessStopped(csvTime(i.Interruption.Ended)) }},
-	{"downtime_min_seconds", func(_ Report, i Instance) string { return i.minSeconds() }},
-	{"downtime_max_seconds", func(_ Report, i Instance) string { return i.maxSeconds() }},
+	{"downtime_min_seconds", func(_ Report, i Instance) string { return i.downtime().lowCell() }},
+	{"downtime_max_seconds", func(_ Report, i Instance) string { return i.downtime().highCell() }},
 	{"disk_may_be_replaced", func(_ Report, i Instance) string { return strconv.FormatBool(i.DiskMayBeReplaced) }},
 	{"remark", func(_ Report, i Instance) string { return i.remark() }},
+	{"counted_min_seconds", func(_ Report, i Instance) string { return i.counted().lowCell() }},
+	{"counted_max_seconds", func(_ Report, i Instance) string { return i.counted().highCell() }},
 }
 
 func csvTime(t time.Time) string {
@@ -47,33 +51,49 @@ func (i Instance) unlessStopped(text string) string {
 	return text
 }
 
-func (i Instance) minSeconds() string { return fmt.Sprintf("%.0f", i.Interruption.bounds().low) }
-
-// maxSeconds returns the upper limit of an instance's downtime. An empty cell would count as 0 in a spreadsheet.
-func (i Instance) maxSeconds() string {
-	switch b := i.Interruption.bounds(); {
-	case i.Stopped:
-		return "0"
-	case b.isOpen():
+// lowCell and highCell format the limits of a downtime. An empty cell would count as 0 in a spreadsheet.
+func (b bounds) lowCell() string {
+	if b.isUnknown() {
 		return unknown
-	default:
-		return fmt.Sprintf("%.0f", b.high)
 	}
+	return strconv.Itoa(int(b.low))
 }
 
-// remark returns an instance's finding, why it was not evacuated, or what became of its leftover guest.
+func (b bounds) highCell() string {
+	if b.isOpen() {
+		return unknown
+	}
+	return strconv.Itoa(int(b.high))
+}
+
+// remark returns an instance's finding, why it was not evacuated, or what became of its new host or leftover guest.
 func (i Instance) remark() string {
 	if finding := i.Verification.Explanation; finding != nil {
 		return finding.Evidence
 	}
-	return cmp.Or(i.Why, i.leftoverRemark())
+	return cmp.Or(i.Why, i.newHostRemark(), i.leftoverRemark())
 }
 
 // formula matches the beginning of what a spreadsheet would evaluate. In many locales, a semicolon begins a cell too.
 var formula = regexp.MustCompile(`(^|;)([\s\pZ"]*[=+\-@＝＋－＠])`)
 
 // asText keeps a cell from being a formula. Tenants choose the names of instances, and those appear in Nova's errors.
-func asText(cell string) string { return formula.ReplaceAllString(sanitize(cell), "$1'$2") }
+func asText(cell string) string {
+	if isPlain(cell) { // most cells are, and a month may have a million
+		return cell
+	}
+	return formula.ReplaceAllString(sanitize(cell), "$1'$2")
+}
+
+// isPlain reports whether a cell has only what IDs, numbers and times consist of, and does not begin with a minus.
+func isPlain(cell string) bool {
+	return !strings.HasPrefix(cell, "-") && !strings.ContainsFunc(cell, func(r rune) bool {
+		return r != '-' && r != ':' && !unicode.IsLetter(r) && !unicode.IsDigit(r)
+	})
+}
+
+// ByteOrderMark begins a CSV for Excel, which otherwise reads it in the code page of Windows.
+const ByteOrderMark = "\uFEFF"
 
 // CSV writes a header, and a row for each instance of each report.
 func CSV(out io.Writer, reports ...Report) error {
@@ -81,17 +101,44 @@ func CSV(out io.Writer, reports ...Report) error {
 	for _, column := range csvColumns {
 		header = append(header, column.name)
 	}
-	rows := [][]string{header}
+	w := csv.NewWriter(out)
+	writeRow(w, header...)
+	row := make([]string, len(csvColumns))
 	for _, r := range reports {
 		for _, i := range r.ownInstances() {
-			var row []string
-			for _, column := range csvColumns {
-				row = append(row, asText(column.of(r, i)))
+			for n, column := range csvColumns {
+				row[n] = column.of(r, i)
 			}
-			rows = append(rows, row)
+			writeRow(w, row...)
 		}
 	}
-	if err := csv.NewWriter(out).WriteAll(rows); err != nil {
+	return finishCSV(w)
+}
+
+// ProjectsCSV writes a header, and a row with the sums of each project. Add new columns at the end.
+func (p Period) ProjectsCSV(out io.Writer) error {
+	w := csv.NewWriter(out)
+	writeRow(w, "project_id", "project_name", "outages", "instances", "stopped_instances", "downtime_min_seconds",
+		"downtime_max_seconds")
+	for _, one := range p.Projects {
+		sum := one.Downtime.bounds()
+		writeRow(w, cmp.Or(one.ID, unknown), one.Name, strconv.Itoa(one.Outages), strconv.Itoa(one.Instances),
+			strconv.Itoa(one.Stopped), sum.lowCell(), sum.highCell())
+	}
+	return finishCSV(w)
+}
+
+// writeRow writes cells as text, and may modify them. finishCSV returns any error.
+func writeRow(w *csv.Writer, cells ...string) {
+	for n, cell := range cells {
+		cells[n] = asText(cell)
+	}
+	_ = w.Write(cells)
+}
+
+func finishCSV(w *csv.Writer) error {
+	w.Flush()
+	if err := w.Error(); err != nil {
 		return fmt.Errorf("write the CSV: %w", err)
 	}
 	return nil

@@ -57,6 +57,8 @@ type Fencing struct {
 	Reboot record.Outage
 	// Earlier are the earlier generations of the same record, oldest first, as far as the journal has them.
 	Earlier []Fencing
+	// Instances are the IDs of those that a stored report of this fencing has.
+	Instances []string
 
 	// isContinued is true if the same record has a later generation.
 	isContinued bool

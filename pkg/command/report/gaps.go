@@ -19,7 +19,7 @@ const (
 		"restarted, and the launch time when the instance was rebuilt"
 	gapRestartTimes = "the restart time of %d of the instances that waited for their host: Nova does not record it"
 	gapJournal      = "owners, takeovers, holds, refused requests and the BMC's log: this machine has no journal of " +
-		"this fencing in its state_dir. Each controller keeps its own, so try another one"
+		"this fencing. Each controller keeps its own, so try another one"
 	gapUnobserved = "takeovers and holds %s: this machine's supervisor did not run all that time. Each controller " +
 		"keeps its own journal, so try another one"
 	gapDeparted = "any instance that was deleted since, or that waited for the host and has left it: only the " +
@@ -37,7 +37,15 @@ const (
 	gapNames     = "the names of the projects: %v"
 	gapUnknown   = "the outages of %s: the name matches no unique host in Nova"
 	gapShort     = "any outage%s in which no instance was evacuated: this machine's journal %s"
+	gapMissed    = "any outage in which no instance was evacuated, and the exact downtimes of others, %s: %s not " +
+		"watching the cluster. Add another controller's history with --merge"
+	gapUnreadable = "a part of the history: %v"
+	gapWithheld   = "some details, which may include instances that were deleted since. The report without --project " +
+		"lists them"
 )
+
+// earlierFencingGap returns the gap that each generation but the first has.
+func (r Report) earlierFencingGap() string { return fmt.Sprintf(gapEarlierFencing, r.Gen, r.Gen-1) }
 
 // journalGaps returns what the journal lacks of the fencing.
 func (b *builder) journalGaps() (gaps []string) {

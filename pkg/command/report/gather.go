@@ -40,6 +40,13 @@ const (
 
 // Gather queries Nova for the facts of a fencing. service is the host's nova-compute.
 func Gather(ctx context.Context, n Nova, service nova.Service, f Fencing, now func() time.Time) (Facts, error) {
+	return gather(ctx, n, service, f, now, maxConcurrentRequests)
+}
+
+// gather is Gather with a limit for the concurrent requests.
+func gather(
+	ctx context.Context, n Nova, service nova.Service, f Fencing, now func() time.Time, limit int,
+) (Facts, error) {
 	facts := Facts{Fencing: f, Service: service, Skew: n.Skew(), Now: now(), Servers: map[string]nova.Server{},
 		Actions: map[string][]nova.EvacuateAction{}, ActionLogs: map[string][]nova.Action{}, GuestOff: map[string]bool{}}
 	later, err := facts.fetchEvacuations(ctx, n)
@@ -50,7 +57,7 @@ func Gather(ctx context.Context, n Nova, service nova.Service, f Fencing, now fu
 	if err != nil {
 		return facts, err
 	}
-	if err := facts.fetchInstances(ctx, n, onHost, later); err != nil {
+	if err := facts.fetchInstances(ctx, n, onHost, later, limit); err != nil {
 		return facts, err
 	}
 	facts.Now = now()
@@ -177,7 +184,9 @@ func (f *Facts) useFencingHistory() {
 
 // fetchInstances sets the facts of each instance that was on the host when it was fenced. The candidates are those in
 // Migrations or in the journal, those that are on the host now, and those that a later fencing has evacuated.
-func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server, later []nova.Migration) error {
+func (f *Facts) fetchInstances(
+	ctx context.Context, n Nova, onHost []nova.Server, later []nova.Migration, limit int,
+) error {
 	all := map[string]*candidate{}
 	of := func(id string) *candidate {
 		if all[id] == nil {
@@ -199,8 +208,11 @@ func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server
 			of(e.Instance).isJournaled = true
 		}
 	}
+	for _, id := range f.Fencing.Instances {
+		of(id).isJournaled = true
+	}
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentRequests)
+	group.SetLimit(limit)
 	for _, c := range all {
 		group.Go(func() error { return c.fetch(ctx, n, *f) })
 	}
@@ -227,7 +239,7 @@ func (f *Facts) fetchInstances(ctx context.Context, n Nova, onHost []nova.Server
 type candidate struct {
 	id     string
 	onHost bool
-	// isJournaled is true if the fencing's owner has seen it on the host.
+	// isJournaled is true if the fencing's owner has seen it on the host, or a stored report has it.
 	isJournaled bool
 	// firstAttempt and laterAttempt are the starts of its first evacuation from the host after this fencing, and after
 	// a later one. Each is zero if there was none.

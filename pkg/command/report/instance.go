@@ -11,19 +11,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// instanceIDs returns the sorted ids of the instances that were on the host, and belong to the selected projects. Only
-// the owner's journal has those that Nova no longer connects with the host.
+// instanceIDs returns the sorted ids of the instances that were on the host. Only the owner's journal and the history
+// have those that Nova no longer connects with the host.
 func (b *builder) instanceIDs() []string {
 	ids := slices.AppendSeq(slices.Collect(maps.Keys(b.records)), maps.Keys(b.onHost))
-	ids = slices.AppendSeq(ids, maps.Keys(b.journal))
+	ids = slices.AppendSeq(append(ids, b.Fencing.Instances...), maps.Keys(b.journal))
 	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool { return !b.isSelected(id) })
-}
-
-// isSelected reports whether the report covers an instance's project.
-func (b *builder) isSelected(id string) bool {
-	project, _ := b.projectOf(id)
-	return len(b.Projects) == 0 || slices.Contains(b.Projects, project)
+	return slices.Compact(ids)
 }
 
 // projectOf returns the ID and the name of an instance's project. The journal has those of a deleted one.

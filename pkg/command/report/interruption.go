@@ -23,6 +23,12 @@ type Interruption struct {
 	// Began is the host's last sign of life, and Ended when the guest was seen to work. Each is zero if it is unknown.
 	Began time.Time `json:"began,omitzero"`
 	Ended time.Time `json:"ended,omitzero"`
+	// The instance was certainly down from DownFrom to DownUntil, unless a leftover guest has worked meanwhile.
+	DownFrom  time.Time `json:"down_from,omitzero"`
+	DownUntil time.Time `json:"down_until,omitzero"`
+	// NeverWorked is true if the started guest has had a finding that does not prove it down, and was never seen to
+	// work. It may have been down for much longer than Min.
+	NeverWorked bool `json:"never_worked,omitempty"`
 
 	// The parts are estimates. An unknown part is nil. Detection ends when Pacemaker's monitor fails, Fencing when the
 	// host is recorded, Queue when Nova accepts the request that succeeds, Rebuild when the guest starts, Boot at the
@@ -61,7 +67,8 @@ const clockTolerance = time.Second
 // IsZero reports whether there is no interruption.
 func (o Interruption) IsZero() bool { return o.From == "" }
 
-// compare orders interruptions by how bad they may be: none, those that are complete, and the others, each by length.
+// compare orders interruptions by how bad they may be: none, those that are complete, the others, and those of guests
+// that never worked, each by length.
 func (o Interruption) compare(other Interruption) int {
 	rank := func(o Interruption) int {
 		switch {
@@ -69,6 +76,8 @@ func (o Interruption) compare(other Interruption) int {
 			return 0
 		case o.Complete:
 			return 1
+		case o.NeverWorked:
+			return 3
 		}
 		return 2
 	}
@@ -86,9 +95,10 @@ func (i interval) middle() time.Time { return i.earliest.Add(i.latest.Sub(i.earl
 // partBetween returns a part of an interruption.
 func partBetween(from, to time.Time) *Seconds { return new(Seconds(max(to.Sub(from), 0))) }
 
-// interruption returns an instance's interruption. It is zero if the instance was stopped anyway, or was deleted.
+// interruption returns an instance's interruption. It is zero if the instance was stopped anyway, or was deleted
+// without a sign that it was meant to run.
 func (b *builder) interruption(r Report, i Instance) Interruption {
-	if i.Stopped || i.State == Deleted {
+	if i.Stopped {
 		return Interruption{}
 	}
 	start := b.startFor(r, i.ID)
@@ -99,6 +109,13 @@ func (b *builder) interruption(r Report, i Instance) Interruption {
 		end = o.noteProbes(b.noteArrival(&o, i), i, b.probesOfArrival(i))
 	case Returned:
 		end = o.noteProbes(b.noteRestart(&o, i, start), i, b.probesOfRestart(i))
+	case Deleted:
+		p := b.probesOfDeleted(i)
+		if p == (probes{}) {
+			return Interruption{}
+		}
+		o.To = ToGuestStart
+		end = o.noteProbes(stamped(timing.Later(p.silent, b.fenced)), i, p)
 	}
 	switch {
 	case !r.Failure.IsZero():
@@ -109,9 +126,15 @@ func (b *builder) interruption(r Report, i Instance) Interruption {
 	if start.from.isSignOfLife() {
 		o.Began, o.Complete = start.earliest, !o.Ended.IsZero()
 	}
-	o.Min = Seconds(max(end.earliest.Sub(start.latest)-i.leftoverTime(end.earliest)-clockTolerance, 0))
+	o.DownFrom, o.DownUntil = start.latest, end.earliest
+	o.Min = o.least(i)
 	o.Max = Seconds(max(end.latest.Sub(start.earliest)+clockTolerance, 0))
 	return o
+}
+
+// least returns the lower limit that follows from DownFrom and DownUntil.
+func (o Interruption) least(i Instance) Seconds {
+	return Seconds(max(o.DownUntil.Sub(o.DownFrom)-i.leftoverTime(o.DownUntil)-clockTolerance, 0))
 }
 
 // noteArrival sets what an evacuation tells of an interruption, and returns the end so far.
@@ -154,8 +177,10 @@ func (b *builder) noteRestart(o *Interruption, i Instance, outage start) interva
 type probes struct {
 	// down is when it was last found to be down, and working when it was first seen to work. Each may be zero.
 	down, working time.Time
-	// hadFinding is true if it needed a look before it worked.
-	hadFinding bool
+	// silent is when it had last not written yet, or zero.
+	silent time.Time
+	// hadFinding is true if it needed a look before it worked, and couldNotWrite if that was before its first write.
+	hadFinding, couldNotWrite bool
 }
 
 // noteProbes extends an interruption that ends with the guest's start or first write, and returns the new end.
@@ -165,6 +190,7 @@ func (o *Interruption) noteProbes(end interval, i Instance, p probes) interval {
 		o.To, end = ToFault, interval{p.down, timing.Later(p.down, end.latest)}
 	}
 	if p.working.IsZero() {
+		o.NeverWorked = p.hadFinding && !isLater
 		return end
 	}
 	end.latest = timing.Later(end.latest, p.working)
@@ -176,6 +202,8 @@ func (o *Interruption) noteProbes(end interval, i Instance, p probes) interval {
 	case i.Since.IsZero():
 	case isLater && p.hadFinding:
 		o.Repair = partBetween(plus(i.Since, o.Boot), end.middle())
+	case p.couldNotWrite: // nothing tells its boot from the wait for the repair
+		o.Boot, o.Repair = nil, partBetween(i.Since, end.middle())
 	case o.Boot == nil:
 		o.Boot = partBetween(i.Since, end.middle())
 	}
@@ -185,13 +213,14 @@ func (o *Interruption) noteProbes(end interval, i Instance, p probes) interval {
 // probesIn reads the events of one verification.
 func (b *builder) probesIn(events []event.Event) (p probes) {
 	for _, e := range events {
-		p.down = timing.Later(p.down, e.DownAt)
+		p.down, p.silent = timing.Later(p.down, e.DownAt), timing.Later(p.silent, e.SilentAt)
 		switch e.Name {
 		case event.Working:
 			p.working = b.toNovaClock(e.Time)
 			return p
 		case event.NeedsLook:
 			p.hadFinding = true
+			p.couldNotWrite = p.couldNotWrite || e.Finding == verify.NoWrites
 		}
 	}
 	return p
@@ -201,9 +230,20 @@ func (b *builder) probesIn(events []event.Event) (p probes) {
 func (b *builder) probesOfArrival(i Instance) probes {
 	p := b.probesIn(b.verified[arrivals(b.records[i.ID])[i.ID]])
 	if result := b.Verifications[i.ID]; p.working.IsZero() && result.State == verify.NeedsLook {
-		p.down = timing.Later(p.down, result.DownAt)
+		p.down, p.hadFinding = timing.Later(p.down, result.DownAt), true
 	}
 	return p
+}
+
+// probesOfDeleted returns the probes of an instance whose evacuation records Nova has deleted with it.
+func (b *builder) probesOfDeleted(i Instance) probes {
+	for _, e := range b.Fencing.Verifications {
+		at := b.toNovaClock(e.Time)
+		if e.Instance == i.ID && e.Evacuation != 0 && at.After(b.fenced) && at.Before(b.end) {
+			return b.probesIn(b.verified[e.Evacuation])
+		}
+	}
+	return probes{}
 }
 
 // probesOfRestart returns the probes of an instance that was restarted on its host. Only the journal of the supervisor

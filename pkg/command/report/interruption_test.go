@@ -37,6 +37,12 @@ func TestOutage(t *testing.T) {
 	}
 	finding, repaired := event.Event{Name: event.NeedsLook, Evacuation: 1, DownAt: after(80)}, works(540)
 	repaired.DownAt = after(480)
+	locked := event.Event{Name: event.NeedsLook, Evacuation: 1, Finding: verify.NoWrites}
+	deleted := func(events ...event.Event) func(*Facts) {
+		return func(f *Facts) {
+			f.Migrations, f.Servers, f.Fencing.Instances, f.Fencing.Verifications = nil, nil, []string{"a"}, events
+		}
+	}
 	for _, c := range []struct {
 		name       string
 		result     verify.Result
@@ -53,6 +59,13 @@ func TestOutage(t *testing.T) {
 			"22 29 failure guest_start 11.5 1 5 8", "≥22 s"},
 		{"it never writes", verify.Result{State: verify.NeedsLook, Cause: verify.NoWrites}, nil,
 			"22 29 failure guest_start 11.5 1 5 8", "unknown"},
+		{"its finding is dismissed", verify.Result{State: verify.Exempt, Cause: verify.Dismissed}, journal(locked),
+			"22 29 failure guest_start 11.5 1 5 8", "unknown"},
+		{"its disk's lock is removed", written, journal(locked, works(41)), "39 56 failure working 11.5 1 5 8 22",
+			"39–56 s"},
+		{"it is deleted after it has worked", verify.Result{}, deleted(event.Event{Name: event.Working, Evacuation: 1,
+			Instance: "a", Time: after(41), SilentAt: after(30)}), "38.5 56 failure working 11.5 1", "38–56 s"},
+		{"it is deleted before that", verify.Result{}, deleted(), "0 0  ", "unknown"},
 		{"its port is repaired", written, journal(finding, repaired), "489 555 failure working 11.5 1 5 8 22 474.5",
 			"489–555 s"},
 		{"its port is still unbound",

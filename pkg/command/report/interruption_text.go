@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -23,9 +22,17 @@ const unknown = "unknown"
 // bounds are the limits of a downtime, in whole seconds. high is infinite if there is no upper limit.
 type bounds struct{ low, high float64 }
 
-// bounds returns the limits of the users' downtime, rounded outwards.
-func (o Interruption) bounds() bounds {
+// downtime returns the limits of an instance's downtime, rounded outwards. Every table, summary and sum uses it. A
+// guest that never worked has no limits, because the time until its start would mislead.
+func (i Instance) downtime() bounds {
+	o := i.Interruption
 	b := bounds{math.Floor(time.Duration(o.Min).Seconds()), math.Inf(1)}
+	switch {
+	case i.Stopped:
+		return bounds{}
+	case o.NeverWorked:
+		b.low = 0
+	}
 	if o.Complete {
 		b.high = math.Ceil(time.Duration(o.Max).Seconds())
 	}
@@ -34,12 +41,14 @@ func (o Interruption) bounds() bounds {
 
 func (b bounds) isOpen() bool { return math.IsInf(b.high, 1) }
 
+func (b bounds) isUnknown() bool { return b.isOpen() && b.low == 0 }
+
 // String formats the limits as "66–84 s" or "≥66 s", and long ones as "16m40s–17m9s".
 func (b bounds) String() string {
 	const mostSeconds = 999
 	long := func(seconds float64) Seconds { return Seconds(time.Duration(seconds) * time.Second) }
 	switch {
-	case b.isOpen() && b.low == 0:
+	case b.isUnknown():
 		return unknown
 	case b.isOpen() && b.low > mostSeconds:
 		return fmt.Sprintf("≥%s", long(b.low))
@@ -51,18 +60,23 @@ func (b bounds) String() string {
 	return fmt.Sprintf("%.0f–%.0f s", b.low, b.high)
 }
 
-// downtimes are the instances that have an interruption.
+// wasDown reports whether an instance has a downtime, which may be unknown. None of a rehearsal has.
+func (i Instance) wasDown() bool {
+	return !i.Stopped && (!i.Interruption.IsZero() || i.State == Deleted)
+}
+
+// downtimes are the instances that were down.
 type downtimes []Instance
 
 func downtimesOf(instances []Instance) downtimes {
-	return slices.DeleteFunc(slices.Clone(instances), func(i Instance) bool { return i.Interruption.IsZero() })
+	return slices.DeleteFunc(slices.Clone(instances), func(i Instance) bool { return !i.wasDown() })
 }
 
 // quantiles returns the limits of the median and of the longest of the true downtimes. There must be an instance.
 func (all downtimes) quantiles() (median, longest bounds) {
 	var lows, highs []float64
 	for _, i := range all {
-		b := i.Interruption.bounds()
+		b := i.downtime()
 		lows, highs = append(lows, b.low), append(highs, b.high)
 	}
 	slices.Sort(lows)
@@ -90,18 +104,9 @@ func (r Report) interruptionSummary() string {
 	if len(all) == 1 {
 		return fmt.Sprintf("Downtime: %s.", longest)
 	}
-	worst := slices.MaxFunc(all, func(a, b Instance) int { return cmp.Compare(a.Interruption.Min, b.Interruption.Min) })
+	worst := slices.MaxFunc(all, func(a, b Instance) int { return cmp.Compare(a.downtime().low, b.downtime().low) })
 	return fmt.Sprintf("Downtime of %d instances: median %s, longest %s (%s).", len(all), median, longest,
 		worst.displayName())
-}
-
-// interruptionText formats an instance's interruption. A guest without a sign of life may have worked from its start,
-// or not at all, so the time until its start would mislead.
-func (i Instance) interruptionText() string {
-	if i.Verification.State == verify.NeedsLook && i.Interruption.To == ToGuestStart {
-		return unknown
-	}
-	return i.Interruption.bounds().String()
 }
 
 // phases are the columns of the table of interruptions. An optional one is omitted if no instance has it.
@@ -149,7 +154,7 @@ func (r Report) interruptionRows() [][]string {
 	}
 	rows[0] = append(rows[0], "DOWNTIME")
 	for n, i := range all {
-		rows[n+1] = append(rows[n+1], i.interruptionText())
+		rows[n+1] = append(rows[n+1], i.downtime().String())
 	}
 	return rows
 }
@@ -173,7 +178,7 @@ func (r Report) interruptionNotes() (notes []string) {
 		notes = append(notes,
 			"If the silent host had only lost its management network, its guests ran until the fencing.")
 	}
-	isUnseen := func(i Instance) bool { return !i.State.down() && i.Interruption.Ended.IsZero() }
+	isUnseen := func(i Instance) bool { return !i.State.down() && i.State != Deleted && i.Interruption.Ended.IsZero() }
 	if n := count(all, isUnseen); n > 0 {
 		notes = append(notes, fmt.Sprintf(
 			"The end is unknown for %s that this machine's supervisor has not seen working.",

@@ -96,19 +96,19 @@ func (f Fencing) covers(evacuated, restarted time.Time) bool {
 // lastsUntil reports whether the outage had not ended before a time.
 func (o pastOutage) lastsUntil(t time.Time) bool { return o.ended.IsZero() || !o.ended.Before(t) }
 
-// outageAt returns the outage that was in progress at a time, or else the one nearest to it. There must be one.
-func outageAt(all []pastOutage, at time.Time) pastOutage {
+// outageAt returns the index of the last outage that was in progress at a time, or else of the one nearest to it. There
+// must be one.
+func outageAt(all []pastOutage, at time.Time) (nearest int) {
 	distance := func(o pastOutage) time.Duration {
 		if o.lastsUntil(at) {
 			return max(o.began.Sub(at), 0)
 		}
 		return at.Sub(o.ended)
 	}
-	nearest := all[0]
-	for _, o := range all[1:] {
+	for n, o := range all {
 		// A time of whole seconds may lie just before the fencing that it names.
-		if distance(o) < max(distance(nearest), time.Second) {
-			nearest = o
+		if distance(o) < max(distance(all[nearest]), time.Second) {
+			nearest = n
 		}
 	}
 	return nearest

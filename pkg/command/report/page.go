@@ -30,6 +30,35 @@ func (r Report) HTML(out io.Writer) error {
 	return nil
 }
 
+//go:embed period.html
+var periodText string
+
+var periodPage = template.Must(template.New("period").Parse(periodText))
+
+// HTML writes the period as a self-contained page with the tables of Text.
+func (p Period) HTML(out io.Writer) error {
+	tables, gaps := p.tables(), p.AllGaps()
+	for _, t := range tables {
+		for _, row := range t.Rows {
+			sanitizeAll(row)
+		}
+	}
+	err := periodPage.Execute(out, map[string]any{"Style": screen.PageStyle, "Title": sanitize(p.title()),
+		"Tables": tables, "Legend": downtimeLegend + " " + sumLegend, "Gaps": sanitizeAll(gaps)})
+	if err != nil {
+		return fmt.Errorf("write the page: %w", err)
+	}
+	return nil
+}
+
+// sanitizeAll modifies texts, and returns them.
+func sanitizeAll(texts []string) []string {
+	for n, text := range texts {
+		texts[n] = sanitize(text)
+	}
+	return texts
+}
+
 // pageData is the input of page.html.
 type pageData struct {
 	Style template.CSS
@@ -103,6 +132,9 @@ var arrivalClasses = map[verify.State]string{
 
 // arrivalClass returns the CSS class of a started instance.
 func (i Instance) arrivalClass() string {
+	if i.NewHostFailed {
+		return arrivalClasses[verify.Unverified]
+	}
 	if o := i.Interruption; i.State == Returned && !o.IsZero() && o.Ended.IsZero() {
 		return arrivalClasses[verify.Unverified]
 	}

@@ -2,24 +2,35 @@ package report
 
 import (
 	"cmp"
+	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"fmt"
-	"maps"
+	"io"
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/status/archive"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
-// Period is all outages since some time.
+// Period is all outages of some time.
 type Period struct {
 	Since time.Time `json:"since"`
+	// Until is zero for a period that lasts until now.
+	Until time.Time `json:"until,omitzero"`
+	// Projects has the sums of each project, ordered by name. Total has those of all.
+	Projects []Project `json:"projects"`
+	Total    Totals    `json:"total"`
+	// Missed are the times of which none of the histories that were read has watched the cluster.
+	Missed []archive.Span `json:"missed"`
 	// Outages has a report for each fencing, oldest first.
 	Outages []Report `json:"outages"`
 	// Gaps lists what is missing beside the gaps of those.
 	Gaps []string `json:"lacks"`
 
-	// isOfProject is true if the reports are limited to some projects.
-	isOfProject bool
+	// project is the ID of the project to which the reports are limited, or "". projectName may be empty.
+	project, projectName string
 }
 
 // add adds the reports of one host, which are oldest first.
@@ -28,7 +39,7 @@ func (p *Period) add(reports []Report) {
 		if n+1 < len(reports) && reports[n+1].ID == r.ID && reports[n+1].Gen > r.Gen && r.Gen > 0 {
 			r.markContinued(reports[n+1])
 		}
-		if len(r.Instances) > 0 || !p.isOfProject {
+		if len(r.Instances) > 0 || p.project == "" {
 			p.Outages = append(p.Outages, r)
 		}
 	}
@@ -56,7 +67,7 @@ func (p Period) AllGaps() []string {
 	gaps := slices.Clone(p.Gaps)
 	for _, r := range p.Outages {
 		for _, gap := range r.Gaps {
-			if gap != fmt.Sprintf(gapEarlierFencing, r.Gen, r.Gen-1) { // the period has that one, too
+			if gap != r.earlierFencingGap() { // the period has that one, too
 				gaps = append(gaps, fmt.Sprintf("for %s at %s, %s", r.Host, r.Fenced.Format(time.RFC3339), gap))
 			}
 		}
@@ -64,13 +75,69 @@ func (p Period) AllGaps() []string {
 	return gaps
 }
 
-// Text formats the period for a terminal: its outages, and then the projects, or the instances of the selected ones.
-func (p Period) Text(terminal screen.Terminal) string {
-	since := p.Since.Format(time.RFC3339)
-	if len(p.Outages) == 0 {
-		return screen.Note("No outage is known since "+since+".", terminal) + gapsText(p.AllGaps(), terminal)
+// scope returns the time and the project that the period covers, as the end of a sentence.
+func (p Period) scope() string {
+	text := "since " + p.Since.Format(time.RFC3339)
+	if !p.Until.IsZero() {
+		text = "from " + p.Since.Format(time.RFC3339) + " until " + p.Until.Format(time.RFC3339)
 	}
-	rows := [][]string{{"FENCED", "INSTANCES", "LONGEST", "HOST"}}
+	switch {
+	case p.projectName != "":
+		text += fmt.Sprintf(" for the project %s (%s)", p.projectName, p.project)
+	case p.project != "":
+		text += " for the project " + p.project
+	}
+	return text
+}
+
+// title introduces the tables, or says that there are none.
+func (p Period) title() string {
+	if len(p.Outages) == 0 {
+		return "No outage is known " + p.scope()
+	}
+	return "The outages " + p.scope()
+}
+
+// table has a heading for a page, and rows that begin with a header.
+type table struct {
+	Heading string
+	Rows    [][]string
+}
+
+// tables returns the outages, the projects, and the instances of a selected project.
+func (p Period) tables() []table {
+	if len(p.Outages) == 0 {
+		return nil
+	}
+	all := []table{{"Outages", p.outageRows()}, {"Projects", p.projectRows()}}
+	if p.project != "" {
+		all = append(all, table{"Instances", p.instanceRows()})
+	}
+	return all
+}
+
+// sumLegend explains the tables of a period.
+const sumLegend = "INSTANCES were down, and STOPPED ones did not run anyway. A project's DOWNTIME is the sum of its " +
+	"instances' within the period, and counts no time twice."
+
+// Text formats the period for a terminal.
+func (p Period) Text(terminal screen.Terminal) string {
+	if len(p.Outages) == 0 {
+		return screen.Note(p.title()+".", terminal) + gapsText(p.AllGaps(), terminal)
+	}
+	text := screen.Note(p.title()+":", terminal)
+	for _, t := range p.tables() {
+		text += "\n" + screen.Grid(t.Rows, terminal)
+	}
+	return text + screen.Note(downtimeLegend+" "+sumLegend, terminal) +
+		screen.Note("For each instance, add --output csv. For one outage: nova-evac report HOST --at FENCED",
+			terminal) +
+		gapsText(p.AllGaps(), terminal)
+}
+
+// outageRows returns a table with a row for each outage.
+func (p Period) outageRows() [][]string {
+	rows := [][]string{{"FENCED", "INSTANCES", "STOPPED", "LONGEST", "HOST"}}
 	for _, r := range p.Outages {
 		instances, host := r.ownInstances(), r.Host
 		switch {
@@ -79,19 +146,11 @@ func (p Period) Text(terminal screen.Terminal) string {
 		case r.Gen > 1:
 			host += fmt.Sprintf(" (generation %d)", r.Gen)
 		}
-		rows = append(rows, []string{r.Fenced.Format(time.RFC3339), fmt.Sprint(len(instances)),
-			downtimesOf(instances).longestText(), host})
+		down := downtimesOf(instances)
+		rows = append(rows, []string{r.Fenced.Format(time.RFC3339), fmt.Sprint(len(down)),
+			fmt.Sprint(len(instances) - len(down)), down.longestText(), host})
 	}
-	text := screen.Note("The outages since "+since+":", terminal) + "\n" + screen.Grid(rows, terminal) + "\n"
-	if p.isOfProject {
-		text += screen.Grid(p.instanceRows(), terminal)
-	} else {
-		text += screen.Grid(p.projectRows(), terminal)
-	}
-	return text + screen.Note(downtimeLegend, terminal) +
-		screen.Note("For each instance, add --output csv. For one outage: nova-evac report HOST --at FENCED",
-			terminal) +
-		gapsText(p.AllGaps(), terminal)
+	return rows
 }
 
 // instanceRows returns a table with a row for each instance and outage.
@@ -110,23 +169,31 @@ func (p Period) instanceRows() [][]string {
 	return rows
 }
 
-// projectRows returns a table with a row for each project, ordered by name.
+// projectRows returns a table with a row for each project, and one for the total of several.
 func (p Period) projectRows() [][]string {
-	byProject := map[string][]Instance{}
-	for _, r := range p.Outages {
-		for _, i := range r.ownInstances() {
-			byProject[i.Project] = append(byProject[i.Project], i)
+	rows := [][]string{{"PROJECT", "OUTAGES", "INSTANCES", "STOPPED", "LONGEST", "DOWNTIME", "ID"}}
+	add := func(name, id string, t Totals) {
+		longest, sum := "-", "-"
+		if t.Instances > 0 {
+			longest, sum = t.longest.String(), t.Downtime.bounds().String()
 		}
+		rows = append(rows, []string{name, fmt.Sprint(t.Outages), fmt.Sprint(t.Instances), fmt.Sprint(t.Stopped),
+			longest, sum, id})
 	}
-	var rows [][]string
-	for _, project := range slices.Sorted(maps.Keys(byProject)) {
-		instances, ids, name := byProject[project], map[string]bool{}, ""
-		for _, i := range instances {
-			ids[i.ID], name = true, cmp.Or(name, i.ProjectName)
-		}
-		rows = append(rows, []string{cmp.Or(name, "-"), fmt.Sprint(len(ids)), downtimesOf(instances).longestText(),
-			cmp.Or(project, unknown)})
+	for _, one := range p.Projects {
+		add(cmp.Or(one.Name, "-"), cmp.Or(one.ID, unknown), one.Totals)
 	}
-	slices.SortStableFunc(rows, func(a, b []string) int { return cmp.Compare(a[0], b[0]) })
-	return slices.Insert(rows, 0, []string{"PROJECT", "INSTANCES", "LONGEST", "ID"})
+	if len(p.Projects) > 1 {
+		add("(total)", "-", p.Total)
+	}
+	return rows
+}
+
+// JSON writes the period, indented. It streams, because a month's text may be larger than all else in memory.
+func (p Period) JSON(out io.Writer) error {
+	if err := jsonv2.MarshalWrite(out, p, json.DefaultOptionsV1(), jsontext.WithIndent("  ")); err != nil {
+		return fmt.Errorf("write the JSON: %w", err)
+	}
+	_, err := io.WriteString(out, "\n")
+	return err
 }

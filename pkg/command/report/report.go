@@ -1,6 +1,7 @@
 // Package report describes a host's outage, from its last sign of life until each of its instances works. A Report
 // covers one fencing, and a Period all those of some days. Gather and Verifier query the cloud; Build is pure. A Site
-// combines them for the command.
+// combines them for the command. Nova and the journal forget, so each supervisor's Keeper stores the reports in the
+// controller's history, from which a Site reads the finished ones.
 //
 // The instances, their states and their attempts come from Nova and the record, so every controller reports the same. A
 // supervisor's journal only adds what neither of them keeps: owners, holds, refused requests, why an instance was
@@ -10,6 +11,8 @@ package report
 
 import (
 	"fmt"
+	"math"
+	"strconv"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -18,7 +21,7 @@ import (
 )
 
 // Report is the history of one evacuation. All times are by Nova's clock, and exact to about a second, because Nova's
-// timestamps are whole seconds.
+// timestamps are whole seconds. The controllers store its JSON, so keys are never renamed.
 type Report struct {
 	// Host is Nova's name of the host. Node is the cluster's name, if it differs.
 	Host string `json:"host"`
@@ -93,6 +96,13 @@ func (s Seconds) MarshalJSON() ([]byte, error) {
 	return fmt.Appendf(nil, "%g", time.Duration(s).Seconds()), nil
 }
 
+// UnmarshalJSON is the reverse of MarshalJSON.
+func (s *Seconds) UnmarshalJSON(text []byte) error {
+	seconds, err := strconv.ParseFloat(string(text), 64)
+	*s = Seconds(math.Round(seconds * float64(time.Second)))
+	return err
+}
+
 // String rounds the duration to whole seconds.
 func (s Seconds) String() string { return time.Duration(s).Round(time.Second).String() }
 
@@ -150,11 +160,15 @@ type Instance struct {
 	Attempts []Attempt `json:"attempts"`
 	// Verification is set only for an instance that was evacuated.
 	Verification Verification `json:"verification,omitzero"`
-	// Interruption is zero for an instance that was stopped anyway, or was deleted.
+	// Interruption is zero for an instance that was stopped anyway, or was deleted before anything was known of it.
 	Interruption Interruption `json:"outage,omitzero"`
 	// Continued is true in a Period if the instance was still down at the host's next fencing, whose report has the
 	// whole downtime.
 	Continued bool `json:"continued,omitempty"`
+	// NewHostFailed is true if On has failed too, before the instance was seen to work. On's report has it as well.
+	NewHostFailed bool `json:"new_host_failed,omitempty"`
+	// Counted is set in a Period. It is the part of the downtime that lies within the period, and in no earlier outage.
+	Counted *Sum `json:"counted,omitempty"`
 
 	// cause is equal for instances whose Why differs only in their names and IDs. It is empty if Why is.
 	cause string

@@ -52,7 +52,8 @@ func (w week) ProjectNames(context.Context) (map[string]string, error) {
 	if w.namesErr != nil {
 		return nil, w.namesErr
 	}
-	return map[string]string{"id-of-shop": "shop", "id-of-mail": "mail", "id-of-idle": "idle"}, nil
+	return map[string]string{"id-of-shop": "shop", "id-of-mail": "mail", "id-of-idle": "idle",
+		"id-of-web": "web", "id-of-web2": "Web"}, nil
 }
 
 // weekSources has outages on the days 0, 3 and 5 of compute-1, and on day 4 of compute-3, which Nova no longer lists.
@@ -114,12 +115,15 @@ func TestPeriodHasEachOutageOnce(t *testing.T) {
 	for _, c := range []struct {
 		name, host, project string
 		since               int
+		until               time.Time
 		namesErr            error
 		want, err           string
 	}{
 		{name: "all", since: -day, want: "shop-1, mail-3 shop-2, mail-4, shop-5"},
 		{name: "one that had begun before", since: 3*day + 100, want: "mail-3 shop-2, mail-4, shop-5"},
 		{name: "not one that had ended", since: 3*day + 400, want: "mail-4, shop-5"},
+		{name: "not one that began after its end", since: day, until: after(5 * day), want: "mail-3 shop-2, mail-4"},
+		{name: "a name of two projects", project: "web", err: "use one of their IDs: id-of-web, id-of-web2"},
 		{name: "none", since: 6 * day},
 		{name: "one host", host: weekHost.Host, since: day, want: "mail-3 shop-2, shop-5"},
 		{name: "a project by its name", project: "Mail", want: "mail-3, mail-4"},
@@ -133,7 +137,7 @@ func TestPeriodHasEachOutageOnce(t *testing.T) {
 			site, err := NewSite(t.Context(), weekSources(c.namesErr), c.project)
 			var p Period
 			if err == nil {
-				p, err = site.Since(t.Context(), c.host, after(c.since))
+				p, err = site.Between(t.Context(), c.host, after(c.since), c.until)
 			}
 			if got := idsOf(p.Outages...); got != c.want || (err == nil) != (c.err == "") ||
 				!strings.Contains(fmt.Sprint(err), c.err) {
@@ -147,23 +151,27 @@ func TestPeriodFindsTheJournalOfARemovedHost(t *testing.T) {
 	from := weekSources(nil)
 	from.Directory = hostname.Directory{}
 	site, siteErr := NewSite(t.Context(), from, "")
-	p, err := site.Since(t.Context(), "", after(day))
+	p, err := site.Between(t.Context(), "", after(day), time.Time{})
 	if got, want := idsOf(p.Outages...), "mail-3 shop-2, mail-4, shop-5"; got != want || p.Outages[0].FencedUnknown {
 		t.Errorf("got %s, %v; want %s, and the time of the first fencing", got, errors.Join(siteErr, err), want)
 	}
 }
 
 func TestPeriodText(t *testing.T) {
-	var text strings.Builder
+	var text, pages strings.Builder
 	for _, project := range []string{"", "shop"} {
 		site, siteErr := NewSite(t.Context(), weekSources(nil), project)
-		p, err := site.Since(t.Context(), "", after(day))
+		p, err := site.Between(t.Context(), "", after(day), time.Time{})
 		if err = errors.Join(siteErr, err); err != nil {
 			t.Fatal(err)
 		}
 		text.WriteString(p.Text(screen.Terminal{Width: 100}) + "----\n")
+		if err := errors.Join(p.ProjectsCSV(&text), p.HTML(&pages)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	golden.Compare(t, "testdata/period.txt", text.String())
+	golden.Compare(t, "testdata/period.html", pages.String())
 }
 
 func TestTimeSelectsAnOutage(t *testing.T) {

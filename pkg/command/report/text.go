@@ -162,12 +162,10 @@ func (r Report) elapsed(t time.Time) string { return Seconds(t.Sub(r.origin())).
 func (r Report) downtimeText(i Instance) string {
 	down := i.Downtime + Seconds(r.Fenced.Sub(r.origin()))
 	switch {
-	case !i.Interruption.IsZero():
-		return i.interruptionText()
+	case i.wasDown():
+		return i.downtime().String()
 	case i.Stopped:
 		return "stopped"
-	case i.State == Deleted:
-		return unknown
 	case i.State.down():
 		return down.String() + "…"
 	case i.Since.IsZero():
@@ -180,6 +178,9 @@ func (r Report) downtimeText(i Instance) string {
 func (i Instance) label() string {
 	if i.State == Remains {
 		return "stays"
+	}
+	if i.NewHostFailed {
+		return "failed again"
 	}
 	return cmp.Or(verificationLabels[i.Verification.State], string(i.State))
 }
@@ -200,8 +201,16 @@ func (i Instance) displayName() string { return record.QuoteName(cmp.Or(i.Name, 
 
 const diskRemark = "its local disk may have been replaced"
 
-// explanations returns Why for each of Instances, or a remark on its disk or its leftover guest. An instance with the
-// same cause as an earlier one refers to that one.
+// newHostRemark returns that an instance's new host has failed, or "" if it has not.
+func (i Instance) newHostRemark() string {
+	if !i.NewHostFailed {
+		return ""
+	}
+	return "its new host " + i.On + " has failed too, before it was seen to work"
+}
+
+// explanations returns Why for each of Instances, or a remark on its disk, its new host or its leftover guest. An
+// instance with the same cause as an earlier one refers to that one.
 func (r Report) explanations() []string {
 	all := make([]string, len(r.Instances))
 	first := map[string]string{} // by cause
@@ -211,7 +220,7 @@ func (r Report) explanations() []string {
 			continue
 		}
 		if i.Why == "" {
-			all[n] = i.leftoverRemark()
+			all[n] = cmp.Or(i.newHostRemark(), i.leftoverRemark())
 			continue
 		}
 		if name, seen := first[i.cause]; seen && i.cause != "" {

@@ -35,9 +35,11 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 		}
 	}
 	all = slices.Concat(r.failureEntries(), b.waitEntries(), b.earlierEntries(), all)
-	slices.SortStableFunc(all, func(x, y TimelineEntry) int { return x.Time.Compare(y.Time) })
+	slices.SortStableFunc(all, earliestFirst)
 	return all
 }
+
+func earliestFirst(x, y TimelineEntry) int { return x.Time.Compare(y.Time) }
 
 // inCausalOrder moves Nova's events within their second, so that they follow the claim and precede the end of the
 // evacuation. Nova's timestamps are whole seconds, and the journal's are exact.
@@ -290,7 +292,7 @@ func (b *builder) journalEntries(r Report) []TimelineEntry {
 	var groups []*group
 	latest := map[string]*group{} // by cause
 	for _, e := range b.Fencing.Events {
-		if journalLabels[e.Name] == "" || !b.isSelected(e.Instance) {
+		if journalLabels[e.Name] == "" {
 			continue
 		}
 		when := b.toNovaClock(e.Time)

@@ -159,7 +159,17 @@ func (b *builder) verification(i Instance) Verification {
 
 // verified counts the instances in a state of verification.
 func (r Report) verified(s verify.State) int {
-	return count(r.Instances, func(i Instance) bool { return i.Verification.State == s })
+	return count(r.Instances, func(i Instance) bool { return i.Verification.State == s && !i.NewHostFailed })
+}
+
+// hasNewHostFailed reports whether an evacuated instance's new host was fenced before the instance was seen to work.
+func (b *builder) hasNewHostFailed(i Instance) bool {
+	requested, working := i.Attempts[len(i.Attempts)-1].Began, i.Interruption.Ended
+	return !i.Stopped && slices.ContainsFunc(b.Fencings[i.On], func(fenced time.Time) bool {
+		fenced = b.toNovaClock(fenced)
+		isAwaited := working.After(fenced) || working.IsZero() && i.Verification.State.Open()
+		return fenced.After(requested) && isAwaited
+	})
 }
 
 // findings returns the instances that need a look, the certain findings first.
@@ -167,6 +177,7 @@ func (r Report) findings() []Instance {
 	var certain, suspected []Instance
 	for _, i := range r.Instances {
 		switch {
+		case i.NewHostFailed: // that explains any finding
 		case i.Verification.Certain:
 			certain = append(certain, i)
 		case i.Verification.State == verify.NeedsLook:

@@ -34,6 +34,9 @@ func (r Report) verificationSummary() string {
 	add(verify.NeedsLook, "needs a look", "need a look")
 	add(verify.Unverified, unverified, unverified)
 	add(verify.Exempt, "exempt from verification", "exempt from verification")
+	if n := count(r.Instances, func(i Instance) bool { return i.NewHostFailed }); n > 0 {
+		parts = append(parts, screen.Plural(n, "whose new host has failed too", "whose new hosts have failed too"))
+	}
 	return strings.Join(parts, ", ")
 }
 

@@ -124,6 +124,9 @@ func TestAlerts(t *testing.T) {
 				onAll("", `nova_evac_warning{host="*",cause="failure_series"}`, "1x30"),
 				onAll("", `nova_evac_warning{host="c4",cause="outside_cluster"}`, "1x30")},
 			firing{"10m": "ControllerDown FailureSeries", "20m": "ControllerDown FailureSeries HostsOutsideCluster"}},
+		"a controller's disk is full": {
+			[]samples{up(""), onAll("", `nova_evac_warning{host="ctl1",cause="history_unwritable"}`, "1x30")},
+			firing{"10m": "HistoryNotKept"}},
 		"a page stays open until restarted supervisors have read its source": {
 			[]samples{up(""), onAll("", needs, "1x4 stale"), unread("verifications", "0x4 1x2 0x20")},
 			firing{"6m": "NeedsOperator", "9m": ""}},

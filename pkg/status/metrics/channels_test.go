@@ -208,6 +208,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			sample: `nova_evac_warning{cause="bmc_mismatch",host="compute-1"} 1`},
 		"Outside": {cluster: warned(status.Warnings{Outside: one}), event: event.Unprotected,
 			sample: `nova_evac_warning{cause="outside_cluster",host="compute-1"} 1`},
+		"History": {cluster: warned(status.Warnings{History: status.HistoryTrouble{Controller: "ctl1", Error: "full"}}),
+			event: event.Unprotected, sample: `nova_evac_warning{cause="history_unwritable",host="ctl1"} 1`},
 		"Hosts": {cluster: census(status.Census{}), sample: `nova_evac_compute_hosts{state="all"} 3`,
 			silent: "all is well"},
 		"Census": {cluster: census(status.Census{}), sample: `nova_evac_compute_hosts_checked 1`,

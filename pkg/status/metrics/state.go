@@ -53,7 +53,7 @@ var (
 		[]string{"host", "entry"}, nil)
 	warningDesc = prometheus.NewDesc("nova_evac_warning",
 		"1 for each warning that is no entry of nova-evac status, by cause: controller_down, outside_cluster, "+
-			"bmc_mismatch, and failure_series with the host *.",
+			"bmc_mismatch, history_unwritable, and failure_series with the host *.",
 		[]string{"host", "cause"}, nil)
 	suspectDesc = prometheus.NewDesc("nova_evac_failure_series_instance_hosts",
 		"In a series of failures, on how many of the failed hosts an instance was. Absent below three, "+

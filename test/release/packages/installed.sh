@@ -172,9 +172,14 @@ echo "== removed"
 systemctl enable nova-evac-check.timer 2>/dev/null
 [ -L /etc/systemd/system/timers.target.wants/nova-evac-check.timer ] || fail "the timer was not enabled"
 echo "nfs4 /var/lib/nova/instances" >/etc/nova-evac/gate-mounts
+history=/var/lib/nova-evac/history
+[ "$(stat -c %a:%u $history $history/watched.json | xargs)" = "700:0 600:0" ] || fail "others can read the history"
+dpkg --remove nova-evac >"$tmp/dpkg" 2>&1 || { cat "$tmp/dpkg"; fail "removing"; }
+[ -s $history/watched.json ] || fail "the history went with the package"
 dpkg --purge nova-evac nova-evac-compute nova-evac-common >"$tmp/dpkg" 2>&1 || { cat "$tmp/dpkg"; fail "purging"; }
 left=$(find /usr /etc/logrotate.d /etc/systemd /var/log -name '*nova[-_]evac*' -not -path '*/src/*')
 [ -z "$left" ] || fail "left behind: $left"
+[ ! -e $history ] || fail "the history is left behind"
 [ ! -e /etc/nova-evac/gate-mounts ] || fail "the noted mounts are left behind"
 [ "$(cat /etc/nova-evac/password)" = secret ] || fail "the operator's file went with the package"
 echo "== done"

@@ -11,6 +11,9 @@
 // A file is missing if the program wrote none. Never edit these files: if one does not open, mend its reader. Only
 // meaning.txt is today's. It shows what the readers conclude from the records and the reasons, and -update writes it.
 //
+// Each directory of histories is a controller's history of outages, as TestHistoryOutlastsTheControllers in test/e2e has
+// logged it. Add one when a key is added, and edit none.
+//
 // The recorder has no running cluster. So the data lacks what a program writes only in one, such as the keys of a
 // clean shutdown, a cold start, a second power-on or a host's storage, the proofs of disks, and
 // a reboot in the journal.
