@@ -109,9 +109,10 @@ type backend struct {
 	nodeOf func(ctx context.Context, names ...string) (string, error)
 }
 
-// recordStore holds the records, the maintenance windows and the verifications.
+// recordStore holds the records, the maintenance windows, the verifications and the drains.
 type recordStore interface {
 	store.Store
+	store.Drains
 	operator.Windows
 }
 

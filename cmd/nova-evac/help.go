@@ -42,6 +42,7 @@ var examples = map[string][]example{
 		{"Empty a host; power it off only after the command has succeeded",
 			"nova-evac maintenance compute-1 --migrate --reason 'new DIMM'"},
 		{"Return the host to service after the work", "nova-evac maintenance compute-1 --end"},
+		{"The same, and give it its instances back", "nova-evac maintenance compute-1 --end --move-back"},
 	},
 	"disarm": {
 		{"Start no evacuation in the whole cloud for two hours", "nova-evac disarm --until 2h --reason 'Ceph upgrade'"},

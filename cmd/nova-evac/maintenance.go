@@ -39,11 +39,16 @@ func maintenanceCommand() *cli.Command {
 			"converge while\nother guests wait. It gets a second try after them, under Nova's own limits.\n\n" +
 			"With --end, it enables the host again, unless an operator has disabled it. It returns when the cluster is\n" +
 			"connected to each host whose pacemaker_remote runs. A fenced host that is off is powered on after its\n" +
-			"evacuation, unless you hold it, or power_on=never is set.",
+			"evacuation, unless you hold it, or power_on=never is set.\n\n" +
+			"With --move-back, it waits until the hosts are protected, and live-migrates back the instances that their " +
+			"last\ndrain has moved. It skips those that have moved since. Repeat the command on any controller to continue.",
 		Flags: slices.Concat(parameterFlags(config.Login, "domain", "records", "state_dir"), []cli.Flag{
 			&cli.StringFlag{Name: "reason", Usage: "`TEXT` that status shows to the operator on call"},
 			&cli.BoolFlag{Name: "end", Usage: "end the maintenance, or the drain", DisableDefaultText: true},
-			&cli.BoolFlag{Name: "migrate", Usage: "first empty the hosts; the options below need this", DisableDefaultText: true},
+			&cli.BoolFlag{Name: "move-back", Usage: "return the drained instances to the hosts, usually with --end",
+				DisableDefaultText: true},
+			&cli.BoolFlag{Name: "migrate", Usage: "first empty the hosts; the options below need this, or --move-back",
+				DisableDefaultText: true},
 		}, drainFlags()),
 		Action: func(c *cli.Context) error {
 			names, err := hostNames(c)
@@ -67,9 +72,12 @@ func maintenanceCommand() *cli.Command {
 			if c.Bool("migrate") {
 				return drainHosts(c, m, names)
 			}
+			if c.Bool("move-back") {
+				return moveBack(c, m, names)
+			}
 			m.Nova, m.Directory, m.NovaErr = maintenanceNova(c)
 			if c.Bool("end") {
-				return endMaintenance(c, m, names)
+				return endMaintenance(c, c.App.Writer, m, names)
 			}
 			return beginMaintenance(c, m, names)
 		},
@@ -184,7 +192,9 @@ func warnOfQuorum(c *cli.Context, out io.Writer, m maintenance.Command, view clu
 	}
 }
 
-func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error {
+// endMaintenance ends the maintenance or the drain of each host. For a host that has neither it fails, unless the
+// command is a --move-back, which may be a repetition.
+func endMaintenance(c *cli.Context, out io.Writer, m maintenance.Command, names []string) error {
 	all, err := m.Disarmings.Disarmed(c.Context)
 	if err != nil {
 		return err
@@ -201,6 +211,8 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 		switch {
 		case exitCode(novaErr) == exitNoNova:
 			return fmt.Errorf("%w. It is unknown whether it is being drained: %v", err, novaErr)
+		case novaErr == nil && services[0].WhyDisabled() != nova.ForDrain && c.Bool("move-back"):
+			continue
 		case novaErr != nil || services[0].WhyDisabled() != nova.ForDrain:
 			return err
 		case !services[0].MayEnable(nova.EndDrain):
@@ -215,11 +227,16 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 		}
 		drained = append(drained, services[0])
 	}
+	defer func() { // last, so that a Nova that does not answer delays nothing
+		if err := storeEndOfDrains(c, m, names); err != nil {
+			m.Notice("WARNING: " + err.Error())
+		}
+	}()
 	for _, service := range drained {
 		if err := m.Nova.Enable(c.Context, service); err != nil {
 			return fmt.Errorf("maintenance: %w", err)
 		}
-		fmt.Fprintf(c.App.Writer, "%s: the drain is over, and the host is enabled\n", service.Host)
+		fmt.Fprintf(out, "%s: the drain is over, and the host is enabled\n", service.Host)
 	}
 	if len(windows) == 0 {
 		return nil
@@ -231,7 +248,7 @@ func endMaintenance(c *cli.Context, m maintenance.Command, names []string) error
 	for _, window := range windows {
 		ending := endings[window.Host]
 		printNotes(c, window.Host, notesAtEnd(ending.InNova))
-		fmt.Fprintf(c.App.Writer, "%s: the maintenance is over%s\n", window.Host, outlook(window.Host, ending))
+		fmt.Fprintf(out, "%s: the maintenance is over%s\n", window.Host, outlook(window.Host, ending))
 	}
 	return nil
 }

@@ -30,22 +30,29 @@ func drainFlags() []cli.Flag {
 			Usage: "let Nova force a migration that does not converge; that " + drain.ForceHazard},
 		&cli.BoolFlag{Name: "drain-only", Usage: "empty the hosts, and begin no maintenance", DisableDefaultText: true},
 		&cli.IntFlag{Name: "parallel", Value: 1,
-			Usage: "`NUMBER` of migrations at a time from each host, as Nova's max_concurrent_live_migrations"},
+			Usage: "`NUMBER` of migrations at a time from each host, or back to it, as Nova's max_concurrent_live_migrations"},
 		timeout, drainFormats.flag(""),
 	}
 }
 
+// moveBackFlags are those of drainFlags that also apply to --move-back.
+var moveBackFlags = []string{"copy-local-disks", "force-complete", "parallel", "migration-timeout", "output"}
+
 // checkDrainFlags refuses the combinations of options in which one would have no effect.
 func checkDrainFlags(c *cli.Context) error {
 	for _, flag := range drainFlags() {
-		if name := flag.Names()[0]; c.IsSet(name) && !c.Bool("migrate") {
+		name := flag.Names()[0]
+		isForMoveBack := c.Bool("move-back") && slices.Contains(moveBackFlags, name)
+		if c.IsSet(name) && !c.Bool("migrate") && !isForMoveBack {
 			return misuse("maintenance: --%s needs --migrate", name)
 		}
 	}
 	switch {
 	case c.Bool("migrate") && c.Bool("end"):
 		return misuse("maintenance: --migrate cannot be combined with --end")
-	case c.IsSet("records") && !c.Bool("end") && !onlyDrains(c):
+	case c.Bool("migrate") && c.Bool("move-back"):
+		return misuse("maintenance: --migrate cannot be combined with --move-back: use that with --end, after the work")
+	case c.IsSet("records") && !c.Bool("end") && !c.Bool("move-back") && !onlyDrains(c):
 		return misuse("maintenance: with --records there is no cluster to park a host in: use --migrate --drain-only")
 	case c.Int("parallel") < 1:
 		return misuse("maintenance: --parallel must be at least 1")
@@ -96,26 +103,35 @@ func drainHosts(c *cli.Context, m maintenance.Command, names []string) error {
 	if c.Bool("dry-run") {
 		return printout{value: drainResult{Report: d.Report()}, text: d.Report().PlanText}.print(c, format)
 	}
-	out := c.App.Writer
-	if format == "json" {
-		out = c.App.ErrWriter
-	}
-	view := &drainView{out: out, display: newDisplay(out), printed: map[string]string{}, now: time.Now}
+	view := newDrainView(c, format)
 	view.print(d.Report().PlanText)
 	err = view.follow(c.Context, d)
 	if err == nil && !onlyDrains(c) {
 		err = beginAfterDrain(c, m, request, d, view)
 	} else if err == nil {
-		fmt.Fprintln(out, "No maintenance has begun: do not switch a machine off. "+endAdvice(options.Hosts))
+		fmt.Fprintln(view.out, "No maintenance has begun: do not switch a machine off. "+endAdvice(options.Hosts))
 	}
+	return printDrainResult(c, format, drainResult{Report: d.Report(), InMaintenance: err == nil && !onlyDrains(c)}, err)
+}
+
+// newDrainView leaves standard output to the JSON, if that is asked for.
+func newDrainView(c *cli.Context, format string) *drainView {
+	out := c.App.Writer
 	if format == "json" {
-		result := drainResult{Report: d.Report(), InMaintenance: err == nil && !onlyDrains(c)}
-		if err != nil {
-			result.Error = err.Error()
-		}
-		return errors.Join(err, printout{value: result}.print(c, format))
+		out = c.App.ErrWriter
 	}
-	return err
+	return &drainView{out: out, display: newDisplay(out), printed: map[string]string{}, now: time.Now}
+}
+
+// printDrainResult prints the JSON, if that is asked for, and returns the run's error.
+func printDrainResult(c *cli.Context, format string, result drainResult, err error) error {
+	if format != "json" {
+		return err
+	}
+	if err != nil {
+		result.Error = err.Error()
+	}
+	return errors.Join(err, printout{value: result}.print(c, format))
 }
 
 // beginAfterDrain begins the maintenance of empty hosts. That takes seconds, in which a user may start an instance. The
@@ -150,7 +166,7 @@ func (conn connections) drainOptions(
 		o.MayGoDown = append(o.MayGoDown, selectors...)
 	}
 	o.CopiesLocalDisks, o.ForcesCompletion = c.Bool("copy-local-disks"), c.Bool("force-complete")
-	o.Nova, o.Records, o.Settings = conn.nova, conn.records.All, conn.cfg.Supervisor
+	o.Nova, o.Records, o.Drains, o.Settings = conn.nova, conn.records.All, conn.records, conn.cfg.Supervisor
 	services, err := m.ServicesOf(c.Context, names)
 	if err != nil {
 		return o, fmt.Errorf("maintenance: %w", err)

@@ -39,7 +39,7 @@ func TestEndOfADrainEnablesNoHostInMaintenance(t *testing.T) {
 			t.Fatal(err)
 		}
 		c := &cli.Context{Context: t.Context(), App: &cli.App{Writer: io.Discard}, Command: &cli.Command{}}
-		endErr := endMaintenance(c, m, []string{"compute-1"})
+		endErr := endMaintenance(c, io.Discard, m, []string{"compute-1"})
 		services, err := m.Nova.Services(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -66,7 +66,7 @@ func TestMaintenanceOfARemovedHostCanBeEnded(t *testing.T) {
 	}
 	var notes strings.Builder
 	c := &cli.Context{Context: t.Context(), App: &cli.App{Writer: io.Discard, ErrWriter: &notes}, Command: &cli.Command{}}
-	err := endMaintenance(c, m, []string{"compute-1"})
+	err := endMaintenance(c, io.Discard, m, []string{"compute-1"})
 	if left, _ := m.Disarmings.Disarmed(t.Context()); err != nil || len(left) > 0 {
 		t.Errorf("got %v and the windows %v, want neither", err, left)
 	}

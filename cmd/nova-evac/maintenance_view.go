@@ -69,24 +69,32 @@ func (v *drainView) log(out io.Writer, line string) {
 	fmt.Fprintln(out, v.printedAt.Format(time.TimeOnly), line)
 }
 
-// follow runs a drain, and prints its result. Its error says how to go on.
-func (v *drainView) follow(ctx context.Context, d *drain.Drain) error {
+// run runs a drain, and prints its result.
+func (v *drainView) run(ctx context.Context, d *drain.Drain) error {
 	for _, e := range d.Report().Instances { // the plan has said so
 		v.printed[e.ID] = e.String()
 	}
 	err := d.Run(ctx, v.show)
 	if errors.Is(err, drain.ErrEvacuating) {
-		return fmt.Errorf("maintenance: %w. Nothing was changed. See 'nova-evac status'", err)
+		return err
 	}
 	if v.display != nil {
 		v.display.draw("")
 	}
 	fmt.Fprintln(v.out)
 	v.print(d.Report().ResultText)
+	return err
+}
+
+// follow is run for a drain that empties hosts. Its error says how to go on.
+func (v *drainView) follow(ctx context.Context, d *drain.Drain) error {
+	err := v.run(ctx, d)
 	const unchanged = "Do not switch a machine off: no maintenance has begun, and the protection is unchanged."
 	switch {
 	case err == nil:
 		return nil
+	case errors.Is(err, drain.ErrEvacuating):
+		return fmt.Errorf("maintenance: %w. Nothing was changed. See 'nova-evac status'", err)
 	case ctx.Err() != nil:
 		err = errInterrupted
 	case errors.Is(err, drain.ErrEnabled):

@@ -8,6 +8,9 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
+// ByOtherUser begins the ID of each request that the API shows as another user's than that of its clients.
+const ByOtherUser = "req-other-"
+
 // Action is a row of an instance's os-instance-actions.
 type Action struct {
 	nova.Action

@@ -63,6 +63,10 @@ func (v verdict) explain() (why, choices string) {
 	case Failed:
 		return v.explainFailure(byState)
 	case NoSharedHost:
+		if v.home != "" {
+			return "its disk is shared, and the monitor of " + v.home + " does not find it",
+				"Check the mount and the monitor of that host: nova-evac check"
+		}
 		return "its disk is shared or declared to be, and the monitor of no usable host finds it",
 			"Enable a host with the same storage. If there is one, " + disks.InstallMonitors
 	case LocalDisk:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
@@ -35,7 +37,9 @@ type site struct {
 	windows []record.Disarmed
 	// onRequest is called before the cloud gets a request.
 	onRequest func(*http.Request)
-	last      *Drain
+	// planner is Plan, unless a test is on the way back.
+	planner func(context.Context, Options) (*Drain, error)
+	last    *Drain
 	// causes are all that the last drain has shown.
 	causes map[Cause]bool
 	// said are the texts that it has shown of the instances with a stall, without repetitions.
@@ -49,7 +53,7 @@ func simulateWith(t *testing.T, cfg novasim.Config, test func(s *site)) {
 	cfg.Hosts, cfg.MigrationLimit = []string{"a", "b", "c"}, 1
 	cfg.MoveTime, cfg.LandTime = cmp.Or(cfg.MoveTime, moveTime), cmp.Or(cfg.LandTime, landTime)
 	synctest.Test(t, func(t *testing.T) {
-		s := &site{T: t, onRequest: func(*http.Request) {}, Cloud: novasim.New(cfg)}
+		s := &site{T: t, planner: Plan, onRequest: func(*http.Request) {}, Cloud: novasim.New(cfg)}
 		var surface api.Config
 		if cfg.ErrsAfterRollback {
 			surface.MaxMicroversion = "2.100"
@@ -66,7 +70,7 @@ func simulateWith(t *testing.T, cfg novasim.Config, test func(s *site)) {
 			ProjectName: "admin", Dial: pipe.Dial})
 		s.must(err)
 		s.options = Options{Parallel: 1, Timeout: 20 * time.Second, Nova: client, Hosts: []string{"a"},
-			Now: time.Now}
+			Drains: store.File{Path: filepath.Join(t.TempDir(), "records")}, Now: time.Now}
 		s.options.Records = func(context.Context) ([]record.Stored, []record.Disarmed, error) { return s.fenced, s.windows, nil }
 		test(s)
 	})
@@ -139,7 +143,7 @@ func (s *site) states() string {
 func (s *site) plan() string {
 	s.Helper()
 	var err error
-	s.last, err = Plan(s.Context(), s.options)
+	s.last, err = s.planner(s.Context(), s.options)
 	s.must(err)
 	return s.states()
 }

@@ -2,7 +2,8 @@
 //
 // The decision is pure: it gives each instance a State, and selects the migrations to request, to abort and to force,
 // and the instances to reset after an abort. A Drain polls Nova and the instance monitors, sends those requests, and
-// watches the guests that have moved. It stores nothing, so another run continues where one has ended.
+// watches the guests that have moved. It stores only when it began, so another run continues where one has ended.
+// The way back, in back.go, is a Drain too.
 package drain
 
 import (
@@ -54,6 +55,8 @@ const (
 	NoSharedHost   Cause = "no_shared_host"   // no usable host shares its disk
 	LocalDisk      Cause = "local_disk"       // its disk would have to be copied, which the operator has not allowed
 	VolumeOnHost   Cause = "volume_on_host"   // a source stores one of its volumes
+	MovedSince     Cause = "moved_since"      // it has moved since the drain that is being undone
+	HostDown       Cause = "host_down"        // the nova-compute that would send it back is down
 )
 
 const (
@@ -72,7 +75,7 @@ const (
 
 // Limits are the operator's limits of a drain.
 type Limits struct {
-	// Parallel is the number of migrations at a time from each host.
+	// Parallel is the number of migrations at a time from each host, or back to each host.
 	Parallel int
 	// Timeout is how long a migration may run. Its time in Nova's queue does not count. Zero leaves the limit to Nova,
 	// whose own grows with the guest.
@@ -89,6 +92,7 @@ func (l Limits) patience() time.Duration { return cmp.Or(l.Timeout, defaultPatie
 type instance struct {
 	nova.Server
 	source    string
+	home      string // its only destination on the way back, and otherwise empty
 	mayGoDown bool
 	group     string             // its server group
 	obstacle  *forecast.Obstacle // from the forecast
@@ -263,6 +267,10 @@ func (i instance) isStuck() bool {
 	return isLeftover || i.unchanged > max(i.limits.patience(), timing.VIFPluggingTimeout)
 }
 
+// lane returns the host whose migrations Limits.Parallel counts. A home gets instances from many sources, and a fault
+// of it must not harm them all at once.
+func (i instance) lane() string { return cmp.Or(i.home, i.source) }
+
 // takesSlot is false for a task that an earlier failure has left behind.
 func (i instance) takesSlot() bool { return !i.isElsewhere() && (i.requests > 0 || i.hasMigration()) }
 
@@ -322,10 +330,10 @@ func decide(instances []instance, parallel int) (d decision) {
 		switch {
 		case !i.takesSlot():
 		case v.state == Migrating:
-			slots[i.source]++
+			slots[i.lane()]++
 			movingGroups[i.group] = true
 		case v.cause == StuckMigration:
-			stuck[i.source]++
+			stuck[i.lane()]++
 		}
 	}
 	needsRoom := false // an instance that must not go down has yet to get its destination
@@ -334,7 +342,7 @@ func decide(instances []instance, parallel int) (d decision) {
 		case v.state != Waiting:
 		case d.hasDoneHarm:
 			d.verdicts[n] = verdict{v.instance, Blocks, NotTried}
-		case stuck[v.source] >= maxStuck:
+		case stuck[v.lane()] >= maxStuck:
 			d.verdicts[n] = v.with(Blocks, NotTried)
 		}
 		needsRoom = needsRoom || !v.mayGoDown && d.verdicts[n].awaitsScheduler()
@@ -345,9 +353,9 @@ func decide(instances []instance, parallel int) (d decision) {
 		awaitsGroup := v.group != "" && movingGroups[v.group]
 		yieldsRoom := v.mayGoDown && needsRoom
 		awaitsOthers := v.isPostponed() && slices.ContainsFunc(d.verdicts, v.comesAfter)
-		if v.state == Waiting && slots[v.source] < parallel && !awaitsGroup && !yieldsRoom && !awaitsOthers {
+		if v.state == Waiting && slots[v.lane()] < parallel && !awaitsGroup && !yieldsRoom && !awaitsOthers {
 			d.migrate = append(d.migrate, v.instance)
-			slots[v.source]++
+			slots[v.lane()]++
 			movingGroups[v.group] = true
 		}
 	}

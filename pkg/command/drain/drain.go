@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
@@ -56,6 +57,8 @@ type Options struct {
 	Witnesses disks.Witnesses
 	// Records reads the records of the fenced hosts, and the maintenance windows.
 	Records func(ctx context.Context) ([]record.Stored, []record.Disarmed, error)
+	// Drains has the period of each host's last drain.
+	Drains store.Drains
 	// Settings are the supervisors', and Unhealthy are the hosts that their evacuations avoid.
 	Settings  settings.Settings
 	Unhealthy []string
@@ -65,6 +68,8 @@ type Options struct {
 // Drain is one run of the command.
 type Drain struct {
 	Options
+	// back is nil unless the run is a way back.
+	back *wayBack
 	// requestedAt is when the last migration was requested, or else when the run began.
 	began, requestedAt time.Time
 	// observedAt is when the last poll began that has succeeded.
@@ -101,13 +106,17 @@ func (d *Drain) note(text string) {
 	}
 }
 
-// Run disables the hosts, and returns nil when they are empty. It calls show after each poll.
+// Run disables the hosts, and returns nil when they are empty. On the way back it disables none, and returns nil when
+// all guests are back. It calls show after each poll.
 func (d *Drain) Run(ctx context.Context, show func(Report)) error {
 	if len(d.evacuating) > 0 {
 		return fmt.Errorf("%w: that of %s", ErrEvacuating, strings.Join(d.evacuating, ", "))
 	}
-	if err := d.disable(ctx); err != nil {
-		return err
+	if d.back == nil {
+		if err := d.disable(ctx); err != nil {
+			return err
+		}
+		d.storeBeginning(ctx)
 	}
 	// The sources of a poll are not read at one instant, so a second poll has to confirm the end.
 	wasFinal, answeredAt := false, d.Now()
@@ -168,13 +177,15 @@ func (d *Drain) watchLeft() (left time.Duration) {
 }
 
 func (d *Drain) result() error {
-	if hasDoneHarm(d.instances()) {
+	switch {
+	case hasDoneHarm(d.instances()):
 		return ErrHarm
+	case d.Report().IsEmpty:
+		return nil
+	case d.back != nil:
+		return ErrNotBack
 	}
-	if !d.Report().IsEmpty {
-		return ErrNotEmpty
-	}
-	return nil
+	return ErrNotEmpty
 }
 
 // disable disables all sources, so that none gets another's instances. Nova's API has no preconditions, and a fencing's
@@ -203,6 +214,12 @@ func (d *Drain) interruption() error {
 		return fmt.Errorf("%w: %s was fenced during the drain", ErrHostDown, s.Host)
 	case hasFailed:
 		return fmt.Errorf("%w: the nova-compute of %s sends no heartbeats", ErrHostDown, s.Host)
+	}
+	if d.back != nil {
+		if err := checkUsable(d.services, d.back.homes); err != nil {
+			return fmt.Errorf("%w: %w", ErrNotReady, err)
+		}
+		return nil
 	}
 	for _, s := range d.services {
 		if s.Enabled && !s.ForcedDown && slices.Contains(d.Hosts, s.Host) {

@@ -22,7 +22,7 @@ func (d *Drain) observeDomains(ctx context.Context) error {
 	d.marks, d.monitorErrs = marks, errs
 	for _, host := range d.Hosts {
 		unlisted := slices.DeleteFunc(slices.Collect(maps.Keys(domains[host])), func(id string) bool {
-			return d.known[id] != nil || !domains[host].isActive(id)
+			return d.known[id] != nil || !domains[host].isActive(id) || !d.concerns(host, id)
 		})
 		if err := d.fetch(ctx, host, unlisted); err != nil {
 			return err
@@ -101,9 +101,9 @@ func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
 }
 
 // allowCopies forgets who else finds the disks of a source, if they may be copied and no destination says yes. They are
-// then as good as local.
+// then as good as local. That does not hold on the way back, which is never worth the loss of a shared storage.
 func (d *Drain) allowCopies() {
-	if !d.CopiesLocalDisks {
+	if !d.CopiesLocalDisks || d.back != nil {
 		return
 	}
 	factsOf, usable, isShared := d.cloud.HostFacts(), d.destinations().usable, map[string]bool{}

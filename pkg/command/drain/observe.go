@@ -33,7 +33,12 @@ func (d *Drain) instances() []instance {
 		i.novaMayErr = d.novaMayErr
 		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
 		i.hasLocalDisk = hasUnsharedDisk(i.Server, factsOf(i.source))
-		i.choice = hosts.choiceFor(i, factsOf(i.source))
+		if d.back == nil {
+			i.choice = hosts.choiceFor(i, factsOf(i.source))
+		} else {
+			i.home = d.back.homeOf[i.ID]
+			i.choice = hosts.homeChoiceFor(i, factsOf(i.source), d.Witnesses.Known.Of(i.source) != nil)
+		}
 		all = append(all, i)
 	}
 	slices.SortFunc(all, func(a, b instance) int {
@@ -123,6 +128,8 @@ func (d *Drain) observeHost(ctx context.Context, host string, isThorough bool) e
 	if err != nil {
 		return err
 	}
+	listed = slices.DeleteFunc(listed, func(s nova.Server) bool { return !d.concerns(host, s.ID) })
+	allocated = slices.DeleteFunc(allocated, func(id string) bool { return !d.concerns(host, id) })
 	findDoubts, stop := prefetch.Start(ctx, func(ctx context.Context) (map[string]nova.Migration, error) {
 		return d.Nova.LiveMigrations(ctx, host, listed, d.Now())
 	})

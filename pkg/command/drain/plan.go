@@ -15,9 +15,14 @@ import (
 )
 
 // Plan returns a Drain whose Report says what is expected. It changes nothing.
-func Plan(ctx context.Context, o Options) (*Drain, error) {
-	d := &Drain{Options: o, began: o.Now(), requestedAt: o.Now(), observedAt: o.Now(),
+func Plan(ctx context.Context, o Options) (*Drain, error) { return newDrain(o).plan(ctx) }
+
+func newDrain(o Options) *Drain {
+	return &Drain{Options: o, began: o.Now(), requestedAt: o.Now(), observedAt: o.Now(),
 		before: map[string]nova.Service{}, known: map[string]*instance{}}
+}
+
+func (d *Drain) plan(ctx context.Context) (*Drain, error) {
 	if err := d.observe(ctx, true); err != nil {
 		return nil, err
 	}
@@ -35,7 +40,9 @@ func Plan(ctx context.Context, o Options) (*Drain, error) {
 	defer stop()
 	d.queryCloud(ctx)
 	pools, _ := listPools() // a pool that is missing gets a warning
-	d.findStorage(pools)
+	if d.back == nil {      // the sources of a way back stay on
+		d.findStorage(pools)
+	}
 	if err := d.observeVolumeUsers(ctx); err != nil {
 		return nil, err
 	}
@@ -73,8 +80,13 @@ func (d *Drain) queryCloud(ctx context.Context) {
 	maps.Copy(d.cloud.RootOnVolume.Value, forecast.QueryInstances(ctx, unknown, d.Nova.RootOnVolume).Value)
 }
 
-// predict makes the forecast for the instances that have yet to move, and for those that have failed to.
+// predict makes the forecast for the instances that have yet to move, and for those that have failed to. The way back
+// needs none: it has no host to choose, and takes none out of use.
 func (d *Drain) predict() {
+	if d.back != nil {
+		d.isForecastStale = false
+		return
+	}
 	var first, last []nova.Server
 	factsOf := d.cloud.HostFacts()
 	for _, server := range d.cloud.ListedInstances() { // only this list has the pins

@@ -19,7 +19,8 @@ type Report struct {
 	Hosts []string `json:"hosts"`
 	// WereEnabled are those of the hosts that were not disabled before this run.
 	WereEnabled []string `json:"were_enabled"`
-	// IsEmpty is true if no guest needs the hosts or is about to, except those that may go down.
+	// IsEmpty is true if no guest needs the hosts or is about to, except those that may go down. On the way back,
+	// it is true if every guest has returned that has not moved since the drain.
 	IsEmpty   bool    `json:"empty"`
 	Instances []Entry `json:"instances"`
 	// VolumeUsers are the guests, on any host, whose volumes the hosts store. Host is the one that stores the volume.
@@ -34,6 +35,8 @@ type Report struct {
 	Notes []string `json:"notes"`
 	// PollErr is set if the last poll has failed.
 	PollErr error `json:"-"`
+
+	isWayBack bool
 }
 
 // Spare says whether the remaining hosts could absorb the failure of one of them after the drain.
@@ -84,6 +87,7 @@ type Entry struct {
 	progress      string // changes at each poll
 	needsSharing  bool   // it waits, and moves only if its undeclared disk turns out to be shared
 	mayBeAccepted bool   // a permission to go down would end its blocking
+	isOnWayBack   bool
 }
 
 // Report returns the state as of the last poll.
@@ -96,7 +100,7 @@ func (d *Drain) Report() Report {
 	waitingWithDisks := 0
 	for _, v := range next.verdicts {
 		r.Notes = append(r.Notes, without(v.mountWarnings(), r.Notes)...)
-		if v.state == Stays && v.hasLocalDisk {
+		if v.state == Stays && v.hasLocalDisk && d.back == nil {
 			withDisks = append(withDisks, v.QuotedName())
 		}
 		if v.hasLocalDisk && (v.state == Waiting || v.state == Busy) {
@@ -127,6 +131,12 @@ func (d *Drain) Report() Report {
 	for _, host := range r.FailingHosts {
 		r.Notes = append(r.Notes, failingHostAdvice(host, slices.Contains(d.Hosts, host)))
 	}
+	if d.back != nil {
+		r.Hosts, r.WereEnabled, r.isWayBack = d.back.homes, []string{}, true
+		r.Instances = append(r.Instances, d.back.skipped...)
+		r.IsEmpty = r.IsEmpty && len(r.In(Blocks)) == 0
+		return r
+	}
 	for _, host := range d.Hosts {
 		if err := d.monitorErrs[host]; err != nil {
 			r.IsEmpty = false
@@ -140,7 +150,7 @@ func (d *Drain) Report() Report {
 func (v verdict) entry(now time.Time) Entry {
 	e := Entry{ID: v.ID, Name: cmp.Or(v.Name, v.ID), Host: v.source, State: v.state, MayGoDown: v.mayGoDown, Cause: v.cause,
 		HasLocalDisk: v.hasLocalDisk, Stall: v.shownStall(), IsForced: v.force.wasAccepted() || v.hasForceAction,
-		WasReset: v.wasReset}
+		WasReset: v.wasReset, isOnWayBack: v.home != ""}
 	switch v.state {
 	case Waiting:
 		if v.isPostponed() {
@@ -173,7 +183,7 @@ func (v verdict) entry(now time.Time) Entry {
 		}
 	case Blocks:
 		e.Why, e.Choices = v.explain()
-		e.mayBeAccepted = v.mayBeAccepted(v.cause)
+		e.mayBeAccepted = v.mayBeAccepted(v.cause) && !e.isOnWayBack
 	}
 	return e
 }
@@ -185,6 +195,9 @@ func (r Report) In(states ...State) []Entry {
 
 func (e Entry) headline() string {
 	labels := map[State]string{Blocks: "BLOCKS THE DRAIN", GoesDown: "goes down with the host"}
+	if e.isOnWayBack {
+		labels[Blocks] = "CANNOT MOVE BACK"
+	}
 	return fmt.Sprintf("%s: %s (%s) %s", e.Host, record.QuoteName(e.Name), e.ID, cmp.Or(labels[e.State], string(e.State)))
 }
 
@@ -210,6 +223,7 @@ func (r Report) PlanText(t screen.Terminal) string {
 			Busy: "waits: ", Migrating: "is migrating: "}[e.State]
 		text, style := prefix+cmp.Or(e.Why, "moves"), screen.Plain
 		switch {
+		case e.State == Stays:
 		case e.Cause != "" && e.MayGoDown && e.State != Blocks:
 			text, style, staying = text+". It may go down", screen.Yellow, staying+1
 		case e.Cause != "":
@@ -225,8 +239,12 @@ func (r Report) PlanText(t screen.Terminal) string {
 	if undeclared > 0 {
 		counts += fmt.Sprintf(", %d only with a shared disk", undeclared)
 	}
-	text := screen.Heading(fmt.Sprintf("Guests on %s: %s, and %d probably cannot.",
-		strings.Join(r.Hosts, ", "), counts, staying), t)
+	subject := "Guests on"
+	if r.isWayBack {
+		subject = "Guests that have left"
+	}
+	text := screen.Heading(fmt.Sprintf("%s %s: %s, and %d probably cannot.",
+		subject, strings.Join(r.Hosts, ", "), counts, staying), t)
 	if len(r.Instances) > 0 {
 		text += "\n" + screen.Grid(rows, t, styles...) + "\n"
 	}
@@ -263,12 +281,19 @@ func (r Report) ProgressText(t screen.Terminal) string {
 
 func (r Report) counts() string {
 	all := len(r.Instances) - len(r.In(Stays, Deleted))
-	return fmt.Sprintf("%s: %d of %d guests have moved.", strings.Join(r.Hosts, ", "), len(r.In(Moved)), all)
+	text := fmt.Sprintf("%s: %d of %d guests have moved", strings.Join(r.Hosts, ", "), len(r.In(Moved)), all)
+	if r.isWayBack {
+		return text + " back."
+	}
+	return text + "."
 }
 
 // ResultText names each guest that has not moved or was harmed, with the cause and the choices.
 func (r Report) ResultText(t screen.Terminal) string {
 	entries := slices.Concat(r.In(Waiting, Migrating, Busy, GoesDown), r.In(Blocks), r.VolumeUsers)
+	if r.isWayBack {
+		entries = append(r.In(Stays), entries...)
+	}
 	var last string
 	if r.HasDoneHarm { // the guests that are down must stand out
 		entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Cause == NotTried })

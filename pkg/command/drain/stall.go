@@ -109,7 +109,7 @@ func (i instance) mustGiveWay() bool {
 func (v verdict) holdsUp(other verdict, starting []instance) bool {
 	hasSameSource, hasSameGroup := other.source == v.source, v.group != "" && other.group == v.group
 	isStarting := slices.ContainsFunc(starting, func(i instance) bool { return i.ID == other.ID })
-	waitsHere := other.state == Waiting && !isStarting && (hasSameSource || hasSameGroup)
+	waitsHere := other.state == Waiting && !isStarting && (other.lane() == v.lane() || hasSameGroup)
 	waitsInNova := other.migration.Status == nova.StatusQueued && hasSameSource
 	return (waitsHere || waitsInNova) && v.comesAfter(other)
 }

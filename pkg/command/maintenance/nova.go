@@ -16,8 +16,8 @@ import (
 // This file is what an operator's command does in Nova. Nova may be down, so no error of its ends the command.
 
 const (
-	// novaTimeout limits each step of the command in Nova.
-	novaTimeout = 30 * time.Second
+	// NovaTimeout limits each step of the command in Nova.
+	NovaTimeout = 30 * time.Second
 	// novaConcurrency is the number of hosts that a step handles concurrently.
 	novaConcurrency = 8
 )
@@ -50,7 +50,7 @@ type InNova struct {
 func (m Command) eachService(
 	ctx context.Context, hosts []string, do func(ctx context.Context, host *InNova),
 ) map[string]InNova {
-	ctx, cancel := context.WithTimeout(ctx, novaTimeout)
+	ctx, cancel := context.WithTimeout(ctx, NovaTimeout)
 	defer cancel()
 	results := make([]InNova, len(hosts))
 	coverage, err := m.Coverage(ctx)

@@ -94,7 +94,7 @@ func TestMaintenanceWorksWhileNovaHangs(t *testing.T) {
 	simulate(t, func(f *fake) {
 		f.novaHangs, f.probe = true, cluster.Unreachable
 		began := time.Now()
-		if inNova := f.begin(); inNova.Err == nil || time.Since(began) > 2*novaTimeout+10*time.Second {
+		if inNova := f.begin(); inNova.Err == nil || time.Since(began) > 2*NovaTimeout+10*time.Second {
 			t.Errorf("after %v: %+v", time.Since(began), inNova)
 		}
 		inNova, err := f.maintenance().End(f.Context(), f.windows())

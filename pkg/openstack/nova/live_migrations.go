@@ -129,7 +129,7 @@ func (s GuestSearch) departures(servers []Server, moves []Migration) map[string]
 		switch {
 		case m.Source != s.Host: // Nova had the instance elsewhere, so it knew of all earlier moves
 			delete(here, m.Instance)
-		case here[m.Instance] && m.mayHaveSwitched():
+		case here[m.Instance] && m.MayHaveSwitched():
 			departures[m.Instance] = append(departures[m.Instance], m)
 		}
 	}
@@ -169,9 +169,9 @@ func (s GuestSearch) hasLeft(ctx context.Context, id string) bool {
 	return errors.Is(err, ErrNotFound) || err == nil && !server.Partial && !strings.EqualFold(server.Host, s.Host)
 }
 
-// mayHaveSwitched reports whether the record is of a live migration whose status allows that the guest has moved.
+// MayHaveSwitched reports whether the record is of a live migration whose status allows that the guest has moved.
 // Only a rollback sets failed or cancelled (_rollback_live_migration), and no guest moves before running.
-func (m Migration) mayHaveSwitched() bool {
+func (m Migration) MayHaveSwitched() bool {
 	return m.Live && m.Dest != "" && (m.Copying() || m.Status == StatusError || m.Status == StatusCompleted)
 }
 

@@ -104,6 +104,14 @@ func (c *Client) WasForced(ctx context.Context, m Migration) (bool, error) {
 	return slices.ContainsFunc(since, Action.forcesMigration), err
 }
 
+// IsOwnLiveMigration reports whether this client's user has requested a live migration. The record has its user only
+// from microversion 2.80 on, and the action always.
+func (c *Client) IsOwnLiveMigration(ctx context.Context, m Migration) (bool, error) {
+	log, err := c.actionLog(ctx, m.Instance)
+	n := log.indexOf(m)
+	return n >= 0 && log.Actions[n].ByUs, err
+}
+
 func (a Action) isCancellation() bool  { return a.Name == "live_migration_cancel" }
 func (a Action) forcesMigration() bool { return a.Name == "live_migration_force_complete" }
 

@@ -14,6 +14,12 @@ func (c *Client) Migrations(ctx context.Context, host string, since time.Time) (
 	return c.completeMigrations(ctx, "list migration records of "+host, url.Values{"host": {host}}, since, allPages)
 }
 
+// MigrationsOf lists an instance's migration records of all types, newest first.
+func (c *Client) MigrationsOf(ctx context.Context, id string) ([]Migration, error) {
+	op, query := "list migration records of instance "+id, url.Values{"instance_uuid": {id}}
+	return c.completeMigrations(ctx, op, query, time.Time{}, allPages)
+}
+
 // Operation is an action with the steps that nova-computes have taken for it.
 type Operation struct {
 	Action

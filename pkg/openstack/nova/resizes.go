@@ -2,10 +2,8 @@ package nova
 
 import (
 	"context"
-	"net/url"
 	"slices"
 	"strings"
-	"time"
 )
 
 // VMResized is the vm_state of an instance whose resize or cold migration nobody has confirmed or reverted yet.
@@ -45,8 +43,7 @@ func (a ActionLog) LastResize(migrations []Migration) (Resize, error) {
 
 // LastResize returns the newest resize or cold migration of an instance, or zero if it has had none.
 func (c *Client) LastResize(ctx context.Context, id string) (Resize, error) {
-	op, query := "list migration records of instance "+id, url.Values{"instance_uuid": {id}}
-	migrations, err := c.completeMigrations(ctx, op, query, time.Time{}, allPages)
+	migrations, err := c.MigrationsOf(ctx, id)
 	if err != nil {
 		return Resize{}, err
 	}
