@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -107,6 +108,61 @@ func TestTheDrainCopiesNoLocalDiskUnasked(t *testing.T) {
 	s.module("nova", args, "")
 	if cloud.Instance(ids[0]).Host == host {
 		t.Error("the instance has not moved")
+	}
+}
+
+func TestMoveBackStopsThePlaybookOnlyForFailures(t *testing.T) {
+	skipUnlessSlow(t)
+	const host = "compute-1"
+	s := newSite(t)
+	cloud, keystone := s.startCloud()
+	s.installProgram(keystone)
+	ids, err := cloud.AddInstances(novasim.Batch{Host: host, Count: 2})
+	s.must(err)
+	login := object{"username": "admin"}
+	s.module("nova", object{"drain": host, "login": login}, "")
+	s.must(cloud.SetService(host, nova.ServiceChange{Status: new("enabled")}))
+	s.must(cloud.Pause(ids[0], ""))
+	back := object{"move_back": host, "login": login}
+	cloud.SetArrivalFault(host, novasim.ArrivalFails)
+	s.module("nova", back, "has not got its instances back")
+	cloud.SetArrivalFault(host, "")
+	s.module("nova", back, "")
+	if paused, active := cloud.Instance(ids[0]).Host, cloud.Instance(ids[1]).Host; paused == host || active != host {
+		t.Errorf("the paused instance is on %s, and the active one on %s", paused, active)
+	}
+}
+
+func TestPatchMovesBackOnlyAfterTheChecks(t *testing.T) {
+	skipUnlessSlow(t)
+	for name, c := range map[string]struct{ checks, summary string }{
+		"they pass": {"- ansible.builtin.debug: {}", "compute-2 is rebooted. Instances moved away: 2, and back: 1."},
+		"they fail": {"- {ansible.builtin.fail: {msg: sick}, when: nova_evac_moved_away is defined}", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, roles := newSite(t), collection+"roles/"
+			s.fakeProgram("plugins/modules/nova.py", `case $2 in --help) echo --move-back --copy-local-disks; exit;; esac
+				echo "$*" >>`+s.path("calls")+`
+				echo '{"notes": [], "failing_hosts": [], "instances": [{"state": "moved"}]}'`)
+			for _, file := range []string{"survey", "controllers", "reboot"} {
+				s.write(roles+"patch/tasks/"+file+".yml", "[]")
+			}
+			s.write(roles+"site/tasks/protected.yml", "[]")
+			s.write(roles+"patch/tasks/maintenance.yml", "- ansible.builtin.set_fact: {nova_evac_moved_away: {moved: 2}}")
+			s.write("checks.yml", c.checks)
+			out, err := s.patch(object{"keystone": "", "ports": object{"first": 1, "second": 2, "operator": 3, "redfish": 4},
+				"nova_evac_patch_migrate": true, "nova_evac_patch_move_back": true, "nova_evac_patch_controllers": false,
+				"nova_evac_patch_host_checks": s.path("checks.yml")})
+			calls, _ := os.ReadFile(s.path("calls")) // there is no file without a call
+			_, summary, _ := strings.Cut(out, "PLAY [Report]")
+			passes := c.summary != ""
+			if (err == nil) != passes || (len(calls) > 0) != passes || strings.Contains(out, "sick") == passes {
+				t.Errorf("got %v and the calls %q, want a success: %v\n%s", err, calls, passes, out)
+			}
+			if !strings.Contains(summary, c.summary) {
+				t.Errorf("got the summary %q, want %q", summary, c.summary)
+			}
+		})
 	}
 }
 

@@ -8,6 +8,11 @@ argument_specs:
           Required for compute hosts. With true, their instances are live-migrated first, and the playbook stops if a
           guest remains. With false, they are down during the reboot.
         type: bool
+      nova_evac_patch_move_back:
+        description: >-
+          With nova_evac_patch_migrate, live-migrate the instances back after each host's checks. Nothing moves back
+          after a failure.
+        type: bool
       nova_evac_patch_copy_local_disks:
         description: Let the migrations copy local disks. Nova can lose the disk of a guest that powers off during the copy.
         type: bool

@@ -30,3 +30,23 @@
 - name: Run your checks for every host, after the maintenance
   ansible.builtin.include_tasks: "{{ nova_evac_patch_host_checks | nova_evac.ha.local_path }}"
   when: nova_evac_patch_host_checks is defined
+
+# A failure of any task above ends the playbook first. Without --end, this leaves an operator's new maintenance alone.
+- name: Migrate the instances back
+  nova_evac.ha.nova:
+    login: "{{ nova_evac_login }}"
+    move_back: "{{ nova_evac_machine.node }}"
+    copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"
+    timeout: "{{ nova_evac_patch_timeout | default(omit) }}"
+  register: nova_evac_moved_back
+  when: nova_evac_moves_back | bool
+  delegate_to: "{{ nova_evac_leader }}"
+
+- name: Note the host's result
+  ansible.builtin.set_fact:
+    nova_evac_result:
+      - >-
+        {{ inventory_hostname }} is rebooted. Instances moved away: {{ nova_evac_moved_away.moved | default(0) }},
+        and back: {{ nova_evac_moved_back.moved | default(0) }}.
+      - "{{ nova_evac_moved_back.left | default([]) }}"
+  when: not ansible_check_mode

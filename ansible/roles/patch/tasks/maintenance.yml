@@ -13,6 +13,7 @@
         allow_down: "{{ nova_evac_patch_allow_down }}"
         copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"
         timeout: "{{ nova_evac_patch_timeout | default(omit) }}"
+      register: nova_evac_moved_away
       when: nova_evac_patch_migrate | bool
       delegate_to: "{{ nova_evac_leader }}"
 

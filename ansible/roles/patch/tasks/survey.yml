@@ -66,3 +66,11 @@
   throttle: 2  # each forecast reads the whole cloud
   when: nova_evac_is_compute and nova_evac_patch_migrate | bool
   delegate_to: "{{ nova_evac_leader }}"
+
+- name: Require a nova-evac that moves instances back
+  nova_evac.ha.nova:
+    login: "{{ nova_evac_login }}"
+    move_back: "{{ nova_evac_machine.node }}"
+  check_mode: true
+  when: nova_evac_moves_back | bool
+  delegate_to: "{{ nova_evac_leader }}"

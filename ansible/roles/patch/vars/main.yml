@@ -9,6 +9,10 @@ nova_evac_end:
   - >-
     {{ nova_evac_prefix | join(' ') }} cibadmin --query --xpath "//nvpair[contains(@value, '{{ nova_evac_mark }}')]";
     case $? in 0) exec /usr/sbin/nova-evac maintenance --end {{ nova_evac_machine.node | quote }};; 105) ;; *) exit 1;; esac
+# A host whose BMC is broken is not protected, so its instances are better off where they are.
+nova_evac_moves_back: >-
+  {{ nova_evac_is_compute and nova_evac_patch_migrate | bool and nova_evac_patch_move_back | bool
+     and nova_evac_machine.node not in nova_evac_broken_bmcs }}
 # The filter bool would take any other value, such as a misspelt true, for false.
 nova_evac_booleans: ["true", "yes", "on", "1", "false", "no", "off", "0"]
 # Prints something on a host with an OSD that runs, also in a container, or with the directory of one that is down.
