@@ -26,6 +26,8 @@ func drainFlags() []cli.Flag {
 			"IDs, or `SELECTORS` as in instance_rules, such as name:test-*,tag:gpu"},
 		&cli.BoolFlag{Name: "copy-local-disks", DisableDefaultText: true,
 			Usage: "let Nova copy local disks; it can lose the disk of a guest that powers off during the copy"},
+		&cli.BoolFlag{Name: "move-stopped", DisableDefaultText: true,
+			Usage: "also move the stopped instances, by cold migration; they do not move back"},
 		&cli.BoolFlag{Name: "force-complete", DisableDefaultText: true,
 			Usage: "let Nova force a migration that does not converge; that " + drain.ForceHazard},
 		&cli.BoolFlag{Name: "drain-only", Usage: "empty the hosts, and begin no maintenance", DisableDefaultText: true},
@@ -166,6 +168,7 @@ func (conn connections) drainOptions(
 		o.MayGoDown = append(o.MayGoDown, selectors...)
 	}
 	o.CopiesLocalDisks, o.ForcesCompletion = c.Bool("copy-local-disks"), c.Bool("force-complete")
+	o.MovesStopped = c.Bool("move-stopped")
 	o.Nova, o.Records, o.Drains, o.Settings = conn.nova, conn.records.All, conn.records, conn.cfg.Supervisor
 	services, err := m.ServicesOf(c.Context, names)
 	if err != nil {

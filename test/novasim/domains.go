@@ -127,6 +127,9 @@ func (c *Cloud) domain(i *instance, h *host) instancemonitor.Domain {
 // powerState is the instance's power state in Nova's database. It follows from the vm_state, which the same periodic
 // task corrects, except in error: such an instance may or may not have a guest.
 func (c *Cloud) powerState(i *instance) nova.PowerState {
+	if i.moved != nil && i.moved.vmState == "stopped" {
+		return nova.PowerShutDown
+	}
 	switch i.vmState {
 	case "active", "rescued", "resized":
 		return nova.PowerRunning

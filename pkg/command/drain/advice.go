@@ -35,6 +35,9 @@ var stateChoices = map[string]string{
 
 // explain returns the cause as a clause, and the choices as sentences.
 func (v verdict) explain() (why, choices string) {
+	if v.isCold() {
+		return v.explainCold()
+	}
 	events := "To see what Nova has done: openstack server event list " + v.ID
 	byState := cmp.Or(stateChoices[v.VMState], "Find out why: openstack server event list ") + v.ID
 	switch v.cause {

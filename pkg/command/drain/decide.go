@@ -3,7 +3,7 @@
 // The decision is pure: it gives each instance a State, and selects the migrations to request, to abort and to force,
 // and the instances to reset after an abort. A Drain polls Nova and the instance monitors, sends those requests, and
 // watches the guests that have moved. It stores only when it began, so another run continues where one has ended.
-// The way back, in back.go, is a Drain too.
+// The way back, in back.go, is a Drain too. cold.go moves the stopped instances.
 package drain
 
 import (
@@ -57,6 +57,9 @@ const (
 	VolumeOnHost   Cause = "volume_on_host"   // a source stores one of its volumes
 	MovedSince     Cause = "moved_since"      // it has moved since the drain that is being undone
 	HostDown       Cause = "host_down"        // the nova-compute that would send it back is down
+	Reverted       Cause = "reverted"         // its cold migration was reverted
+	Unconfirmed    Cause = "unconfirmed"      // its cold migration can be neither confirmed nor reverted
+	ColdError      Cause = "cold_error"       // its cold migration has left it in error
 )
 
 const (
@@ -101,6 +104,7 @@ type instance struct {
 	hasLocalDisk bool
 	choice       choice
 	watch
+	cold coldMove
 
 	// wasOnSource is true once Nova has had it on the source. isGone is true if Nova has no such instance.
 	wasOnSource, isGone bool
@@ -164,6 +168,10 @@ var table = []row{
 	{Blocks, Unreadable, when(instance.isUnreadable)},
 	{Blocks, UnknownToNova, when(instance.isUnknown, instance.hasGuest)},
 	{Deleted, "", when(instance.isUnknown)},
+	{Blocks, ColdError, when(instance.hasErredCold)},
+	{Blocks, Unconfirmed, when(instance.staysResized)},
+	{Blocks, StuckMigration, when(instance.isMovingCold, instance.isStuck)},
+	{Migrating, "", when(instance.isMovingCold)},
 	{Blocks, SecondGuest, when(instance.wasLostInMigration)},
 	{Blocks, StuckMigration, when(instance.isMigrating, instance.isStuck)},
 	{Migrating, "", when(instance.isMigrating)},
@@ -177,6 +185,13 @@ var table = []row{
 	{Blocks, Failed, when(instance.isInErrorByMigration)},
 	{Busy, "", when(instance.needsReset)},
 	{Blocks, Aborted, when(instance.isInErrorByAbort)},
+	{Blocks, SecondGuest, when(instance.needsColdMove, instance.mayRunElsewhere)},
+	{Blocks, Reverted, when(instance.needsColdMove, instance.wasReverted)},
+	{Blocks, Failed, when(instance.needsColdMove, instance.hasFailedCold)},
+	{Blocks, LocalDisk, when(instance.needsColdMove, instance.hasNoChoice, instance.needsCopy)},
+	{Blocks, NoSharedHost, when(instance.needsColdMove, instance.hasNoChoice)},
+	{Blocks, Refused, when(instance.needsColdMove, instance.wasRefusedCold)},
+	{Waiting, "", when(instance.needsColdMove)},
 	{Stays, "", when(instance.isOff)},
 	{Blocks, Paused, when(instance.isPaused)},
 	{Blocks, WrongState, when(instance.isNotActive)},
@@ -267,12 +282,25 @@ func (i instance) isStuck() bool {
 	return isLeftover || i.unchanged > max(i.limits.patience(), timing.VIFPluggingTimeout)
 }
 
+// dest returns the host that has accepted its migration, or "" if none has.
+func (i instance) dest() string {
+	if i.isMovingCold() {
+		return i.cold.record.Dest
+	}
+	return i.migration.Dest
+}
+
 // lane returns the host whose migrations Limits.Parallel counts. A home gets instances from many sources, and a fault
 // of it must not harm them all at once.
 func (i instance) lane() string { return cmp.Or(i.home, i.source) }
 
 // takesSlot is false for a task that an earlier failure has left behind.
-func (i instance) takesSlot() bool { return !i.isElsewhere() && (i.requests > 0 || i.hasMigration()) }
+func (i instance) takesSlot() bool {
+	return i.isMovingCold() || !i.isElsewhere() && (i.requests > 0 || i.hasMigration())
+}
+
+// goesLast reports whether it leaves the room to the guests that must not go down.
+func (i instance) goesLast() bool { return i.mayGoDown || i.needsColdMove() }
 
 // verdict is an instance with its state.
 type verdict struct {
@@ -300,15 +328,17 @@ func (i instance) with(state State, cause Cause) verdict {
 // mayBeAccepted reports whether an operator's permission to go down covers a cause. It covers no harm that the drain has
 // done. In the other exceptions it is unknown where the guest runs, so its start after the boot could be the second one.
 func (i instance) mayBeAccepted(c Cause) bool {
-	isInErrorByDrain := i.isInErrorByMigration() || i.isInErrorByAbort()
-	return !isInErrorByDrain && !slices.Contains([]Cause{SecondGuest, Unreadable, StuckMigration, GuestDown}, c)
+	isInErrorByDrain := i.isInErrorByMigration() || i.isInErrorByAbort() || i.hasErredCold()
+	exceptions := []Cause{SecondGuest, Unreadable, StuckMigration, GuestDown, Unconfirmed}
+	return !isInErrorByDrain && !slices.Contains(exceptions, c)
 }
 
-// decision has the state of each instance, those to migrate or reset now, and those whose migration to abort or to
-// force.
+// decision has the state of each instance, those to migrate or reset now, and those whose migration to abort, to
+// force, to confirm or to revert.
 type decision struct {
 	verdicts                     []verdict
 	migrate, reset, abort, force []instance
+	confirm, revert              []instance
 	// hasDoneHarm is true if no further migration may begin.
 	hasDoneHarm bool
 }
@@ -326,6 +356,12 @@ func decide(instances []instance, parallel int) (d decision) {
 		}
 		if i.needsForce() {
 			d.force = append(d.force, i)
+		}
+		if i.needsConfirmation() {
+			d.confirm = append(d.confirm, i)
+		}
+		if i.needsRevert() {
+			d.revert = append(d.revert, i)
 		}
 		switch {
 		case !i.takesSlot():
@@ -345,13 +381,13 @@ func decide(instances []instance, parallel int) (d decision) {
 		case stuck[v.lane()] >= maxStuck:
 			d.verdicts[n] = v.with(Blocks, NotTried)
 		}
-		needsRoom = needsRoom || !v.mayGoDown && d.verdicts[n].awaitsScheduler()
+		needsRoom = needsRoom || !v.goesLast() && d.verdicts[n].awaitsScheduler()
 	}
 	largestFirst := func(a, b verdict) int { return cmp.Compare(b.size, a.size) }
 	for _, v := range slices.SortedStableFunc(slices.Values(d.verdicts), largestFirst) {
 		// The scheduler's filters do not see a member of the group that is on its way.
 		awaitsGroup := v.group != "" && movingGroups[v.group]
-		yieldsRoom := v.mayGoDown && needsRoom
+		yieldsRoom := v.goesLast() && needsRoom
 		awaitsOthers := v.isPostponed() && slices.ContainsFunc(d.verdicts, v.comesAfter)
 		if v.state == Waiting && slots[v.lane()] < parallel && !awaitsGroup && !yieldsRoom && !awaitsOthers {
 			d.migrate = append(d.migrate, v.instance)
@@ -373,7 +409,7 @@ func decide(instances []instance, parallel int) (d decision) {
 }
 
 func (v verdict) awaitsScheduler() bool {
-	return v.state == Waiting || v.state == Migrating && v.takesSlot() && v.migration.Dest == ""
+	return v.state == Waiting || v.state == Migrating && v.takesSlot() && v.dest() == ""
 }
 
 func (d decision) isFinal() bool {
@@ -386,7 +422,7 @@ func failedHost(
 	before map[string]nova.Service, now []nova.Service, sources []string, instances []instance,
 ) (failed nova.Service, found bool) {
 	for _, s := range now {
-		isDestination := slices.ContainsFunc(instances, func(i instance) bool { return i.migration.Dest == s.Host })
+		isDestination := slices.ContainsFunc(instances, func(i instance) bool { return i.dest() == s.Host })
 		isInvolved := isDestination || slices.Contains(sources, s.Host)
 		wentDown := before[s.Host].Up && !s.Up && !s.Partial
 		if isInvolved && wentDown || s.ForcedDown && !before[s.Host].ForcedDown {

@@ -36,10 +36,19 @@ func TestTheTable(t *testing.T) {
 	putInError := func(i *instance) { i.VMState, i.wasPutInError = "error", true }
 	erredByAbort := func(i *instance) { i.VMState, i.hasErred = "error", true }
 	uploading := func(i *instance) { i.TaskState = "image_uploading" }
+	movingCold := func(i *instance) {
+		i.Host, i.VMState = "b", nova.VMResized
+		i.cold = coldMove{isUnderWay: true, record: nova.Migration{ID: 1, Dest: "b", Status: nova.StatusFinished}}
+	}
+	stopped := func(i *instance) { i.VMState, i.PowerState, i.cold.isAsked = "stopped", nova.PowerShutDown, true }
 	examples := []instance{
 		running(func(i *instance) { i.Server = nova.Server{Partial: true} }),
 		running(gone, func(i *instance) { i.domain = &instancemonitor.Domain{State: instancemonitor.Running} }),
 		running(gone, withRecord(nova.StatusRunning)),
+		running(hasLeft, inError, func(i *instance) { i.cold.hasErred = true }),
+		running(movingCold, forLong),
+		running(movingCold, forLong, func(i *instance) { i.cold.record.Status = nova.StatusConfirming }),
+		running(movingCold),
 		running(migrating, func(i *instance) { i.doubt = nova.Migration{ID: 1, Status: nova.StatusCompleted} }),
 		running(migrating, forLong),
 		running(hasLeft, withRecord(nova.StatusRunning)), // the source still cleans up
@@ -55,6 +64,15 @@ func TestTheTable(t *testing.T) {
 			i.isOwnAbort, i.isWitnessed, i.domain = true, true, &instancemonitor.Domain{State: instancemonitor.Running}
 		}),
 		running(erredByAbort),
+		running(stopped, func(i *instance) { i.doubt.ID = 1 }),
+		running(stopped, func(i *instance) { i.cold.revertedFrom = "b" }),
+		running(stopped, func(i *instance) {
+			i.cold.setbacks = slices.Repeat([]setback{{record: nova.Migration{Dest: "b"}}}, maxCopies)
+		}),
+		running(stopped, func(i *instance) { i.choice = choice{mustName: true, seemsLocal: true} }),
+		running(stopped, func(i *instance) { i.choice.mustName = true }),
+		running(stopped, func(i *instance) { i.cold.requests = maxRequests }),
+		running(stopped),
 		running(inError, func(i *instance) { i.PowerState = nova.PowerShutDown }),
 		running(func(i *instance) { i.PowerState = nova.PowerPaused }),
 		running(inError),
@@ -75,7 +93,7 @@ func TestTheTable(t *testing.T) {
 		if e := i.judge().entry(time.Time{}); e.State == Blocks && (e.Why == "" || e.Choices == "") {
 			t.Errorf("example %d is not explained: %+v", n, e)
 		}
-		if isRequested := len(decide([]instance{i}, 1).migrate) > 0; isRequested != (n == len(table)-1) {
+		if isRequested := len(decide([]instance{i}, 1).migrate) > 0; isRequested != (table[n].state == Waiting) {
 			t.Errorf("example %d is migrated: %v", n, isRequested)
 		}
 	}

@@ -122,6 +122,9 @@ func (d *Drain) destinations() destinations {
 	for _, i := range d.known {
 		all.sharing[i.source] = all.sharing[i.source].with(*i)
 		all.avoided = append(all.avoided, i.failingHosts()...)
+		if i.wasReverted() {
+			all.avoided = append(all.avoided, i.cold.revertedFrom)
+		}
 		if i.firstTry.stall == Silent {
 			all.avoided = append(all.avoided, i.firstTry.dest)
 		}
@@ -207,8 +210,8 @@ func (d *Drain) routes(next []instance) map[string]nova.Route {
 		for _, host := range i.failingHosts() {
 			failed[host]++
 		}
-		if i.isElsewhere() || i.isMigrating() {
-			count(i.ID, cmp.Or(i.migration.Dest, i.named), i.migration.Dest != "")
+		if i.isElsewhere() || i.isMigrating() || i.isMovingCold() {
+			count(i.ID, cmp.Or(i.dest(), i.named), i.dest() != "")
 		}
 	}
 	slices.Sort(unplaced)

@@ -53,6 +53,8 @@ type Options struct {
 	// CopiesLocalDisks lets Nova copy the disks that are not known to be shared. Otherwise such an instance moves only
 	// to a host that turns out to share its disk.
 	CopiesLocalDisks bool
+	// MovesStopped has the stopped instances cold-migrated, and our earlier cold migrations ended.
+	MovesStopped bool
 	// Witnesses are the hosts whose monitors are asked.
 	Witnesses disks.Witnesses
 	// Records reads the records of the fenced hosts, and the maintenance windows.
@@ -81,8 +83,10 @@ type Drain struct {
 	known    map[string]*instance
 	// monitorErrs has the hosts whose monitors have not listed the domains in the last poll.
 	monitorErrs map[string]error
-	// marks are from the last poll. disksAskedAt is when the monitors were last asked about the sources' disks.
+	// marks and their view are from the last poll. disksAskedAt is when the monitors were last asked about the sources'
+	// disks.
 	marks              disks.Reports
+	view               disks.View
 	disksAskedAt       time.Time
 	wereEnabled, notes []string // as in Report
 

@@ -93,7 +93,7 @@ func (i instance) watchedUntil() time.Time {
 func hasDoneHarm(instances []instance) bool {
 	inError := 0
 	for _, i := range instances {
-		if i.wentDown {
+		if i.wentDown || i.hasErredCold() { // the latter may have cost a disk
 			return true
 		}
 		if i.wasPutInError {

@@ -19,7 +19,7 @@ func (d *Drain) observeDomains(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	d.marks, d.monitorErrs = marks, errs
+	d.marks, d.view, d.monitorErrs = marks, disks.NewView(marks), errs
 	for _, host := range d.Hosts {
 		unlisted := slices.DeleteFunc(slices.Collect(maps.Keys(domains[host])), func(id string) bool {
 			return d.known[id] != nil || !domains[host].isActive(id) || !d.concerns(host, id)
@@ -95,7 +95,7 @@ func (d *Drain) observeDisks(ctx context.Context, isThorough bool) {
 	}
 	if isDue {
 		d.disksAskedAt = d.Now()
-		d.cloud.Disks = d.cloud.Disks.With(disks.NewView(d.marks).Ask(ctx, d.Witnesses.Monitors, sources))
+		d.cloud.Disks = d.cloud.Disks.With(d.view.Ask(ctx, d.Witnesses.Monitors, sources))
 		d.allowCopies()
 	}
 }

@@ -33,9 +33,15 @@ func (d *Drain) instances() []instance {
 		i.novaMayErr = d.novaMayErr
 		i.obstacle, i.size = d.forecast.Obstacles[i.ID], d.forecast.Sizes[i.ID]
 		i.hasLocalDisk = hasUnsharedDisk(i.Server, factsOf(i.source))
-		if d.back == nil {
+		switch {
+		case i.needsColdMove():
+			i.choice = d.coldChoiceFor(i, hosts, factsOf(i.source))
+			if i.obstacle != nil && i.obstacle.ID != forecast.NoHostObstacle { // the others are those of a live migration
+				i.obstacle = nil
+			}
+		case d.back == nil:
 			i.choice = hosts.choiceFor(i, factsOf(i.source))
-		} else {
+		default:
 			i.home = d.back.homeOf[i.ID]
 			i.choice = hosts.homeChoiceFor(i, factsOf(i.source), d.Witnesses.Known.Of(i.source) != nil)
 		}
@@ -88,6 +94,11 @@ func (d *Drain) observe(ctx context.Context, isThorough bool) error {
 	}
 	d.cloud.Aggregates.Value, d.observedAt = aggregates, began
 	d.observeDisks(ctx, isThorough)
+	for _, i := range d.known {
+		if err := d.observeColdMove(ctx, i); err != nil {
+			return err
+		}
+	}
 	d.observeProgress(ctx) // last, so that an abort rests on the newest status
 	if isThorough {
 		return d.observeVolumeUsers(ctx)
@@ -215,14 +226,18 @@ func (d *Drain) showEach(ctx context.Context, ids []string) (map[string]nova.Ser
 	})
 }
 
+func (d *Drain) newInstance(source string) *instance {
+	return &instance{source: source, cold: coldMove{isAsked: d.MovesStopped}}
+}
+
 // update takes Nova's view of an instance that concerns a host.
 func (d *Drain) update(host string, server nova.Server) {
 	i := d.known[server.ID]
 	if i == nil || server.Host == host && !i.wasLastOn(host) { // it has arrived, so its drain begins anew
-		i = &instance{source: host}
+		i = d.newInstance(host)
 		d.known[server.ID] = i
 	}
-	if !hasSameState(server, i.Server) || !i.isBusy() && !i.isMigrating() {
+	if !hasSameState(server, i.Server) || !i.isBusy() && !i.isMigrating() && !i.isMovingCold() {
 		i.changedAt = d.Now()
 	}
 	i.Server, i.isGone = server, false
@@ -238,7 +253,7 @@ func (d *Drain) novaTime(local time.Time) time.Time {
 }
 
 func (i instance) wasLastOn(host string) bool {
-	return i.source == host && (i.Host == host || i.Partial)
+	return i.source == host && (i.Host == host || i.Partial || i.isMovingCold()) // a revert is no arrival
 }
 
 // updateMigrations gives each instance of a host its migration. A record from before this run counts only with the task,

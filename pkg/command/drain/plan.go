@@ -23,6 +23,11 @@ func newDrain(o Options) *Drain {
 }
 
 func (d *Drain) plan(ctx context.Context) (*Drain, error) {
+	if d.MovesStopped {
+		if err := d.findColdMoves(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if err := d.observe(ctx, true); err != nil {
 		return nil, err
 	}
@@ -31,7 +36,7 @@ func (d *Drain) plan(ctx context.Context) (*Drain, error) {
 		return nil, err
 	}
 	for _, i := range d.instances() {
-		if !d.before[i.source].Up && i.HasGuest() {
+		if !d.before[i.source].Up && (i.HasGuest() || i.needsColdMove() || i.isMovingCold()) {
 			return nil, fmt.Errorf("%w: no instance can migrate without the nova-compute of %s", ErrHostDown, i.source)
 		}
 	}
@@ -92,7 +97,7 @@ func (d *Drain) predict() {
 	for _, server := range d.cloud.ListedInstances() { // only this list has the pins
 		switch i := d.known[server.ID]; {
 		case i == nil || !i.judge().needsHost():
-		case d.MayGoDown.Select(server, factsOf(i.source)):
+		case d.MayGoDown.Select(server, factsOf(i.source)), i.needsColdMove():
 			last = append(last, server)
 		default:
 			first = append(first, server)

@@ -100,10 +100,11 @@ func (d *Drain) Report() Report {
 	waitingWithDisks := 0
 	for _, v := range next.verdicts {
 		r.Notes = append(r.Notes, without(v.mountWarnings(), r.Notes)...)
-		if v.state == Stays && v.hasLocalDisk && d.back == nil {
+		staysOff := v.state == Stays || v.state == GoesDown && v.needsColdMove()
+		if staysOff && v.hasLocalDisk && d.back == nil {
 			withDisks = append(withDisks, v.QuotedName())
 		}
-		if v.hasLocalDisk && (v.state == Waiting || v.state == Busy) {
+		if v.hasLocalDisk && (v.state == Waiting || v.state == Busy) && !v.isCold() {
 			waitingWithDisks++
 		}
 		if v.wasOnSource || v.state != Moved && v.state != Deleted { // not a stale allocation, nor a migration's
@@ -157,10 +158,16 @@ func (v verdict) entry(now time.Time) Entry {
 			e.Why = v.describePostponement()
 		} else if v.obstacle != nil {
 			e.Cause, e.Why = Cause(v.obstacle.ID), "probably cannot move: "+v.obstacle.Explanation()
+		} else if v.isCold() {
+			e.Why = "moves by cold migration"
 		} else if v.hasLocalDisk {
 			e.Why, e.needsSharing = v.outlookOfDisk(), v.choice.keepsDisks
 		}
 	case Migrating:
+		if v.isCold() {
+			e.To, e.Why = v.coldDest(), v.describeColdMove()
+			break
+		}
 		e.To, e.Why, e.Choices = v.migration.Dest, v.describeMigration(), v.choicesWhileWaiting()
 		if v.migration.Copying() && !v.isElsewhere() {
 			e.progress = v.describeProgress(now)
@@ -178,12 +185,12 @@ func (v verdict) entry(now time.Time) Entry {
 		e.Why = "it has no guest (" + v.VMState + ")"
 	case GoesDown:
 		e.Why, _ = v.explain()
-		if !v.isStartedAfterBoot() {
+		if !v.isStartedAfterBoot() && !v.isCold() {
 			e.Why += ". It is not started again after the boot"
 		}
 	case Blocks:
 		e.Why, e.Choices = v.explain()
-		e.mayBeAccepted = v.mayBeAccepted(v.cause) && !e.isOnWayBack
+		e.mayBeAccepted = v.mayBeAccepted(v.cause) && !e.isOnWayBack && !v.isCold()
 	}
 	return e
 }

@@ -21,8 +21,19 @@ func (d *Drain) send(ctx context.Context, next decision) {
 	for _, decided := range next.reset {
 		requests.Go(func() { d.reset(ctx, d.known[decided.ID]) })
 	}
-	for id, route := range routes {
-		requests.Go(func() { d.migrate(ctx, d.known[id], route) })
+	for _, decided := range next.confirm {
+		requests.Go(func() { d.endColdMove(ctx, d.known[decided.ID], d.Nova.ConfirmResize) })
+	}
+	for _, decided := range next.revert {
+		requests.Go(func() { d.endColdMove(ctx, d.known[decided.ID], d.Nova.RevertResize) })
+	}
+	for _, decided := range next.migrate {
+		i, route := d.known[decided.ID], routes[decided.ID]
+		if decided.needsColdMove() {
+			requests.Go(func() { d.migrateCold(ctx, i, route.Host) })
+		} else {
+			requests.Go(func() { d.migrate(ctx, i, route) })
+		}
 	}
 	requests.Wait()
 	if len(next.migrate) > 0 {

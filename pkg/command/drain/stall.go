@@ -109,7 +109,8 @@ func (i instance) mustGiveWay() bool {
 func (v verdict) holdsUp(other verdict, starting []instance) bool {
 	hasSameSource, hasSameGroup := other.source == v.source, v.group != "" && other.group == v.group
 	isStarting := slices.ContainsFunc(starting, func(i instance) bool { return i.ID == other.ID })
-	waitsHere := other.state == Waiting && !isStarting && (other.lane() == v.lane() || hasSameGroup)
+	waitsHere := other.state == Waiting && !isStarting && !other.needsColdMove() &&
+		(other.lane() == v.lane() || hasSameGroup)
 	waitsInNova := other.migration.Status == nova.StatusQueued && hasSameSource
 	return (waitsHere || waitsInNova) && v.comesAfter(other)
 }
@@ -135,7 +136,7 @@ func (i *instance) postponeIfGivenWay() {
 // comesAfter reports whether the second try of this instance, which can take hours, waits for another instance. It does
 // not wait for one that may go down, and that therefore waits until this instance has its room.
 func (v verdict) comesAfter(other verdict) bool {
-	yieldsRoom := other.state == Waiting && other.mayGoDown && !v.mayGoDown
+	yieldsRoom := other.state == Waiting && other.goesLast() && !v.goesLast()
 	return !other.state.isFinal() && !other.isPostponed() && !yieldsRoom
 }
 

@@ -86,8 +86,7 @@ func nextStepOf(s nova.Server, host string) string {
 	case s.VMState == "active":
 		return fmt.Sprintf("runs. To move all that do: nova-evac maintenance %s --migrate --drain-only", host)
 	case s.VMState == "stopped":
-		return fmt.Sprintf("is stopped. To move it: openstack server migrate --wait %s && "+
-			"openstack server resize confirm %[1]s", s.ID)
+		return fmt.Sprintf("is stopped. To move it too: nova-evac maintenance %s --migrate --drain-only --move-stopped", host)
 	case firstSteps[s.VMState] != "":
 		return fmt.Sprintf("has the state %s. "+firstSteps[s.VMState], s.VMState, s.ID)
 	}

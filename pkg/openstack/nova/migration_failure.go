@@ -32,7 +32,7 @@ type MigrationFailure struct {
 	WasCancelled bool
 }
 
-// MigrationFailure returns why a live migration has failed. It costs two requests.
+// MigrationFailure returns why a live or cold migration has failed. It costs two requests.
 func (c *Client) MigrationFailure(ctx context.Context, m Migration) (MigrationFailure, error) {
 	log, err := c.actionLog(ctx, m.Instance)
 	if err != nil {
@@ -115,10 +115,14 @@ func (c *Client) IsOwnLiveMigration(ctx context.Context, m Migration) (bool, err
 func (a Action) isCancellation() bool  { return a.Name == "live_migration_cancel" }
 func (a Action) forcesMigration() bool { return a.Name == "live_migration_force_complete" }
 
-// indexOf returns the index of a live migration's action, or -1. The action begins a moment before the record is
+// indexOf returns the index of a live or cold migration's action, or -1. The action begins a moment before the record is
 // created. Both times are in whole seconds.
 func (a ActionLog) indexOf(m Migration) int {
+	name := "migrate"
+	if m.Live {
+		name = "live-migration"
+	}
 	return slices.IndexFunc(a.Actions, func(one Action) bool {
-		return one.Name == "live-migration" && !one.Started.After(m.Created.Add(time.Second))
+		return one.Name == name && !one.Started.After(m.Created.Add(time.Second))
 	})
 }

@@ -31,7 +31,7 @@ func TestTheEventsNameTheHostThatHasFailed(t *testing.T) {
 			failed("compute_pre_live_migration", "b", "first")}, MigrationFailure{Host: "b", Reason: "first"}},
 	} {
 		log := ActionLog{[]Action{{Name: "live-migration"}}, func(int) ([]ActionEvent, error) { return c.events, nil }}
-		got, err := log.migrationFailure(Migration{})
+		got, err := log.migrationFailure(Migration{Live: true})
 		if diff := cmp.Diff(c.want, got); diff != "" || err != nil {
 			t.Errorf("%s: %v\n%s", name, err, diff)
 		}

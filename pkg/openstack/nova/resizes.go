@@ -2,8 +2,10 @@ package nova
 
 import (
 	"context"
+	"net/url"
 	"slices"
 	"strings"
+	"time"
 )
 
 // VMResized is the vm_state of an instance whose resize or cold migration nobody has confirmed or reverted yet.
@@ -17,6 +19,9 @@ type Resize struct {
 	Migration
 	// IsCrossCell is true if it has moved its instance to another cell.
 	IsCrossCell bool
+	// IsOwnMigration is true if the instance's newest request of either kind is a cold migration by this client's user.
+	// That request may not have its record yet.
+	IsOwnMigration bool
 }
 
 // crossCellStep is a part of the names of the events of a resize to another cell (nova/compute/manager.py). The API
@@ -35,6 +40,7 @@ func (a ActionLog) LastResize(migrations []Migration) (Resize, error) {
 	if n < 0 {
 		return resize, nil
 	}
+	resize.IsOwnMigration = a.Actions[n].Name == "migrate" && a.Actions[n].ByUs
 	events, err := a.Events(n)
 	crosses := func(e ActionEvent) bool { return strings.Contains(e.Name, crossCellStep) }
 	resize.IsCrossCell = slices.ContainsFunc(events, crosses)
@@ -52,6 +58,34 @@ func (c *Client) LastResize(ctx context.Context, id string) (Resize, error) {
 		return Resize{}, err
 	}
 	return log.LastResize(migrations)
+}
+
+// namedMigrationVersion is the first microversion in which a cold migration takes a host. Earlier ones ignore that.
+const namedMigrationVersion microversion = 56
+
+// ColdMigrate asks Nova to move an instance to a host, which the scheduler validates. Nova shuts a running guest down
+// for that, and does not check that the host has the disks. A nil error means only that the instance has a task: even
+// the scheduler's refusal shows only in the record (nova/conductor/manager.py, _cold_migrate). In the end the instance
+// is VMResized.
+func (c *Client) ColdMigrate(ctx context.Context, id, dest string) error {
+	return c.act(ctx, "cold-migrate", id, "migrate", map[string]string{"host": dest}, namedMigrationVersion)
+}
+
+// OpenColdMigrations lists the cold migrations from a host that were neither confirmed nor reverted, of any age. It
+// omits resizes, and the migrations that no host has accepted.
+func (c *Client) OpenColdMigrations(ctx context.Context, host string) ([]Migration, error) {
+	query := url.Values{"host": {host}, "migration_type": {"migration"}}
+	records, err := c.completeMigrations(ctx, "list cold migrations of "+host, query, time.Time{}, allPages)
+	return slices.DeleteFunc(records, func(m Migration) bool {
+		wasRefused := m.Status == StatusError && m.Dest == ""
+		return m.Source != host || m.Status == StatusConfirmed || m.Status == StatusReverted || wasRefused
+	}), err
+}
+
+// RevertResize takes an instance's resize or cold migration back. Its disks are then as before that, so what its guest
+// has written since is lost (nova/virt/libvirt/driver.py, finish_revert_migration).
+func (c *Client) RevertResize(ctx context.Context, id string) error {
+	return c.act(ctx, "revert the resize of", id, "revertResize", nil, 0)
 }
 
 // ConfirmResize confirms an instance's resize or cold migration, which nobody can revert afterwards. Only the host that

@@ -147,6 +147,7 @@ func Run(t *testing.T, cloud Cloud) {
 		{"a power cut leaves a guest defined and off, and Nova's power sync stops it", func(s *suite) { s.powerCut(spare) }},
 		{"a soft-deleted server is on its hypervisor, and not in the list", (*suite).softDeleted},
 		{"live migrations queue, are aborted, fail, and find no host", (*suite).liveMigrations},
+		{"a stopped server's cold migration is refused, reverted and confirmed", (*suite).coldMigrations},
 	} {
 		if !t.Run(c.name, func(t *testing.T) {
 			one := *s
