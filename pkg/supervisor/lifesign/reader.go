@@ -59,9 +59,10 @@ type Reader struct {
 // host is one silence of a host.
 type host struct {
 	trail
-	// evacuation is the context of the last call of Follow, or nil. read is closed once that awaits no reading.
-	evacuation context.Context
-	read       chan struct{}
+	// evacuations are the contexts of Follow: a host may have records under two names. read is closed once the last of
+	// them awaits no reading.
+	evacuations []context.Context
+	read        chan struct{}
 	// endRound is nil between two rounds. roundEndedAt is zero if one is due at once.
 	endRound     context.CancelFunc
 	roundEndedAt time.Time
@@ -80,13 +81,14 @@ func (r *Reader) Follow(evacuation context.Context, name string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	h := r.host(name)
-	if h.evacuation == evacuation {
+	if slices.Contains(h.evacuations, evacuation) {
 		return
 	}
 	if h.endRound != nil { // its answer may be from before the claim
 		h.endRound()
 	}
-	h.evacuation, h.read, h.sinceClaim = evacuation, make(chan struct{}), sinceClaim{began: r.Now()}
+	h.evacuations = append(slices.DeleteFunc(h.evacuations, hasEnded), evacuation)
+	h.read, h.sinceClaim = make(chan struct{}), sinceClaim{began: r.Now()}
 	h.endRound, h.roundEndedAt = nil, time.Time{}
 	r.wake.Signal()
 }
@@ -144,7 +146,11 @@ func (r *Reader) host(name string) *host {
 	return r.hosts[name]
 }
 
-func (h *host) isFollowed() bool { return h.evacuation != nil && h.evacuation.Err() == nil }
+func hasEnded(evacuation context.Context) bool { return evacuation.Err() != nil }
+
+func (h *host) isFollowed() bool {
+	return slices.ContainsFunc(h.evacuations, func(e context.Context) bool { return !hasEnded(e) })
+}
 
 // announce ends AwaitReading, unless the first reading is still awaited.
 func (h *host) announce() {

@@ -202,3 +202,16 @@ func TestNeighboursAreOrderedByTheirPromise(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+// The claim of a record under the host's other name ends as soon as it finds the first.
+func TestADuplicateRecordEndsNoReading(t *testing.T) {
+	r := New(Options{Now: time.Now})
+	duplicate, end := context.WithCancel(t.Context())
+	r.Follow(t.Context(), "compute-1")
+	r.Follow(duplicate, "compute-1")
+	end()
+	r.Note("compute-1", instancemonitor.DiskAnswer{Mark: time.Unix(1, 0)})
+	if got := r.Verdict("compute-1", Fenced); got != NoObjection {
+		t.Errorf("got the verdict %v, want no objection", got)
+	}
+}
