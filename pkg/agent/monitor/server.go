@@ -43,6 +43,8 @@ type Server struct {
 
 	// questionLimit replaces maxQuestions in tests, where so many handshakes could outlast the first question.
 	questionLimit int
+	// handshakeLimit replaces protocol.HandshakeTimeout in tests, which may get no CPU for that long.
+	handshakeLimit time.Duration
 }
 
 // Serve accepts connections until ctx ends or the listener fails. It closes the listener, and returns when all its
@@ -98,7 +100,7 @@ func (s *serving) exchange(ctx context.Context, plain net.Conn, leave func()) er
 		return config, nil
 	}})
 	defer conn.Close()
-	handshake, cancel := context.WithTimeout(ctx, protocol.HandshakeTimeout)
+	handshake, cancel := context.WithTimeout(ctx, cmp.Or(s.handshakeLimit, protocol.HandshakeTimeout))
 	defer cancel()
 	if err := conn.HandshakeContext(handshake); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
@@ -41,7 +43,7 @@ func serveWithKey(t *testing.T, key string, domains func(context.Context) ([]pro
 }
 
 func run(t testing.TB, server Server) string {
-	server.Log = logrus.NewEntry(logrus.New())
+	server.Log, server.handshakeLimit = logrus.NewEntry(logrus.New()), cmp.Or(server.handshakeLimit, time.Minute)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -108,9 +110,9 @@ func TestAClientWithoutTheKeyLearnsNothing(t *testing.T) {
 	}
 }
 
+// It is not parallel, because the limit applies to the real client too.
 func TestIdleConnectionsDoNotLockTheSupervisorsOut(t *testing.T) {
-	t.Parallel()
-	address := serve(t, func(context.Context) ([]protocol.Domain, error) { return nil, nil })
+	address := run(t, Server{KeyFile: clusterKey(t), Domains: noDomains, handshakeLimit: protocol.HandshakeTimeout})
 	for range maxConnections {
 		conn, err := net.Dial("tcp", address)
 		if err != nil {
@@ -132,9 +134,9 @@ func TestAFrozenLibvirtIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
-	got, err := (&protocol.Client{KeyFile: clusterKey(t)}).Ask(t.Context(), serve(t, libvirt.Domains))
-	if err != nil || got.LibvirtError != "no answer within 5s" {
-		t.Errorf("got %+v, %v", got, err)
+	server := Server{Domains: libvirt.Domains, Log: logrus.NewEntry(logrus.New())}
+	if got := server.report(t.Context()); got.LibvirtError != "no answer within 5s" {
+		t.Errorf("got %+v", got)
 	}
 }
 
