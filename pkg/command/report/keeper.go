@@ -252,7 +252,7 @@ func (k *Keeper) pass(ctx context.Context) (wait time.Duration, err error) {
 	for _, gap := range s.Gaps {
 		k.Log.Warnf("reports will lack %s", gap)
 	}
-	horizon, pruneErr := k.Dir.Prune(archive.MaxSize)
+	horizon, pruneErr := k.Dir.Prune(archive.MaxSize, time.Now())
 	saveErr = cmp.Or(saveErr, pruneErr)
 	k.outagesErr.Store(&saveErr)
 	if err = cmp.Or(saveErr, askErr); err != nil {

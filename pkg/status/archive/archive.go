@@ -178,10 +178,10 @@ func (d Dir) replace(content string, names ...string) error {
 	return safefile.Replace(path, nil, content)
 }
 
-// Prune deletes the oldest outages: those that ended more than Retention before the newest one began, and those beyond
-// maxSize. It reads no clock, because a wrong one at a boot would delete everything. It returns when the last deleted
-// outage ended, or zero. It must not run during a Save.
-func (d Dir) Prune(maxSize int64) (horizon time.Time, err error) {
+// Prune deletes the oldest outages: those beyond maxSize, and those that ended more than Retention before the newest one
+// that is not after now. A wrong clock or a wrong date alone thus cannot delete everything. It returns when the last
+// deleted outage ended, or zero. It must not run during a Save.
+func (d Dir) Prune(maxSize int64, now time.Time) (horizon time.Time, err error) {
 	files, err := os.ReadDir(d.path(outagesDir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return horizon, nil
@@ -200,7 +200,9 @@ func (d Dir) Prune(maxSize int64) (horizon time.Time, err error) {
 		if !isEntry || err != nil {
 			continue
 		}
-		oldest = cmp.Or(oldest, e.From.Add(-Retention))
+		if !e.From.After(now) {
+			oldest = cmp.Or(oldest, e.From.Add(-Retention))
+		}
 		size += (info.Size() + blockSize - 1) / blockSize * blockSize
 		ended := cmp.Or(e.To, e.From)
 		if size > maxSize || ended.Before(oldest) {

@@ -112,7 +112,7 @@ func TestTornWriteLeavesThePreviousVersion(t *testing.T) {
 	if got := contents(t, d); got != "whole" {
 		t.Errorf("got %q, want the previous version", got)
 	}
-	_, err := d.Prune(MaxSize)
+	_, err := d.Prune(MaxSize, t0)
 	must(t, err)
 	if _, err := os.Stat(torn); err == nil {
 		t.Error("the remains of the write are kept")
@@ -143,6 +143,7 @@ func TestPruneDeletesTheOldest(t *testing.T) {
 	}{
 		{"400 days are kept", []int{0, 400}, MaxSize, "0 400", time.Time{}},
 		{"401 are not", []int{0, 1, 2, 402}, MaxSize, "2 402", onDay(1).To},
+		{"an outage in the future ages no other", []int{0, 400, 3000}, MaxSize, "0 400 3000", time.Time{}},
 		{"the size is limited", []int{0, 1, 2}, 2 * blockSize, "1 2", onDay(0).To},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -150,7 +151,7 @@ func TestPruneDeletesTheOldest(t *testing.T) {
 			for _, n := range c.days {
 				must(t, d.Save(onDay(n), fmt.Sprint(n)))
 			}
-			horizon, err := d.Prune(c.maxSize)
+			horizon, err := d.Prune(c.maxSize, day(1000))
 			if got := contents(t, d); got != c.want || !horizon.Equal(c.horizon) || err != nil {
 				t.Errorf("got %q until %v, %v; want %q until %v", got, horizon, err, c.want, c.horizon)
 			}
