@@ -10,10 +10,10 @@ import (
 
 func TestDrainsStandBesideTheRecordsAndAreNone(t *testing.T) {
 	stores(t, func(t *testing.T, records Records) {
-		store, isForCommands := records.(Drains)
-		if !isForCommands {
-			t.Skip("only supervisors use this store")
+		if _, isForSimulations := records.(*Memory); isForSimulations {
+			return // no command uses it
 		}
+		store := records.(Drains)
 		from := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
 		want := map[string]record.Drained{}
 		for _, d := range []record.Drained{
