@@ -31,6 +31,26 @@ func TestALeftoverGuestCostsFewRequests(t *testing.T) {
 	})
 }
 
+func TestNovaIsNotAskedAboutARebuildsGuestUnlessThereIsASecond(t *testing.T) {
+	for name, c := range map[string]struct {
+		hasSecondGuest bool
+		want           int32
+	}{"the only guest": {false, 0}, "the old guest runs too": {true, int32(rebuildTime / roundInterval)}} {
+		onSite(t, novasim.Batch{}, func(s *site) {
+			s.leaveGuestBehind()
+			s.editServer = func(server *nova.Server) { server.TaskState = "rebuild_spawning" }
+			if c.hasSecondGuest {
+				delete(s.reports, "a")
+			}
+			s.requests.Store(0)
+			entries := s.watch(rebuildTime)
+			if got := s.requests.Load(); got != c.want || len(entries) > 0 != c.hasSecondGuest {
+				s.Errorf("%s: got %d requests and %d entries, want %d requests", name, got, len(entries), c.want)
+			}
+		})
+	}
+}
+
 func TestALeftoverGuestThatIsReplacedBetweenTwoRoundsIsNoSecondGuest(t *testing.T) {
 	onSite(t, novasim.Batch{}, func(s *site) {
 		s.leaveGuestBehind()

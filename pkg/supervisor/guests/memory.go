@@ -41,6 +41,8 @@ type memory struct {
 	placed map[string]string
 	// suspects are the instances with an active domain that Nova has not accounted for.
 	suspects map[string]*suspect
+	// arrivedAt is when each domain appeared on its host, if that was during an evacuation and within rebuildTime.
+	arrivedAt map[string]time.Time
 	// secondGuestAt is when each instance last had a second guest, within limitWindow. A leftover guest is the only one.
 	secondGuestAt map[string]time.Time
 	// hasMonitors is true once any host is known to have an instance monitor, or to be meant to.
@@ -53,7 +55,8 @@ type memory struct {
 const unknownToNova = "?"
 
 func newMemory() memory {
-	return memory{placed: map[string]string{}, suspects: map[string]*suspect{}, secondGuestAt: map[string]time.Time{}}
+	return memory{placed: map[string]string{}, suspects: map[string]*suspect{}, arrivedAt: map[string]time.Time{},
+		secondGuestAt: map[string]time.Time{}}
 }
 
 // host is one compute host.
@@ -133,6 +136,7 @@ func (m *memory) setHosts(states []hostmonitor.HostState, now time.Time, clock h
 	for _, h := range removed {
 		m.replaceDomains(h, nil)
 	}
+	maps.DeleteFunc(m.arrivedAt, func(_ string, at time.Time) bool { return now.Sub(at) >= rebuildTime })
 	maps.DeleteFunc(m.secondGuestAt, func(_ string, at time.Time) bool { return now.Sub(at) > limitWindow })
 }
 
@@ -180,8 +184,12 @@ func (m *memory) replaceDomains(h *host, domains []instancemonitor.Domain) {
 	}
 	before := h.domains
 	h.domains = make(map[string]instancemonitor.Domain, len(domains))
+	mayReceive := h.answers && slices.ContainsFunc(m.hosts, func(h *host) bool { return h.IsBeingEvacuated })
 	for _, d := range domains {
 		h.domains[d.ID] = d
+		if _, existed := before[d.ID]; mayReceive && !existed {
+			m.arrivedAt[d.ID] = m.now
+		}
 		if before[d.ID] != d || !h.answers {
 			m.noteChange(d.ID)
 		}

@@ -19,6 +19,10 @@ const roundsToName = 2
 // instance's task before it changes the host, and a busy Nova can take a whole round in between.
 const roundsToNameOnlyGuest = 3
 
+// rebuildTime is how long Nova is not asked about an only guest that appears during an evacuation. Its rebuild has
+// usually ended by then. Three supervisors that asked in each round would slow Nova down when it is needed most.
+const rebuildTime = 3 * roundInterval
+
 // suspect is an instance with an active domain that Nova has not accounted for. Usually it is being moved.
 type suspect struct {
 	inquiry
@@ -64,18 +68,29 @@ func (s *suspect) noteServer(server nova.Server, err error, now time.Time) {
 	}
 }
 
-// unplacedOn returns the instances that are active on a host which has answered, and that are neither accounted for nor
-// suspects.
+// unplacedOn returns the instances that are active on a host which has answered, and that are neither accounted for,
+// nor suspects, nor arriving.
 func (m *memory) unplacedOn(h *host) (ids []string) {
 	if !h.answers || h.name == "" {
 		return nil
 	}
 	for id, d := range h.domains {
-		if on := m.placed[id]; d.IsActive() && on != unknownToNova && !h.is(on) && m.suspects[id] == nil {
+		on := m.placed[id]
+		if d.IsActive() && on != unknownToNova && !h.is(on) && m.suspects[id] == nil && !m.isArriving(id) {
 			ids = append(ids, id)
 		}
 	}
 	return ids
+}
+
+// isArriving reports whether an instance has one guest, which an evacuation has probably just created.
+func (m *memory) isArriving(id string) bool {
+	_, isNew := m.arrivedAt[id]
+	return isNew && m.hasOneGuest(id)
+}
+
+func (m *memory) hasOneGuest(id string) bool {
+	return len(m.hostsWhere(func(h *host) bool { return h.isActive(id) })) == 1
 }
 
 // place takes the list of the instances that Nova has on a host.
@@ -154,7 +169,7 @@ func (m *memory) guestReports() history.GuestReports {
 
 // roundsNeeded returns in how many rounds an instance must look wrong before it is named.
 func (m *memory) roundsNeeded(id string) int {
-	if len(m.hostsWhere(func(h *host) bool { return h.isActive(id) })) == 1 {
+	if m.hasOneGuest(id) {
 		return roundsToNameOnlyGuest
 	}
 	return roundsToName
