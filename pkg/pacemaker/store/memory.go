@@ -24,7 +24,7 @@ type Memory struct {
 	disarmed map[string]record.Disarmed
 	// verifications holds their raw values by host; see RestoreVerifications.
 	verifications map[string]string
-	sharing       string
+	notes         map[string]string
 	changes       int
 }
 

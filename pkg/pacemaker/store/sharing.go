@@ -1,12 +1,6 @@
 package store
 
-import (
-	"context"
-	"fmt"
-
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
-	"github.com/nova-evac/nova-evac/pkg/record"
-)
+import "context"
 
 // Sharings is a store of one value, the note of the hosts that share their disks. It is stored next to the records, in
 // a form that older versions ignore. Package disks encodes it.
@@ -20,85 +14,26 @@ type Sharings interface {
 // SharingName is the name of the note's nvpair. One value for all hosts costs the CIB little more than their names.
 const SharingName = "shared-disks"
 
-// SharingValue reads the local node's copy of the CIB, like Query.
-func (p Pacemaker) SharingValue(ctx context.Context) (string, error) {
-	pairs, err := querySet(ctx)
-	for _, pair := range pairs {
-		if pair.Attr("name") == SharingName {
-			return pair.Attr("value"), nil
-		}
-	}
-	return "", err
-}
+// SharingValue implements Sharings.
+func (p Pacemaker) SharingValue(ctx context.Context) (string, error) { return p.Note(ctx, SharingName) }
 
 // ReplaceSharing implements Sharings.
 func (p Pacemaker) ReplaceSharing(ctx context.Context, old, value string) error {
 	return p.ReplaceNote(ctx, SharingName, old, value)
 }
 
-// ReplaceNote stores the value of a note if that is still old, and fails with ErrConflict otherwise.
-//
-// It merges the nvpair into the options, through an XPath that matches only while the note has the old
-// value. That also creates the property set.
-func (Pacemaker) ReplaceNote(ctx context.Context, name, old, value string) error {
-	pair := "nvpair[@id='" + setID + "-" + name + "']"
-	isUnchanged := "cluster_property_set/" + pair + "[@value=" + xpathLiteral(old) + "]"
-	if old == "" {
-		isUnchanged = "not(cluster_property_set/" + pair + "[@value!=''])"
-	}
-	_, code, err := run(ctx, "--modify", "--xpath", "/cib/configuration/crm_config["+isUnchanged+"]", "--xml-text",
-		`<crm_config><cluster_property_set id="`+setID+`">`+pairXML(name, value)+
-			`</cluster_property_set></crm_config>`)
-	if code == tools.ExitNoSuch {
-		err = ErrConflict
-	}
-	if err != nil {
-		return fmt.Errorf("write the property %s: %w", name, err)
-	}
-	return nil
-}
-
-// sharingSuffix names the file of the note; see File.sibling.
-const sharingSuffix = "." + SharingName
-
 // SharingValue implements Sharings.
-func (f File) SharingValue(ctx context.Context) (string, error) {
-	lines, err := f.readSibling(ctx, sharingSuffix)
-	line, _ := Find(lines, SharingName)
-	return line.Raw(), err
-}
-
-// ReplaceSharing writes the note's line.
-func (f File) ReplaceSharing(ctx context.Context, old, value string) error {
-	var conflict error
-	err := f.changeSibling(ctx, sharingSuffix, func(lines []record.Stored) []record.Stored {
-		if line, _ := Find(lines, SharingName); line.Raw() != old {
-			conflict = ErrConflict
-			return lines
-		}
-		return []record.Stored{record.Unparsed(SharingName, value)}
-	})
-	if err != nil {
-		return err
-	}
-	return conflict
-}
-
-// SharingValue implements Sharings.
-func (m *Memory) SharingValue(context.Context) (string, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.sharing, nil
-}
+func (f File) SharingValue(ctx context.Context) (string, error) { return f.Note(ctx, SharingName) }
 
 // ReplaceSharing implements Sharings.
-func (m *Memory) ReplaceSharing(_ context.Context, old, value string) error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.sharing != old {
-		return ErrConflict
-	}
-	m.sharing = value
-	m.changed()
-	return nil
+func (f File) ReplaceSharing(ctx context.Context, old, value string) error {
+	return f.ReplaceNote(ctx, SharingName, old, value)
+}
+
+// SharingValue implements Sharings.
+func (m *Memory) SharingValue(ctx context.Context) (string, error) { return m.Note(ctx, SharingName) }
+
+// ReplaceSharing implements Sharings.
+func (m *Memory) ReplaceSharing(ctx context.Context, old, value string) error {
+	return m.ReplaceNote(ctx, SharingName, old, value)
 }

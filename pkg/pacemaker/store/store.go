@@ -37,12 +37,13 @@ type Records interface {
 	Subscribe(ctx context.Context, notify func(changed bool))
 }
 
-// Store holds the records, the maintenance windows, the verifications and the note of shared disks.
+// Store holds the records, the maintenance windows, the verifications and the notes.
 type Store interface {
 	Records
 	Disarmings
 	Verifications
 	Sharings
+	Notes
 }
 
 // Sentinel errors of a store. Test for them with errors.Is.
