@@ -34,6 +34,44 @@ func parseOutage(text string) (Outage, error) {
 	return Outage{from.UTC(), to.UTC()}, nil
 }
 
+// BootCause is why a host has booted without a fencing.
+type BootCause string
+
+// The causes. Their values are stored.
+const (
+	// NoFailure means that the host had left cleanly or was in maintenance, or that the record's writer has not judged.
+	NoFailure BootCause = ""
+	// HostFailed means that the host has failed, as by a panic or a reset.
+	HostFailed BootCause = "failure"
+	// ClusterFailed means that the host went down with the whole cluster, and has booted at its cold start.
+	ClusterFailed BootCause = "cold_start"
+)
+
+// bootKey stores Record.BootCause, followed by since. It is void if that differs from the record's, because release
+// 0.9.0 copies the key into the record of the host's next outage.
+const bootKey = "boot"
+
+func (r Record) encodeBootCause() string {
+	if r.BootCause == NoFailure {
+		return ""
+	}
+	return string(r.BootCause) + "/" + r.Since.UTC().Format(timeFormat)
+}
+
+func (r Record) parseBootCause(value string) BootCause {
+	cause, since, _ := strings.Cut(value, "/")
+	if !r.IsReboot() || since != r.Since.Format(timeFormat) {
+		return NoFailure
+	}
+	return BootCause(cause)
+}
+
+// WithBootCause returns the record, which must be one of a reboot, with BootCause set.
+func (r Record) WithBootCause(cause BootCause) Record {
+	r.BootCause = cause
+	return r
+}
+
 // NewlyRebooted returns the record of a host that is up after a boot without a fencing, with off guests that do not run.
 // Nothing is evacuated, and its gate is open: the host only goes through the return to service.
 func NewlyRebooted(host, node string, outage Outage, off int, now Stamp) Record {

@@ -88,3 +88,24 @@ func TestLateHostThatIsFencedAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestBootCauseCountsOnlyInTheRecordThatItWasWrittenFor(t *testing.T) {
+	const boot = "phase=returning gen=1 since=2026-03-01T03:02:00Z rebooted=2026-03-01T03:00:00Z/2026-03-01T03:02:00Z "
+	for name, c := range map[string]struct {
+		value     string
+		want      BootCause
+		isFailure bool
+	}{
+		"a failure":                    {boot + "boot=failure/2026-03-01T03:02:00Z", HostFailed, true},
+		"a cold start":                 {boot + "boot=cold_start/2026-03-01T03:02:00Z", ClusterFailed, false},
+		"a clean reboot, or of 0.9.0":  {boot, NoFailure, false},
+		"0.9.0 has copied the key":     {boot + "boot=failure/2026-03-01T02:00:00Z", NoFailure, false},
+		"the cause of a later release": {boot + "boot=other/2026-03-01T03:02:00Z", "other", false},
+	} {
+		r, err := Parse("compute-1", c.value)
+		again, _ := Parse("compute-1", r.Encode())
+		if err != nil || r.BootCause != c.want || again.BootCause != c.want || r.IsFailure() != c.isFailure {
+			t.Errorf("%s: got %q, then %q, a failure: %t (%v)", name, r.BootCause, again.BootCause, r.IsFailure(), err)
+		}
+	}
+}

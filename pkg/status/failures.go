@@ -18,10 +18,13 @@ const FailedWithin = 24 * time.Hour
 
 // Failure is one failure of a compute host or a controller.
 type Failure struct {
+	// Host is record.AllHosts for a cold start, which is one failure however many hosts have booted.
 	Host string    `json:"host"`
 	At   time.Time `json:"at"`
 	// Evacuated is how many instances have been evacuated from it since.
 	Evacuated int `json:"evacuated,omitempty"`
+	// HasBooted is true if the host was back before any fencing.
+	HasBooted bool `json:"booted,omitempty"`
 }
 
 // Past is what is known of earlier failures.
@@ -32,6 +35,8 @@ type Past struct {
 	// Seen has the last failure of each machine that a supervisor has seen itself. Nova has no trace of a controller's,
 	// nor of one after which all instances have waited for their host.
 	Seen map[string]time.Time
+	// Booted is true for those of them that were a boot without a fencing.
+	Booted map[string]bool
 }
 
 // Warnings returns the recent failures, and the series among those within flappingTime. now is by Nova's clock.
@@ -41,7 +46,8 @@ func (p Past) Warnings(now time.Time, flappingTime time.Duration) Warnings {
 		return slices.DeleteFunc(slices.Clone(last), func(f Failure) bool { return now.Sub(f.At) > period })
 	}
 	w := Warnings{Failed: within(FailedWithin)}
-	if recent := within(flappingTime); len(recent) >= unstableAfter {
+	recent := slices.DeleteFunc(within(flappingTime), func(f Failure) bool { return f.Host == record.AllHosts })
+	if len(recent) >= unstableAfter {
 		w.Series = Series{Within: flappingTime}
 		for _, f := range slices.Backward(recent) {
 			w.Series.Hosts = append(w.Series.Hosts, f.Host)
@@ -76,7 +82,8 @@ func (p Past) lastFailures() (all []Failure) {
 		}
 	}
 	for host, at := range last {
-		all = append(all, Failure{Host: host, At: at, Evacuated: len(evacuated[host])})
+		hasBooted := p.Booted[host] && len(evacuated[host]) == 0
+		all = append(all, Failure{Host: host, At: at, Evacuated: len(evacuated[host]), HasBooted: hasBooted})
 	}
 	slices.SortFunc(all, func(a, b Failure) int { return cmp.Or(b.At.Compare(a.At), compareNames(a.Host, b.Host)) })
 	return all

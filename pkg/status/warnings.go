@@ -126,20 +126,24 @@ func listed(machines []string) string {
 }
 
 func describeFailures(failures []Failure) string {
-	var parts, evacuated []string
+	var parts, reported []string
 	for _, f := range failures {
 		part := f.Host + " at " + f.At.UTC().Format("15:04 UTC")
-		if f.Evacuated > 0 {
-			part += " (" + instancesOf(f.Evacuated) + " evacuated)"
-			evacuated = append(evacuated, f.Host)
+		switch {
+		case f.Host == record.AllHosts:
+			part = "the whole cluster (a cold start at " + f.At.UTC().Format("15:04 UTC") + ")"
+		case f.Evacuated > 0:
+			part, reported = part+" ("+instancesOf(f.Evacuated)+" evacuated)", append(reported, f.Host)
+		case f.HasBooted:
+			part, reported = part+" (it has rebooted)", append(reported, f.Host)
 		}
 		parts = append(parts, part)
 	}
 	text := fmt.Sprintf("Failed in the last %.0f hours: %s.", FailedWithin.Hours(), hostname.Abridged(parts, maxWarned))
-	if len(evacuated) == 0 {
+	if len(reported) == 0 {
 		return text
 	}
-	return record.Steps(text, "To see how long instances were down: nova-evac report "+evacuated[0])
+	return record.Steps(text, "To see how long instances were down: nova-evac report "+reported[0])
 }
 
 // Notes renders the warnings that belong to none of the hosts. It returns "" if there are none.

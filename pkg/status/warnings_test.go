@@ -68,8 +68,11 @@ func TestWarningsShowInStatusAndLeaveTheHostsProtected(t *testing.T) {
 		warnings       Warnings
 		headline, note string
 	}{
-		"a failed host": {Warnings{Failed: []Failure{{"compute-2", now, 8}}}, "Nothing to do." + quiet,
+		"a failed host": {Warnings{Failed: []Failure{{Host: "compute-2", At: now, Evacuated: 8}}}, "Nothing to do." + quiet,
 			"Failed in the last 24 hours: compute-2 at " + now.UTC().Format("15:04") + " UTC (8 instances evacuated)."},
+		"a boot": {Warnings{Failed: []Failure{{Host: "compute-2", At: now, HasBooted: true}}}, "Nothing to do." + quiet,
+			"nova-evac report compute-2"},
+		"a cold start":          {Warnings{Failed: []Failure{{Host: "*", At: now}}}, "Nothing to do." + quiet, "the whole cluster (a cold"},
 		"a dead controller":     {Warnings{DeadControllers: []string{"ctl3"}}, "WARNING for ctl3." + quiet, "still down: ctl3."},
 		"an offline controller": {Warnings{OfflineControllers: []string{"ctl3"}}, "Nothing to do." + quiet, "offline: ctl3."},
 		"a series": {Warnings{Series: Series{Hosts: []string{"a", "b", "c"}, Within: time.Hour}},

@@ -65,7 +65,7 @@ func (s *Supervisor) Site() warnings.Site {
 		return site
 	}
 	account, view := s.account(), s.facts.Views.Last()
-	site.Census, site.Rank = &account.Census, s.facts.Rank(view)
+	site.Census, site.Rank, site.Departures = &account.Census, s.facts.Rank(view), account.Departures
 	if account.Census.Starting || !view.Quorum {
 		return site
 	}

@@ -154,6 +154,15 @@ func TestOnlyFailuresRaiseTheWarnings(t *testing.T) {
 				time.Sleep(2 * time.Minute)
 			}
 		}},
+		"a host resets": {func(s *stage) { s.reset(s.computes[1]) }, []string{"compute-2 failed"}},
+		"an empty host resets": {func(s *stage) {
+			for _, i := range s.cloud.Servers("compute-2") {
+				_ = s.cloud.Delete(i.ID)
+			}
+			time.Sleep(time.Minute)
+			s.reset(s.computes[1])
+		}, []string{"compute-2 failed"}},
+		"a blackout":     {func(s *stage) { s.blackout("story", nil) }, []string{"* failed"}},
 		"a host crashes": {func(s *stage) { crash(s, 2) }, []string{"compute-2 failed"}},
 		"three crash in turn": {func(s *stage) { crash(s, 1, 2, 3) },
 			[]string{"* failure_series", "compute-1 failed", "compute-2 failed", "compute-3 failed"}},

@@ -13,7 +13,7 @@ var commandStart = regexp.MustCompile(`^|[^\\]\n|[;|]|&&|\$\(`)
 
 // clusterParts prints the configuration without the note of who shares disks. That has all of Nova's hosts, whether or
 // not the cluster has them.
-const clusterParts = `cibadmin --query --scope configuration | grep -v 'name="shared-disks"'`
+const clusterParts = `cibadmin --query --scope configuration | grep -vE 'name="(shared-disks|departures)"'`
 
 // expectAtMost fails if some blocks of the manual have more commands than it promises.
 func (s *site) expectAtMost(limit int, blocks ...string) {

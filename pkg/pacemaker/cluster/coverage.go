@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // Coverage describes, from the cluster's configuration, whether the failure of each node would lead to a record.
@@ -31,6 +33,11 @@ type Coverage struct {
 	Away []string
 	// BMCNote is the value of the note of that name.
 	BMCNote string
+	// Departures is the value of DeparturesNote.
+	Departures Departures
+	// Began is when the longest-standing member has joined, by its clock; zero if unknown. The cluster has run at least
+	// since then.
+	Began time.Time
 }
 
 // BMCNote is the name of the note that package bmcproof keeps beside the records. Older versions ignore it.
@@ -88,6 +95,7 @@ func CoverageOf(c cib.Config) Coverage {
 	}
 	times, results := actionTimesOf(c.Status), Results(c.Status)
 	all.Away, all.BMCNote = nodesWithID(c, awayPrefix), c.Notes[BMCNote]
+	all.Departures = Departures(c.Notes[DeparturesNote])
 	all.HealthAttributes, all.Probed = healthAttributesOf(c), ProbedNodes(c, results)
 	all.LastHealthFencing = record.ParseHealthFencing(c.Notes[healthFencingName])
 	failures, shared := deviceFailures(c, results), c.SharedPower()
@@ -105,6 +113,9 @@ func CoverageOf(c cib.Config) Coverage {
 		}
 		if !cover.Member {
 			cover.Connection.noteResults(c.Status, results, node)
+		}
+		if began := cover.Connection.Began; cover.Member && !began.IsZero() {
+			all.Began = timing.Earlier(cmp.Or(all.Began, began), began)
 		}
 		if cover.Hooked || !cover.Member {
 			all.Nodes[node] = cover

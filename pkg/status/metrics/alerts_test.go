@@ -232,10 +232,13 @@ func TestTheAlertOfAFailedHostListsTheEntriesOfItsBMC(t *testing.T) {
 	rules := allRules(t)
 	description := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations["description"]
 	var alerts []object
+	choice := regexp.MustCompile(`\{\{ if .*? \}\}(.*?)\{\{ else \}\}(.*?)\{\{ end \}\}`)
 	for host, summary := range map[string]string{
+		"*":  "the whole cluster had a cold start 1m 0s ago",
 		"c1": "c1 failed 1m 0s ago, and its BMC has logged memory: corrected error; processor: overheated",
 		"c2": "c2 failed 1m 0s ago",
 	} {
+		description := choice.ReplaceAllString(description, map[bool]string{true: "$1", false: "$2"}[host == "*"])
 		alerts = append(alerts, object{"exp_labels": object{"severity": "warning", "host": host}, "exp_annotations": object{
 			"summary": summary, "description": strings.ReplaceAll(description, "{{ $labels.host }}", host),
 		}})
@@ -243,6 +246,7 @@ func TestTheAlertOfAFailedHostListsTheEntriesOfItsBMC(t *testing.T) {
 	evaluateRules(t, []object{{"interval": "1m",
 		"input_series": inputOf(onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "0x9"),
 			onAll("", `nova_evac_host_failed_timestamp_seconds{host="c2"}`, "0x9"),
+			onAll("", `nova_evac_host_failed_timestamp_seconds{host="*"}`, "0x9"),
 			onAll("", `nova_evac_host_bmc_entries{host="c1",entry="processor: overheated"}`, "1x9"),
 			onAll("", `nova_evac_host_bmc_entries{host="c1",entry="memory: corrected error"}`, "2x9"),
 			onAll("b", `nova_evac_host_bmc_entries{host="c2",entry="drive: failed"}`, "1x9")),

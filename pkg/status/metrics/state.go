@@ -46,7 +46,8 @@ var (
 			"While one is 1, other metrics may lack a host.",
 		[]string{"source"}, nil)
 	failedDesc = prometheus.NewDesc("nova_evac_host_failed_timestamp_seconds",
-		"When a compute host or a controller has last failed, as Unix time. Absent after a day.", []string{"host"}, nil)
+		"When a compute host or a controller has last failed, as Unix time. The host * is a cold start. "+
+			"Absent after a day.", []string{"host"}, nil)
 	bmcDesc = prometheus.NewDesc("nova_evac_host_bmc_entries",
 		"Entries that a host's BMC has logged around its last failure, by nova-evac's description: eight at most, and "+
 			"none whose time is unknown. Absent after a day, unless the host still has its record.",

@@ -28,7 +28,7 @@ const (
 	hasRun
 )
 
-// outage is one fencing of a failed host, and what its BMC has logged.
+// outage is one fencing or boot of a failed host, and what its BMC has logged.
 type outage struct {
 	record   record.Record
 	novaName string
@@ -49,6 +49,9 @@ type outage struct {
 // newOutage returns the outage of a record. last is the host's previous one, or nil.
 func newOutage(r record.Record, last *outage) *outage {
 	o := &outage{record: r, novaName: r.Host, from: r.Since.Add(-lookback)}
+	if r.IsReboot() { // such a record follows the boot, however long that has taken
+		o.from = timing.Earlier(o.from, r.Outage.From)
+	}
 	switch {
 	case last == nil:
 	case last.stage == hasRun: // the last failure's entries do not explain this one

@@ -131,6 +131,15 @@ func (w *world) fence(host string, cause record.Cause) {
 	w.do(func() { w.records = append(w.records, record.Stored{Record: r}) })
 }
 
+// reboot records a boot of c1 after an outage of some length, and deletes the record a minute later.
+func (w *world) reboot(cause record.BootCause, outage time.Duration) {
+	now := time.Now()
+	r := record.NewlyRebooted("c1", "", record.Outage{From: now.Add(-outage), To: now}, 1, record.Stamp{At: now})
+	w.do(func() { w.records = []record.Stored{{Record: r.WithBootCause(cause)}} })
+	w.wait(time.Minute)
+	w.comeBack()
+}
+
 // change changes the first record, and lets a minute pass.
 func (w *world) change(to func(r record.Record) record.Record) {
 	w.do(func() { w.records[0].Record = to(w.records[0].Record) })
@@ -191,11 +200,14 @@ func TestReaderReadsALogOnceInEachStageOfAFailure(t *testing.T) {
 			w.fence("c3", record.HasFailed)
 			w.fail()
 		}, "8 23 38"},
-		"a silent BMC": {func(w *world) { w.do(func() { w.err = errors.New("silent") }); w.fail() }, "8 68 128"},
-		"no IPMI":      {func(w *world) { w.do(func() { w.err = bmc.ErrNoLog }); w.fail() }, "8"},
-		"a shutdown":   {func(w *world) { w.fence("c1", record.HadLeft); w.wait(time.Minute); w.comeBack() }, ""},
-		"a late boot":  {func(w *world) { w.fence("c1", record.WasLate) }, ""},
-		"no cause yet": {func(w *world) { w.fence("c1", record.CauseUnknown) }, ""},
+		"a boot after a failure": {func(w *world) { w.reboot(record.HostFailed, time.Minute) }, "8"},
+		"a clean reboot":         {func(w *world) { w.reboot(record.NoFailure, time.Minute) }, ""},
+		"a cold start":           {func(w *world) { w.reboot(record.ClusterFailed, time.Minute) }, ""},
+		"a silent BMC":           {func(w *world) { w.do(func() { w.err = errors.New("silent") }); w.fail() }, "8 68 128"},
+		"no IPMI":                {func(w *world) { w.do(func() { w.err = bmc.ErrNoLog }); w.fail() }, "8"},
+		"a shutdown":             {func(w *world) { w.fence("c1", record.HadLeft); w.wait(time.Minute); w.comeBack() }, ""},
+		"a late boot":            {func(w *world) { w.fence("c1", record.WasLate) }, ""},
+		"no cause yet":           {func(w *world) { w.fence("c1", record.CauseUnknown) }, ""},
 	} {
 		inWorld(t, name, func(w *world) {
 			c.story(w)
@@ -221,6 +233,11 @@ func TestReaderKeepsTheEntriesAroundAFailure(t *testing.T) {
 			w.log(memory, 0)
 			w.comeBack()
 		}, []string{"2@-898", "2@-898 3@61"}},
+		"a boot long after its failure": {func(w *world) {
+			w.log(memory, 2*time.Hour)
+			w.log(kernelPanic, 50*time.Minute)
+			w.reboot(record.HostFailed, time.Hour)
+		}, []string{"2@-2999"}},
 		"nothing new at the boot": {func(w *world) { w.log(memory, 0); w.fail(); w.comeBack() }, []string{"1@1"}},
 		"only old entries":        {func(w *world) { w.log(vendor, 0); w.log(kernelPanic, year); w.fail(); w.comeBack() }, nil},
 		"an entry without a time": {func(w *world) { w.log(memory, year); w.log(vendor, 0); w.fail() }, []string{"2@?"}},

@@ -81,13 +81,18 @@ func (m *Monitor) recordReportedBoot(ctx context.Context, h host) (done bool, er
 	if !h.needsBootRecord() {
 		return true, nil
 	}
-	if err := m.countInstances(ctx, h); err != nil || h.count.provesNoneDown() {
-		return err == nil, err
+	if err := m.countInstances(ctx, h); err != nil {
+		return false, err
 	}
 	beat := history.Stamp(h.nova.Service.Updated)
 	o := outage{from: earliest(h.outageStart(), beat.Add(-timing.ComputeShutdown)), to: h.clock.Time(m.Now())}
 	if o.to.Before(beat) {
 		o.to = beat
+	}
+	// An empty host's record serves only to report its failure. One that was never in order may have just been added.
+	isFailure := h.wasInOrder && h.bootCause(o) == record.HostFailed
+	if h.count.provesNoneDown() && !isFailure {
+		return true, nil
 	}
 	if o.from, err = m.inheritedStart(ctx, h, o.from); err != nil {
 		return false, err
@@ -98,12 +103,13 @@ func (m *Monitor) recordReportedBoot(ctx context.Context, h host) (done bool, er
 // recordAsRebooted creates the record under which one supervisor starts a host's guests, unless another supervisor is
 // faster. Once the guests have been started, their actions in Nova show that, so no inspection finds the same boot again.
 func (m *Monitor) recordAsRebooted(ctx context.Context, h host, o outage, off int) (written bool, err error) {
-	now := record.Stamp{At: m.Now(), By: m.Machine}
+	now, cause := record.Stamp{At: m.Now(), By: m.Machine}, h.bootCause(o)
 	var stored record.Stored
 	if h.record == nil {
-		stored, err = m.Records.Create(ctx, record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), o.stored(), off, now))
+		first := record.NewlyRebooted(h.cover.Plug, h.nodeUnlessPlug(), o.stored(), off, now)
+		stored, err = m.Records.Create(ctx, first.WithBootCause(cause))
 	} else {
-		stored, err = m.Records.Replace(ctx, *h.record, h.record.RebootedAgain(o.stored(), off, now))
+		stored, err = m.Records.Replace(ctx, *h.record, h.record.RebootedAgain(o.stored(), off, now).WithBootCause(cause))
 	}
 	if errors.Is(err, store.ErrExists) || errors.Is(err, store.ErrConflict) {
 		return false, nil

@@ -91,6 +91,8 @@ type Account struct {
 	Heard map[string]bool
 	// BMCNote is that of cluster.Coverage.
 	BMCNote string
+	// Departures are those of cluster.Coverage.
+	Departures cluster.Departures
 
 	decisions map[string]decision // by node
 	disks     finder.Findings     // as in Facts
@@ -111,7 +113,7 @@ func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
 func Classify(f Facts) Account {
 	a := Account{Census: status.Census{NovaUnavailable: f.NovaErr != nil}, decisions: map[string]decision{},
 		Vetoes: map[string]permit.Vetoes{}, AwaitedAttributes: map[string]string{}, disks: f.Disks,
-		BMCNote: f.Coverage.BMCNote}
+		BMCNote: f.Coverage.BMCNote, Departures: f.Coverage.Departures}
 	if f.NovaErr != nil {
 		a.NovaFailedAt = f.NovaFailedAt
 	}

@@ -48,6 +48,9 @@ type host struct {
 	absenceTimeout time.Duration          // as in Facts
 	// away is true if the host has been out of the cluster for a while: see cluster.Coverage.
 	away bool
+	// hasDeparted is true if the host is in cluster.Departures. clusterBegan is cluster.Coverage.Began.
+	hasDeparted  bool
+	clusterBegan time.Time
 	// awaitsDiskVerdict is true until the host's disks have been judged for the first time.
 	awaitsDiskVerdict bool
 	// unparked is true if the host is in Facts.Unparked.
@@ -97,6 +100,7 @@ func (f Facts) nodes() []host {
 	controllerLost := !f.View.Quorum || f.View.HasLostMember()
 	clusterStarts := f.View.IsStarting()
 	chosen := record.WithoutTrial(f.Disarmed)
+	departures := f.Coverage.Departures.Nodes()
 	all := make([]host, 0, len(names))
 	for _, node := range names {
 		cover, found := f.Coverage.Nodes[node]
@@ -109,7 +113,8 @@ func (f Facts) nodes() []host {
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff, clusterStarts: clusterStarts,
 			controllerLost: controllerLost, controllerLoss: f.ControllerLoss, acts: f.Acts, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
-			unparked: slices.Contains(f.Unparked, node),
+			unparked:    slices.Contains(f.Unparked, node),
+			hasDeparted: slices.Contains(departures, node), clusterBegan: f.Coverage.Began,
 		}
 		if records := slices.Concat(store.Plugged(f.Records, h.cover.Plug, node),
 			byHost[h.nova.Service.Host]); len(records) > 0 {

@@ -65,6 +65,7 @@ type Memory struct {
 	// awaitedMount is the value of cluster.MountAttribute.
 	awaitedMount string
 	absence
+	lastOrder
 	sparingMemory
 	lateness
 	healthMemory

@@ -417,6 +417,7 @@ func (m *Monitor) poll(ctx context.Context, woken bool) error {
 	err = errors.Join(err, m.queryHosts(ctx))
 	err = errors.Join(err, m.forecastEvacuation(ctx))
 	err = errors.Join(err, m.act(ctx))
+	err = errors.Join(err, m.endDepartures(ctx))
 	m.explainDevices(ctx)
 	a := m.classify(fencings)
 	m.logChanges(a)

@@ -53,7 +53,7 @@ func simulate(t *testing.T, test func(f *fake)) {
 func (f *fake) keep() {
 	logger := logrus.New()
 	logger.SetOutput(io.Discard)
-	f.keeper = NewKeeper(Options{State: keeperState{f}, Cluster: f, Disarmings: f.cib, Coverage: f.Coverage,
+	f.keeper = NewKeeper(Options{State: keeperState{f}, Cluster: f, Disarmings: f.cib, Notes: f.cib, Coverage: f.Coverage,
 		Fencings: f.Fencings, AnnouncesDepartures: func(string) bool { return f.packaged }, Lists: f,
 		Now: time.Now, Log: logrus.NewEntry(logger)})
 	go f.keeper.Run(f.Context())
@@ -101,10 +101,11 @@ func (f *fake) View(context.Context) (view cluster.View, _ error) {
 	return view, nil
 }
 
-func (f *fake) Coverage(context.Context) (c cluster.Coverage, _ error) {
+func (f *fake) Coverage(ctx context.Context) (c cluster.Coverage, _ error) {
+	departures, _ := f.cib.Note(ctx, cluster.DeparturesNote)
 	f.locked(func() {
 		f.reads++
-		c = cluster.Coverage{FencingOff: f.fencingOff, Away: slices.Clone(f.away),
+		c = cluster.Coverage{FencingOff: f.fencingOff, Away: slices.Clone(f.away), Departures: cluster.Departures(departures),
 			Nodes: map[string]cluster.Cover{host: {Connection: f.connection}, member: {Member: true}}}
 	})
 	return c, nil

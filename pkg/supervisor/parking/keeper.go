@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
@@ -43,6 +44,7 @@ type Options struct {
 	State      State
 	Cluster    Cluster
 	Disarmings store.Disarmings
+	Notes      store.Notes
 	Coverage   func(ctx context.Context) (cluster.Coverage, error)
 	Fencings   func(ctx context.Context) ([]cluster.Fencing, error)
 	Lists      cluster.Lists
@@ -81,6 +83,7 @@ type Keeper struct {
 	readAt time.Time
 	// strayMarks are the nodes that are marked as away, and have been removed from the cluster.
 	strayMarks []string
+	departures cluster.Departures
 	view       cluster.View
 	published  map[cluster.NodeList]publishedList
 }
@@ -170,13 +173,39 @@ func (k *Keeper) work(ctx context.Context, fresh bool) error {
 	for _, name := range k.strayMarks {
 		errs = append(errs, k.Cluster.SetAway(ctx, name, false))
 	}
+	errs = append(errs, k.noteDepartures(ctx)) // last: the write starts a transition, which tries each unparked host
 	k.readAt = time.Time{}
 	return errors.Join(errs...)
 }
 
+// dueDepartures returns the note with the nodes that are out by intent, and without those that have been removed.
+func (k *Keeper) dueDepartures() cluster.Departures {
+	var names []string
+	noted := k.departures.Nodes()
+	for _, n := range k.nodes {
+		if n.isOutByIntent() || slices.Contains(noted, n.name) {
+			names = append(names, n.name)
+		}
+	}
+	return cluster.DeparturesOf(names)
+}
+
+func (k *Keeper) noteDepartures(ctx context.Context) error {
+	due := k.dueDepartures()
+	if due == k.departures {
+		return nil
+	}
+	err := k.Notes.ReplaceNote(ctx, cluster.DeparturesNote, string(k.departures), string(due))
+	if errors.Is(err, store.ErrConflict) { // another supervisor was faster, and the next poll sees its value
+		return nil
+	}
+	return err
+}
+
 func (k *Keeper) hasWork() bool {
 	isDue := func(n node) bool { return n.nextStep() != nothing }
-	return k.view.Quorum && (len(k.strayMarks) > 0 || slices.ContainsFunc(k.nodes, isDue))
+	hasNotes := len(k.strayMarks) > 0 || k.dueDepartures() != k.departures
+	return k.view.Quorum && (hasNotes || slices.ContainsFunc(k.nodes, isDue))
 }
 
 // take takes a node's next step.
@@ -264,6 +293,7 @@ func (k *Keeper) read(ctx context.Context) error {
 		memories[n.name] = n.memory
 	}
 	var nodes []node
+	chosen := record.WithoutTrial(windows)
 	for _, name := range slices.Sorted(maps.Keys(coverage.Nodes)) {
 		n := node{
 			memory: memories[name], name: name, state: view.Nodes[name], connection: coverage.Nodes[name].Connection,
@@ -274,6 +304,7 @@ func (k *Keeper) read(ctx context.Context) error {
 		if n.memory == nil {
 			n.memory = &memory{}
 		}
+		_, n.isDisarmed = hostname.Disarmed(chosen, record.Record{Host: coverage.PlugOf(name), Node: name}, "")
 		n.vetoes = permit.OfView(view, name) | permit.OfConnection(n.connection)
 		n.noteState()
 		nodes = append(nodes, n)
@@ -281,7 +312,7 @@ func (k *Keeper) read(ctx context.Context) error {
 	if err := k.addControllerFencing(ctx, view, nodes); err != nil {
 		return err
 	}
-	k.view, k.nodes, k.readAt = view, nodes, now
+	k.view, k.nodes, k.readAt, k.departures = view, nodes, now, coverage.Departures
 	k.strayMarks = slices.DeleteFunc(slices.Clone(coverage.Away), func(name string) bool {
 		_, exists := coverage.Nodes[name]
 		return exists

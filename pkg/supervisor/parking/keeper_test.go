@@ -426,3 +426,47 @@ func TestListsForTheHook(t *testing.T) {
 		expect()
 	})
 }
+
+func TestKeeperNotesOnlyDeparturesByIntent(t *testing.T) {
+	drop := func(f *fake) { f.setState(cluster.Disconnected); f.connection.DroppedAt = time.Now() }
+	setMember := func(state cluster.Node) func(*fake) { return func(f *fake) { f.view.Nodes[member] = state } }
+	disarm := func(f *fake) {
+		_ = f.cib.Disarm(f.Context(), record.Disarmed{Host: record.AllHosts, Until: time.Now().Add(time.Hour)})
+	}
+	type steps []func(*fake)
+	for name, c := range map[string]struct {
+		steps steps
+		want  string
+	}{
+		"a host parks itself, and is unparked": {steps{
+			func(f *fake) {
+				f.setState(cluster.Closed)
+				f.connection.Parked, f.probe = cluster.Rebooting, cluster.Unreachable
+			},
+			func(f *fake) { f.probe = cluster.Connectable },
+		}, host},
+		"an operator stops its connection":  {steps{func(f *fake) { f.setState(cluster.Closed); f.connection.Stopped = true }}, host},
+		"it goes off while it is disarmed":  {steps{disarm, drop}, host},
+		"it goes off in maintenance mode":   {steps{func(f *fake) { f.view.MaintenanceMode = true }, drop}, host},
+		"a member leaves, and joins again":  {steps{setMember(cluster.Node{}), setMember(cluster.Node{Online: true})}, member},
+		"a host fails":                      {steps{drop}, ""},
+		"a window in which nothing happens": {steps{disarm}, ""},
+		"a member fails, and is joining":    {steps{setMember(cluster.Node{Unclean: true}), setMember(cluster.Node{})}, ""},
+		"a noted host has been removed": {steps{func(f *fake) {
+			_ = f.cib.ReplaceNote(f.Context(), cluster.DeparturesNote, "", host+" compute-9")
+		}}, host},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(f *fake) {
+				f.keep()
+				for _, step := range c.steps {
+					f.set(func() { step(f) })
+					time.Sleep(time.Minute)
+				}
+				if got, _ := f.cib.Note(f.Context(), cluster.DeparturesNote); got != c.want {
+					f.Errorf("departures: got %q, want %q", got, c.want)
+				}
+			})
+		})
+	}
+}

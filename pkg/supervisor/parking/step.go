@@ -10,6 +10,8 @@
 // Nova agrees with the windows, evacuations pause as for a dead destination. A supervisor enables only the nodes of its
 // cluster, and hosts whose windows it has seen.
 //
+// Each host that is out by intent is also noted in cluster.Departures, so that its boot counts as no failure.
+//
 // Pacemaker does not watch a parked host. Package hostmonitor names it, and decides whether it is fenced.
 //
 // Parking rests on these facts about Pacemaker 2.1.5 and 3:
@@ -60,6 +62,8 @@ type node struct {
 	vetoes     permit.Vetoes
 	// inMaintenance is true from 'nova-evac maintenance' until its end. markedAway is as in cluster.Coverage.
 	inMaintenance, markedAway bool
+	// isDisarmed is true during any window of the host, except a trial.
+	isDisarmed bool
 	// announces is true if the host is known to park itself when it leaves.
 	announces bool
 	// fencingOff is true if Pacemaker fences nobody. controllerLost is true while it has to fence a full member.
@@ -88,6 +92,8 @@ type memory struct {
 	leftUnparked bool
 	// outSince is since when the node has been parked, or a full member has been offline.
 	outSince time.Time
+	// wasUnclean is true if Pacemaker has had to fence the node since it was last in the cluster.
+	wasUnclean bool
 
 	// revision is that of the connection to which the following probes belong.
 	revision int
@@ -113,6 +119,7 @@ func (n node) hasFailed() bool {
 // noteState updates the memory after the cluster's state was read.
 func (n node) noteState() {
 	n.noteDeparture()
+	n.wasUnclean = n.state.Unclean || n.wasUnclean && !n.isIn()
 	switch {
 	case n.controllerLost: // the results of its connections are stale
 	case n.isIn():
@@ -189,6 +196,14 @@ func (n node) hasLeftCleanly() bool {
 	}
 	sinceIntact := n.intactAt.Sub(n.controllerFencedAt)
 	return !n.intactAt.IsZero() && !n.controllerLost && sinceIntact > timing.AlertSettling
+}
+
+// isOutByIntent reports whether the node belongs in cluster.Departures. A member that has failed looks like one that
+// has left while it joins again.
+func (n node) isOutByIntent() bool {
+	isWorkedOn := n.isDisarmed || n.vetoes.Has(permit.ClusterMaintenance|permit.NodeMaintenance)
+	hasMemberLeft := !n.state.Remote && !n.outSince.IsZero() && !n.wasUnclean && !n.fencingOff
+	return !n.isIn() && (n.connection.IsParked() || n.connection.Stopped || hasMemberLeft || isWorkedOn)
 }
 
 // needsProbe reports whether the next step depends on the node's pacemaker_remote.

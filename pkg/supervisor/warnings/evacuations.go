@@ -54,10 +54,10 @@ func evacuationsAmong(records []record.Stored) (keys []string) {
 	return keys
 }
 
-// findings returns the failures of the hosts of a census, which may be nil, together with those that were seen.
-func (e *evacuations) findings(census *status.Census, seen map[string]time.Time) Findings {
+// findings returns the failures of the hosts of a census, which may be nil, together with those that past has seen.
+func (e *evacuations) findings(census *status.Census, past status.Past) Findings {
 	now := time.Now().Add(e.nova.Skew().Min)
-	past := status.Past{Evacuations: e.list, Failures: e.failures.Among(census), Seen: seen}
+	past.Evacuations, past.Failures = e.list, e.failures.Among(census)
 	isUnread := e.err != nil || e.listedAt.IsZero() || census != nil && census.Starting
 	return Findings{
 		Unstable: past.Failures.UnstableHosts(now, e.flappingTime),

@@ -11,9 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -26,6 +28,8 @@ type failure struct {
 	At time.Time `json:"at"`
 	// IsDown is true for a controller that has not joined the cluster since.
 	IsDown bool `json:"down,omitempty"`
+	// HasBooted is that of status.Failure.
+	HasBooted bool `json:"booted,omitempty"`
 	// IsExcused is true if the machine was disarmed or in maintenance, so that an operator may have switched it off.
 	IsExcused bool `json:"excused,omitempty"`
 }
@@ -37,7 +41,7 @@ type seen struct {
 	period  time.Duration
 	windows func(context.Context) ([]record.Disarmed, error)
 
-	// failures are by the name in Nova, or that of a controller. saved is the content of the file.
+	// failures are by the name in Nova, that of a controller, or record.AllHosts. saved is the content of the file.
 	failures, saved map[string]failure
 	// liveAt is the last round in which each controller was online.
 	liveAt map[string]time.Time
@@ -84,6 +88,7 @@ func (s *seen) save() error {
 
 // observe notes the failures that the site shows, and forgets the old ones.
 func (s *seen) observe(ctx context.Context, site Site) error {
+	s.noteColdStart(site)
 	err := errors.Join(s.noteRecords(ctx, site), s.noteControllers(ctx, site))
 	maps.DeleteFunc(s.failures, func(_ string, f failure) bool { return !f.IsDown && time.Since(f.At) > s.period })
 	return errors.Join(err, s.save())
@@ -102,11 +107,23 @@ func (s *seen) noteRecords(ctx context.Context, site Site) error {
 		if s.failures[host].At.Unix() == r.Since.Unix() {
 			continue
 		}
-		if err := s.add(ctx, r.Record, host, failure{At: r.Since}); err != nil {
+		if err := s.add(ctx, r.Record, host, failure{At: r.Since, HasBooted: r.IsReboot()}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// noteColdStart notes one failure of record.AllHosts for all the hosts that have gone down with the cluster.
+func (s *seen) noteColdStart(site Site) {
+	for _, r := range site.Records {
+		isLate := r.Late && !r.ShutDown && !r.IsKnownToRun() && site.Controllers != nil
+		hasFailed := r.BootCause == record.ClusterFailed || isLate && !site.Departures.Has(r.NodeName())
+		isAnother := r.Since.Sub(s.failures[record.AllHosts].At) > history.RecentBoot
+		if r.Err == nil && hasFailed && isAnother {
+			s.failures[record.AllHosts] = failure{At: r.Since}
+		}
+	}
 }
 
 // add notes a new failure. r has the machine's names in the cluster.
@@ -154,15 +171,15 @@ func (s *seen) noteControllers(ctx context.Context, site Site) error {
 	return nil
 }
 
-// times returns when each machine has last failed.
-func (s *seen) times() map[string]time.Time {
-	times := map[string]time.Time{}
+// past returns the last failure of each machine.
+func (s *seen) past() status.Past {
+	past := status.Past{Seen: map[string]time.Time{}, Booted: map[string]bool{}}
 	for name, f := range s.failures {
 		if !f.IsExcused {
-			times[name] = f.At
+			past.Seen[name], past.Booted[name] = f.At, f.HasBooted
 		}
 	}
-	return times
+	return past
 }
 
 // absentControllers returns the controllers that have failed and are not back, and the other ones that are offline.

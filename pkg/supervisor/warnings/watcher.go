@@ -54,6 +54,8 @@ type Site struct {
 	Controllers map[string]cluster.Node
 	// Fencings are those that have cut the power of a controller.
 	Fencings []history.ControllerFencing
+	// Departures is valid once the census is no longer starting.
+	Departures cluster.Departures
 	// MismatchedBMCs is that of status.Warnings.
 	MismatchedBMCs []string
 	// Rank is the number of live supervisors that come before this one by name.
@@ -126,7 +128,7 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) publish(site Site) {
-	found := w.evacuations.findings(site.Census, w.seen.times())
+	found := w.evacuations.findings(site.Census, w.seen.past())
 	found.Warnings.DeadControllers, found.Warnings.OfflineControllers = w.seen.absentControllers(site.Controllers)
 	found.Warnings.Outside, found.Warnings.MismatchedBMCs = w.outside.hosts(site.Census), site.MismatchedBMCs
 	found.Unread = found.Unread.With(status.SourceOutside, site.Census != nil && !w.outside.isRead())
@@ -137,7 +139,7 @@ func (w *Watcher) publish(site Site) {
 func Survey(ctx context.Context, n Nova, census *status.Census, flappingTime time.Duration) Findings {
 	e := evacuations{nova: n, flappingTime: flappingTime}
 	e.renew(ctx, nil)
-	return e.findings(census, nil)
+	return e.findings(census, status.Past{})
 }
 
 // period returns for how long a failure matters.

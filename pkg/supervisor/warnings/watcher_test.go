@@ -38,6 +38,7 @@ type site struct {
 	records     []record.Stored
 	windows     []record.Disarmed
 	controllers map[string]cluster.Node
+	departures  cluster.Departures
 	fencings    []history.ControllerFencing
 	// instances has the ID of each of Nova's hosts' instance, or "".
 	instances map[string]string
@@ -119,6 +120,7 @@ func (s *site) site() (site Site) {
 		site = Site{
 			Records: s.records, Directory: hostname.NewDirectory(services, "", history.Clock{}),
 			Census: &status.Census{Names: s.inCluster}, Controllers: maps.Clone(s.controllers), Fencings: s.fencings,
+			Departures: s.departures,
 		}
 		if s.isStarting {
 			site.Census = &status.Census{Starting: true}
@@ -184,6 +186,12 @@ func (s *site) fence(cause record.Cause) {
 	s.records = []record.Stored{{Record: record.NewlyFenced("c1", "", record.Stamp{At: time.Now()}).WithCause(cause)}}
 }
 
+func (s *site) reboot(host string, cause record.BootCause) {
+	now := time.Now()
+	r := record.NewlyRebooted(host, "", record.Outage{From: now, To: now}, 2, record.Stamp{At: now})
+	s.records = []record.Stored{{Record: r.WithBootCause(cause)}}
+}
+
 func (s *site) failAndEvacuate() {
 	s.fence(record.HasFailed)
 	s.records[0].Phase, s.records[0].Done = record.Evacuated, 1
@@ -240,6 +248,30 @@ func TestAFailureWithoutAnEvacuationIsReportedForADayAcrossRestarts(t *testing.T
 	})
 }
 
+func TestWatcherReportsBootsAfterFailuresButNoUnstableHost(t *testing.T) {
+	newSite(t, func(s *site) {
+		for range 3 {
+			s.expect(func() { s.reboot("c1", record.HostFailed) }, time.Minute, "c1 failed")
+		}
+		if found := s.watcher.Findings(); !found.Warnings.Failed[0].HasBooted || len(found.Unstable) > 0 {
+			s.Errorf("got %+v, want one boot, and no unstable host", found)
+		}
+	})
+}
+
+func TestWatcherReportsAColdStartOnce(t *testing.T) {
+	newSite(t, func(s *site) {
+		began := time.Now()
+		s.expect(func() { s.fence(record.WasLate) }, time.Minute, "* failed")
+		s.expect(func() { s.reboot("c2", record.ClusterFailed) }, time.Minute, "* failed")
+		if at := s.watcher.Findings().Warnings.Failed[0].At; !at.Equal(began) {
+			s.Errorf("the cold start: got %v, want the time of its first record, %v", at, began)
+		}
+		s.expect(func() { s.records = nil }, status.FailedWithin, "")
+		s.expect(func() { s.reboot("c2", record.ClusterFailed) }, time.Minute, "* failed")
+	})
+}
+
 func TestAnEvacuationIsReportedWithoutAnyMemory(t *testing.T) {
 	newSite(t, func(s *site) {
 		s.expect(s.failAndEvacuate, time.Minute, "c1 failed")
@@ -255,16 +287,12 @@ func TestAnEvacuationIsReportedWithoutAnyMemory(t *testing.T) {
 
 func TestAFencingIsNoFailureWithoutEvidence(t *testing.T) {
 	for name, change := range map[string]func(s *site){
-		"the host had shut down":      func(s *site) { s.fence(record.HadLeft) },
-		"it was late at a cold start": func(s *site) { s.fence(record.WasLate) },
-		"the cause is not known yet":  func(s *site) { s.fence(record.CauseUnknown) },
-		"it has rebooted": func(s *site) {
-			now := time.Now()
-			r := record.NewlyRebooted("c1", "", record.Outage{From: now, To: now}, 2, record.Stamp{At: now})
-			s.records = []record.Stored{{Record: r}}
-		},
-		"Nova has no such host": func(s *site) { s.fence(record.HasFailed); s.records[0].Host = "blade-7" },
-		"it was disarmed":       func(s *site) { s.fence(record.HasFailed); s.windows = []record.Disarmed{{Host: "c1"}} },
+		"the host had shut down":                    func(s *site) { s.fence(record.HadLeft) },
+		"it had left, and was late at a cold start": func(s *site) { s.fence(record.WasLate); s.departures = "c1" },
+		"the cause is not known yet":                func(s *site) { s.fence(record.CauseUnknown) },
+		"it has rebooted cleanly":                   func(s *site) { s.reboot("c1", record.NoFailure) },
+		"Nova has no such host":                     func(s *site) { s.fence(record.HasFailed); s.records[0].Host = "blade-7" },
+		"it was disarmed":                           func(s *site) { s.fence(record.HasFailed); s.windows = []record.Disarmed{{Host: "c1"}} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			newSite(t, func(s *site) {
