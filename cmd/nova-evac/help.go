@@ -55,6 +55,10 @@ var examples = map[string][]example{
 		{"Follow all evacuations", "nova-evac status --watch"},
 		{"See which instances of a host are still down, and why", "nova-evac status compute-1 --instances"},
 	},
+	"acknowledge": {
+		{"End the warnings of a drill", "nova-evac acknowledge compute-1"},
+		{"End the warnings of all failures so far, and of a cold start", "nova-evac acknowledge --all"},
+	},
 	"resume": {{"Evacuate a host that is held", "nova-evac resume compute-1"}},
 	"hold": {
 		{"Pause an evacuation; the remaining instances stay down", "nova-evac hold compute-1 --reason 'Ceph is full'"},

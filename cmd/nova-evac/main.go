@@ -160,7 +160,7 @@ func commands() []*cli.Command {
 		testWebhookCommand())
 	add("Maintenance", maintenanceCommand(), disarmCommand(), armCommand())
 	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
-		forgetCommand(), retryCommand(), reportCommand())
+		forgetCommand(), retryCommand(), reportCommand(), acknowledgeCommand())
 	agent := func(name, usage, arguments string) *cli.Command { // run dispatches these through agentCommands
 		return &cli.Command{Name: name, Usage: usage, ArgsUsage: arguments, SkipFlagParsing: true}
 	}

@@ -37,15 +37,17 @@ type Past struct {
 	Seen map[string]time.Time
 	// Booted is true for those of them that were a boot without a fencing.
 	Booted map[string]bool
+	// Acknowledged says which failures raise no warning.
+	Acknowledged Acknowledged
 }
 
 // Warnings returns the recent failures, and the series among those within flappingTime. now is by Nova's clock.
 func (p Past) Warnings(now time.Time, flappingTime time.Duration) Warnings {
-	last := p.lastFailures()
+	last := slices.DeleteFunc(p.lastFailures(), func(f Failure) bool { return p.Acknowledged.Covers(f.Host, f.At) })
 	within := func(period time.Duration) []Failure {
 		return slices.DeleteFunc(slices.Clone(last), func(f Failure) bool { return now.Sub(f.At) > period })
 	}
-	w := Warnings{Failed: within(FailedWithin)}
+	w := Warnings{Failed: within(FailedWithin), Acknowledged: p.Acknowledged}
 	recent := slices.DeleteFunc(within(flappingTime), func(f Failure) bool { return f.Host == record.AllHosts })
 	if len(recent) >= unstableAfter {
 		w.Series = Series{Within: flappingTime}

@@ -35,6 +35,8 @@ type Warnings struct {
 	// Failed has the last failure of each machine within FailedWithin, newest first.
 	Failed []Failure `json:"failed,omitempty"`
 	Series Series    `json:"series,omitzero"`
+	// Acknowledged lets an alert end that another controller, or an earlier supervisor, has raised.
+	Acknowledged Acknowledged `json:"acknowledged,omitempty"`
 	// BMCEntries has the hosts whose BMCs have logged something around their last failure, sorted by name.
 	BMCEntries []HostBMCEntries `json:"bmc_entries,omitempty"`
 	// DeadControllers have failed, and are still offline. OfflineControllers are the other offline ones: they may have
@@ -113,7 +115,8 @@ func (w Warnings) hosts() []string {
 func (w Warnings) remarks(entries []Host) (texts []string) {
 	isListed := func(f Failure) bool { return slices.ContainsFunc(Named(entries, f.Host), Host.HasRecord) }
 	if past := slices.DeleteFunc(slices.Clone(w.Failed), isListed); len(past) > 0 {
-		texts = append(texts, w.withBMCEntries(describeFailures(past), past[:min(len(past), maxWarned)]))
+		text := w.withBMCEntries(describeFailures(past), past[:min(len(past), maxWarned)])
+		texts = append(texts, record.Steps(text, "Once you know why: nova-evac acknowledge --all"))
 	}
 	if len(w.OfflineControllers) > 0 {
 		texts = append(texts, "Controllers that are offline: "+listed(w.OfflineControllers)+".")

@@ -222,6 +222,8 @@ type Finding struct {
 
 // Facts are the input from which findings are derived.
 type Facts struct {
+	// Acknowledged says which failures raise no warning.
+	Acknowledged status.Acknowledged
 	// Now is the current time by this machine's clock.
 	Now time.Time
 	// Cluster, Cloud and Queues are nil if they were not queried, or did not respond.

@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 // Collector queries the records, the cluster and the cloud for the Facts of a check. It changes nothing.
@@ -28,6 +29,7 @@ type Collector struct {
 		store.Records
 		store.Disarmings
 		store.Sharings
+		store.Notes
 	}
 	// InCluster is false if there is only a records file, and no Pacemaker to query.
 	InCluster bool
@@ -43,6 +45,8 @@ func (c Collector) Collect(ctx context.Context) (facts Facts, unavailable error)
 	var recordsErr, disarmedErr, clusterErr error
 	facts.Records, recordsErr = c.Records.Query(ctx)
 	facts.Disarmed, disarmedErr = c.Records.Disarmed(ctx)
+	acknowledged, _ := c.Records.Note(ctx, status.AcknowledgedNote) // without it, all failures warn
+	facts.Acknowledged = status.ParseAcknowledged(acknowledged)
 	users := []login{{cfg: c.Config, err: c.ConfigErr, evacuates: true, needsPolicy: true}}
 	if c.InCluster {
 		var state Cluster

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/status"
 )
 
 func TestFailuresOfThreeHostsAreASeries(t *testing.T) {
@@ -20,6 +21,10 @@ func TestFailuresOfThreeHostsAreASeries(t *testing.T) {
 		got := slices.DeleteFunc(Findings(*f), func(one Finding) bool { return one.Topic != Unstable })
 		if len(got) != want || want > 0 && (got[0].Severity != Warning || !strings.Contains(got[0].Found, "poison")) {
 			t.Errorf("the third host is %s: got %+v, want %d warnings that name the instance", last, got, want)
+		}
+		f.Acknowledged = status.Acknowledged{last: noon}
+		if slices.ContainsFunc(Findings(*f), func(one Finding) bool { return one.Topic == Unstable }) {
+			t.Errorf("the series warns, although the failure of %s is acknowledged", last)
 		}
 	}
 }

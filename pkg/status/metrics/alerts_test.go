@@ -119,6 +119,16 @@ func TestAlerts(t *testing.T) {
 			[]samples{onAll("", "up", "1x1500"), onAll("", "nova_evac_check_timestamp_seconds", "0+60x1500"),
 				onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "_x5 300x60 stale")},
 			firing{"4m": "", "5m": "HostFailed", "1440m": "HostFailed", "1446m": ""}},
+		"a failure is acknowledged on one controller, and the host fails again": {
+			[]samples{up(""), onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "60x20 1260x9"),
+				onAll("", `nova_evac_host_acknowledged_timestamp_seconds{host="c2"}`, "_x5 300x25"),
+				onAll("", `nova_evac_host_acknowledged_timestamp_seconds{host="c1"}`, "_x10 600x2 stale")},
+			firing{"9m": "HostFailed", "10m": "", "20m": "", "21m": "HostFailed"}},
+		"all failures are acknowledged": {
+			[]samples{up(""), onAll("", `nova_evac_host_failed_timestamp_seconds{host="c1"}`, "60x20 1260x9"),
+				onAll("", `nova_evac_host_failed_timestamp_seconds{host="*"}`, "60x30"),
+				onAll("", `nova_evac_host_acknowledged_timestamp_seconds{host="*"}`, "_x10 600x20")},
+			firing{"10m": "", "20m": "", "21m": "HostFailed"}},
 		"the warnings that are no entries": {
 			[]samples{up(""), onAll("", `nova_evac_warning{host="ctl4",cause="controller_down"}`, "1x30"),
 				onAll("", `nova_evac_warning{host="*",cause="failure_series"}`, "1x30"),

@@ -195,6 +195,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 		"Warnings": {sample: `nova_evac_quorum 1`, silent: "all is well"},
 		"Failed": {cluster: warned(status.Warnings{Failed: []status.Failure{{Host: "compute-1", At: time.Unix(60, 0)}}}),
 			sample: `nova_evac_host_failed_timestamp_seconds{host="compute-1"} 60`, silent: "fenced has reported it"},
+		"Acknowledged": {cluster: warned(status.Warnings{Acknowledged: status.Acknowledged{"*": time.Unix(60, 0)}}),
+			sample: `nova_evac_host_acknowledged_timestamp_seconds{host="*"} 60`, silent: "it only ends warnings"},
 		"BMCEntries": {cluster: warned(status.Warnings{BMCEntries: troubled.Warnings.BMCEntries}),
 			sample: `nova_evac_host_bmc_entries{entry="memory: corrected error",host="compute-1"} 2`,
 			silent: "bmc_log has reported it"},

@@ -37,7 +37,7 @@ func (s fakeSupervisor) Healthy() error            { return s.sick }
 func (s fakeSupervisor) Degraded() string          { return s.refused }
 
 var troubled = status.Snapshot{Census: &status.Census{Hosts: 3}, Warnings: status.Warnings{
-	Failed: []status.Failure{{Host: "compute-1", At: at}},
+	Failed: []status.Failure{{Host: "compute-1", At: at}}, Acknowledged: status.Acknowledged{"compute-2": at},
 	BMCEntries: []status.HostBMCEntries{{Host: "compute-1", Entries: []status.BMCEntry{
 		{Time: at, Text: "memory: corrected error"}, {Time: at, Text: "memory: corrected error"},
 		{Text: "memory: corrected error"},

@@ -48,6 +48,9 @@ var (
 	failedDesc = prometheus.NewDesc("nova_evac_host_failed_timestamp_seconds",
 		"When a compute host or a controller has last failed, as Unix time. The host * is a cold start. "+
 			"Absent after a day.", []string{"host"}, nil)
+	acknowledgedDesc = prometheus.NewDesc("nova_evac_host_acknowledged_timestamp_seconds",
+		"Until when an operator has acknowledged a machine's failures, as Unix time. The host * applies to all.",
+		[]string{"host"}, nil)
 	bmcDesc = prometheus.NewDesc("nova_evac_host_bmc_entries",
 		"Entries that a host's BMC has logged around its last failure, by nova-evac's description: eight at most, and "+
 			"none whose time is unknown. Absent after a day, unless the host still has its record.",
@@ -154,6 +157,9 @@ var is = map[bool]float64{true: 1}
 func collectWarnings(gauge gaugeFunc, w status.Warnings) {
 	for _, f := range w.Failed {
 		gauge(failedDesc, float64(f.At.Unix()), f.Host)
+	}
+	for host, until := range w.Acknowledged {
+		gauge(acknowledgedDesc, float64(until.Unix()), host)
 	}
 	for _, logged := range w.BMCEntries {
 		count := map[string]int{}

@@ -60,7 +60,7 @@ func (e *evacuations) findings(census *status.Census, past status.Past) Findings
 	past.Evacuations, past.Failures = e.list, e.failures.Among(census)
 	isUnread := e.err != nil || e.listedAt.IsZero() || census != nil && census.Starting
 	return Findings{
-		Unstable: past.Failures.UnstableHosts(now, e.flappingTime),
+		Unstable: past.Failures.Except(past.Acknowledged).UnstableHosts(now, e.flappingTime),
 		Warnings: past.Warnings(now, e.flappingTime),
 		Unread:   status.Unread{}.With(status.SourceFailures, isUnread),
 	}

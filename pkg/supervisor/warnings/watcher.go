@@ -3,6 +3,7 @@
 //
 //	Nova's evacuation records ------------------.
 //	the records, the cluster's members -> seen -+-> Findings -> status.Sources
+//	the note of acknowledged failures ----------+
 //	Nova's services and instances --> outside --'
 //
 // Every supervisor's process runs a Watcher. Nova's records show the same failures to all of them. A failure without an
@@ -11,6 +12,7 @@ package warnings
 
 import (
 	"context"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -69,6 +71,8 @@ type Options struct {
 	Site func() Site
 	// Windows reads the maintenance windows.
 	Windows func(context.Context) ([]record.Disarmed, error)
+	// Notes has the operators' acknowledgements.
+	Notes Notes
 	// StateDir keeps the failures that were seen across a restart of the supervisor.
 	StateDir string
 	Log      *logrus.Entry
@@ -87,16 +91,17 @@ type Watcher struct {
 	Options
 	findings atomic.Pointer[Findings]
 
-	evacuations evacuations
-	seen        seen
-	outside     outside
+	evacuations      evacuations
+	seen             seen
+	outside          outside
+	acknowledgements acknowledgements
 }
 
 // New returns a Watcher that is ready to Run.
 func New(o Options) *Watcher {
 	w := &Watcher{Options: o}
 	w.evacuations = evacuations{nova: o.Nova, flappingTime: o.Flapping.Within}
-	w.seen = newSeen(o)
+	w.seen, w.acknowledgements.notes = newSeen(o), o.Notes
 	w.outside = outside{nova: o.Nova, ignored: o.IgnoredOutsideHosts}
 	w.findings.Store(&Findings{Unread: status.Unread{status.SourceFailures, status.SourceOutside}})
 	return w
@@ -110,10 +115,14 @@ func (w *Watcher) Run(ctx context.Context) {
 	if err := w.seen.load(); err != nil {
 		w.Log.Warnf("status may lack failures from before this start: %v", err)
 	}
-	var seenFails, evacuationsFail, outsideFails loop.FailureLog
+	var subscription sync.WaitGroup
+	defer subscription.Wait()
+	subscription.Go(func() { w.Notes.Subscribe(ctx, w.acknowledgements.onNotification) })
+	var seenFails, noteFails, evacuationsFail, outsideFails loop.FailureLog
 	for range loop.Every(ctx, roundInterval, loop.Immediately) {
 		site := w.Site()
 		seenErr := w.seen.observe(ctx, site)
+		w.acknowledgements.renew(ctx)
 		w.publish(site) // Nova may hang, as after the death of a controller
 		w.evacuations.renew(ctx, site.Records)
 		w.outside.renew(ctx, site)
@@ -121,6 +130,7 @@ func (w *Watcher) Run(ctx context.Context) {
 			return
 		}
 		seenFails.Observe(seenErr, w.Log, "note a failure for status")
+		noteFails.Observe(w.acknowledgements.err, w.Log, "read which failures are acknowledged")
 		evacuationsFail.Observe(w.evacuations.err, w.Log, "look for hosts that keep failing")
 		outsideFails.Observe(w.outside.err, w.Log, "look for instances outside the cluster")
 		w.publish(site)
@@ -128,7 +138,9 @@ func (w *Watcher) Run(ctx context.Context) {
 }
 
 func (w *Watcher) publish(site Site) {
-	found := w.evacuations.findings(site.Census, w.seen.past())
+	past := w.seen.past()
+	past.Acknowledged = w.acknowledgements.value
+	found := w.evacuations.findings(site.Census, past)
 	found.Warnings.DeadControllers, found.Warnings.OfflineControllers = w.seen.absentControllers(site.Controllers)
 	found.Warnings.Outside, found.Warnings.MismatchedBMCs = w.outside.hosts(site.Census), site.MismatchedBMCs
 	found.Unread = found.Unread.With(status.SourceOutside, site.Census != nil && !w.outside.isRead())
@@ -136,10 +148,12 @@ func (w *Watcher) publish(site Site) {
 }
 
 // Survey returns the failures of a census's hosts that Nova's records show.
-func Survey(ctx context.Context, n Nova, census *status.Census, flappingTime time.Duration) Findings {
+func Survey(ctx context.Context, n Nova, notes Notes, census *status.Census, flappingTime time.Duration) Findings {
+	a := acknowledgements{notes: notes}
+	a.renew(ctx)
 	e := evacuations{nova: n, flappingTime: flappingTime}
 	e.renew(ctx, nil)
-	return e.findings(census, status.Past{})
+	return e.findings(census, status.Past{Acknowledged: a.value})
 }
 
 // period returns for how long a failure matters.

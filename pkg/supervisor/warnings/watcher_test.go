@@ -21,6 +21,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
@@ -32,6 +33,7 @@ type site struct {
 	watcher *Watcher
 	stop    context.CancelFunc
 	options Options
+	notes   store.Memory
 
 	mu          sync.Mutex
 	evacuations []nova.Migration
@@ -63,7 +65,7 @@ func newSite(t *testing.T, test func(s *site)) {
 		logger, _ := logtest.NewNullLogger()
 		s.options = Options{
 			Flapping: settings.Flapping{Within: 3 * time.Hour},
-			Nova:     s, Site: s.site, Windows: s.readWindows, StateDir: dir, Log: logrus.NewEntry(logger),
+			Nova:     s, Site: s.site, Windows: s.readWindows, Notes: &s.notes, StateDir: dir, Log: logrus.NewEntry(logger),
 		}
 		s.restart()
 		test(s)
@@ -256,6 +258,24 @@ func TestWatcherReportsBootsAfterFailuresButNoUnstableHost(t *testing.T) {
 		if found := s.watcher.Findings(); !found.Warnings.Failed[0].HasBooted || len(found.Unstable) > 0 {
 			s.Errorf("got %+v, want one boot, and no unstable host", found)
 		}
+	})
+}
+
+func TestWatcherEndsAcknowledgedWarningsUntilTheNextFailure(t *testing.T) {
+	newSite(t, func(s *site) {
+		for range 3 {
+			s.expect(s.failAndEvacuate, time.Minute, "c1 failed")
+			s.expect(s.boot, time.Minute, "c1 failed")
+		}
+		s.expect(func() {
+			_ = s.notes.ReplaceNote(s.Context(), status.AcknowledgedNote, "", status.Acknowledged{"c1": time.Now()}.Encode())
+		}, 2*roundInterval, "")
+		if unstable := s.watcher.Findings().Unstable; len(unstable) > 0 {
+			s.Errorf("still unstable: %+v", unstable)
+		}
+		s.restart()
+		s.expect(noChange, time.Minute, "")
+		s.expect(func() { s.reboot("c1", record.HostFailed) }, time.Minute, "c1 failed")
 	})
 }
 
