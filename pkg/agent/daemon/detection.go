@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
@@ -20,7 +21,7 @@ const (
 	maxPendingDetections = 1024
 )
 
-// detections journals when each fenced host had failed, before Pacemaker forgets it. Only reports use the result.
+// detections journals when each fenced or reset host had failed, before Pacemaker forgets it. Only reports use the result.
 type detections struct {
 	pending chan event.Event
 	read    func(context.Context) (cluster.FailureHistory, error)
@@ -41,7 +42,8 @@ func newDetections(observer *event.Observer, log *logrus.Entry) detections {
 
 // observe is an event sink, and never blocks. It ignores a repeated fencing, whose report begins at that fencing.
 func (d detections) observe(e event.Event) {
-	if e.Name != event.Fenced || e.Gen > 1 {
+	isFirstFencing := e.Name == event.Fenced && e.Gen <= 1
+	if !isFirstFencing && e.BootCause != record.HostFailed {
 		return
 	}
 	select {
@@ -82,14 +84,16 @@ func (d detections) run(ctx context.Context) {
 	}
 }
 
-// journalWaits notes which of the fenced hosts a fence agent had waited for.
+// journalWaits notes which of the failed hosts a fence agent had waited for.
 func (d detections) journalWaits(ctx context.Context, batch []event.Event) {
 	verdicts, err := d.verdicts(ctx)
 	if err != nil {
 		d.log.Debugf("reports will lack the wait for a silent host: %v", err)
 	}
 	for _, e := range batch {
-		if v := verdicts[cmp.Or(e.Node, e.Host)]; v.WaitedBefore(e.Since) {
+		v := verdicts[cmp.Or(e.Node, e.Host)]
+		precedesBoot := !e.Reboot.IsZero() && v.Since.After(e.Reboot.From) && v.Since.Before(e.Since)
+		if precedesBoot || e.Reboot.IsZero() && v.WaitedBefore(e.Since) {
 			d.emitWait(e, v.Since)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
@@ -55,4 +56,34 @@ func TestDetectionsShareOneDelayedQuery(t *testing.T) {
 			t.Errorf("%+v", events)
 		}
 	})
+}
+
+func TestDetectionsJournalTheSilenceBeforeAFailedHostsBoot(t *testing.T) {
+	for name, c := range map[string]struct {
+		cause     record.BootCause
+		silentAgo time.Duration
+		want      int
+	}{
+		"a reset":                       {record.HostFailed, time.Minute, 1},
+		"a clean reboot":                {record.NoFailure, time.Minute, 0},
+		"the verdict of another outage": {record.HostFailed, time.Hour, 0},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			now, waits := time.Now(), 0
+			d := newDetections(&event.Observer{}, nil)
+			d.read = func(context.Context) (cluster.FailureHistory, error) { return cluster.FailureHistory{}, nil }
+			d.verdicts = func(context.Context) (map[string]sparing.Verdict, error) {
+				return map[string]sparing.Verdict{"c1": {Outcome: sparing.SparedBack, Since: now.Add(-c.silentAgo)}}, nil
+			}
+			d.emitWait = func(event.Event, time.Time) { waits++ }
+			ctx, cancel := context.WithTimeout(t.Context(), 2*detectionDelay)
+			defer cancel()
+			d.observe(event.Event{Name: event.Returning, Host: "c1", Gen: 1, Since: now, BootCause: c.cause,
+				Reboot: record.Outage{From: now.Add(-5 * time.Minute), To: now}})
+			d.run(ctx)
+			if waits != c.want {
+				t.Errorf("%s: waits: got %d, want %d", name, waits, c.want)
+			}
+		})
+	}
 }

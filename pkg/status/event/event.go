@@ -40,7 +40,8 @@ const (
 	// Evacuated: every instance is on another host, or remains for a stated reason.
 	Evacuated Name = "evacuated"
 	// Returning: the host is powered on again or admitted, and is not in service yet. With the cause `rebooted`, it has
-	// rebooted without a fencing, and its guests are to be started.
+	// rebooted without a fencing, and its guests are to be started. `boot_cause` is then `failure`, `cold_start`, or
+	// absent after a clean reboot.
 	Returning Name = "returning"
 	// Waiting: the host, or its evacuated instances, have been waiting for one reason for a minute, and no operator is
 	// needed.
@@ -173,6 +174,8 @@ type Event struct {
 	Heartbeat time.Time `json:"heartbeat,omitzero"`
 	// Reboot is set for Returning if the host has rebooted without a fencing. Since and By are then the record's.
 	Reboot record.Outage `json:"reboot,omitzero"`
+	// BootCause is that of the same record.
+	BootCause record.BootCause `json:"boot_cause,omitempty"`
 
 	// Instance is the id of the instance that changed. Dest is the host that rebuilds it.
 	Instance     string `json:"instance,omitempty"`

@@ -31,6 +31,8 @@ type Notification struct {
 	// the host has no record, or why its record is gone.
 	Phase record.Phase `json:"phase,omitempty"`
 	Cause status.Cause `json:"cause,omitempty"`
+	// BootCause says why a host with the cause status.Rebooted has booted.
+	BootCause record.BootCause `json:"boot_cause,omitempty"`
 	// Instance is the id of the instance that the event is about.
 	Instance     string `json:"instance,omitempty"`
 	InstanceName string `json:"instance_name,omitempty"`
@@ -104,7 +106,7 @@ const maxClockSkew = 10 * time.Minute
 func notificationOf(e Event) (n Notification, wanted bool) {
 	n = Notification{
 		Name: e.Name, Time: e.Time, Host: e.Host, Node: e.Node, Generation: e.Gen, By: e.Machine,
-		Done: e.Done, Total: e.Total, Reason: e.Why, Cause: e.HostCause,
+		Done: e.Done, Total: e.Total, Reason: e.Why, Cause: e.HostCause, BootCause: e.BootCause,
 		ReasonCode: cmp.Or(e.Reason, e.Concern.Reason), Urgency: e.Concern.Urgency,
 	}
 	discriminator := "" // separates events of one name within a fencing; equal on all controllers

@@ -151,7 +151,7 @@ func recordChanges(before, now record.Record) []Event {
 	case now.Phase == record.Returning:
 		e := Event{Name: Returning, HostCause: status.OfRecord(now, nil).Cause}
 		if now.IsReboot() {
-			e.Reboot, e.Since, e.By = now.Outage, now.Since, now.StampedBy
+			e.Reboot, e.BootCause, e.Since, e.By = now.Outage, now.BootCause, now.Since, now.StampedBy
 		}
 		events = append(events, e)
 	}

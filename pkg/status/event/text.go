@@ -96,7 +96,9 @@ func (n Notification) sentences(quote func(string) string) string {
 		what = fmt.Sprintf("%s is evacuated: %d of its %d instances are on other hosts.", host, n.Done, n.Total)
 	case Returning:
 		what = host + " is returning to service."
-		if n.Cause == status.Rebooted {
+		if n.BootCause == record.HostFailed {
+			what = host + " has failed, and has rebooted without a fencing."
+		} else if n.Cause == status.Rebooted {
 			what = host + " has rebooted without a fencing, which has left guests off."
 		}
 	case ReturnedToService:
