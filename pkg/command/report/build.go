@@ -70,7 +70,7 @@ func Build(f Facts) Report {
 	b.fenced, b.end = fenced, r.periodEnd()
 	r.Failure, r.hasVerification, r.Rebooted = b.failure(), f.Verifications != nil, !f.Fencing.Reboot.IsZero()
 	r.start, r.wasSilent = b.outageStart(), !f.Fencing.WaitBegan.IsZero()
-	r.BMCLog = b.bmcLog()
+	r.BMCLog, r.BootCause = b.bmcLog(), f.Fencing.BootCause
 	for _, id := range b.instanceIDs() {
 		i := b.instance(id)
 		if r.hasVerification && i.State == Back {

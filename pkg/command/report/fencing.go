@@ -55,6 +55,8 @@ type Fencing struct {
 	FencingFailed []time.Time
 	// Reboot is set if the host was not fenced, but has rebooted. Since is then when that was recorded.
 	Reboot record.Outage
+	// BootCause is why it has.
+	BootCause record.BootCause
 	// Earlier are the earlier generations of the same record, oldest first, as far as the journal has them.
 	Earlier []Fencing
 	// Instances are the IDs of those that a stored report of this fencing has.
@@ -105,7 +107,7 @@ func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fenc
 		f := find(key{e.ID, e.Gen}, e.Node)
 		f.Events = append(f.Events, e)
 		if (e.Name == event.Fenced || !e.Reboot.IsZero()) && f.Since.IsZero() {
-			f.Since, f.By, f.Reboot = e.Since, e.By, e.Reboot
+			f.Since, f.By, f.Reboot, f.BootCause = e.Since, e.By, e.Reboot, e.BootCause
 			if !e.Preexisting {
 				f.Seen = e.Time
 			}
@@ -126,7 +128,7 @@ func fencingsOf(r *record.Record, events []event.Event, here string) (all []Fenc
 		order = append(slices.DeleteFunc(order, func(o key) bool { return o == k }), k)
 		f.Node, f.Since, f.By, f.Record, f.Until = r.NodeName(), r.Since, r.StampedBy, r, time.Time{}
 		if r.IsReboot() {
-			f.Reboot = r.Outage
+			f.Reboot, f.BootCause = r.Outage, r.BootCause
 		}
 	}
 	for n, k := range order {

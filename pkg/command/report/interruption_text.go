@@ -174,7 +174,9 @@ func (r Report) interruptionNotes() (notes []string) {
 		notes = append(notes, "The host's last sign of life is unknown, so downtime counts from "+
 			startLabels[r.start.from]+".")
 	}
-	if r.wasSilent {
+	if r.wasSilent && r.Rebooted {
+		notes = append(notes, "If the silent host had only lost its management network, its guests ran until its reset.")
+	} else if r.wasSilent {
 		notes = append(notes,
 			"If the silent host had only lost its management network, its guests ran until the fencing.")
 	}

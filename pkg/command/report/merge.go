@@ -20,6 +20,7 @@ func mergeReports(older, newer Report) Report {
 		r.Gen, r.ID, r.Node, r.Rebooted = older.Gen, older.ID, older.Node, older.Rebooted
 		r.Fenced, r.FencedUnknown = older.Fenced, older.FencedUnknown
 	}
+	r.BootCause = cmp.Or(older.BootCause, newer.BootCause) // a journal of 0.9.0 lacks it
 	if older.start.isBetterThan(newer.start) {
 		r.start = older.start
 	}

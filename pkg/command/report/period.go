@@ -142,7 +142,7 @@ func (p Period) outageRows() [][]string {
 		instances, host := r.ownInstances(), r.Host
 		switch {
 		case r.Rebooted:
-			host += " (rebooted without a fencing)"
+			host += " (" + r.describeBoot() + ")"
 		case r.Gen > 1:
 			host += fmt.Sprintf(" (generation %d)", r.Gen)
 		}

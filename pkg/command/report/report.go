@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
@@ -36,6 +37,8 @@ type Report struct {
 	Generated     time.Time `json:"made"`
 	// Rebooted is true if the host has rebooted without a fencing. Fenced is then when that was recorded.
 	Rebooted bool `json:"rebooted,omitempty"`
+	// BootCause tells such a boot after a failure from a clean reboot. A record of 0.9.0 has none.
+	BootCause record.BootCause `json:"boot_cause,omitempty"`
 	// Failure is when the host had failed, or zero if the cluster does not know.
 	Failure cluster.Failure `json:"failure,omitzero"`
 	// BMCLog is what the host's BMC has logged around the failure. It is nil if this machine has not tried to read it.

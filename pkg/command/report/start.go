@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -74,10 +75,26 @@ func (b *builder) failureOf(f Fencing) cluster.Failure {
 	}
 }
 
+// lossBeforeBoot encloses the moment at which a host went down that has booted without a fencing. Its record has minutes
+// to spare, so that no guest is missed. An inherited outage also covers guests that an earlier boot has left off.
+func (b *builder) lossBeforeBoot(f Fencing) interval {
+	loss := interval{f.Reboot.From, f.Reboot.To}
+	silent := b.onNovaClock(f.WaitBegan).Add(time.Second)
+	if f.WaitBegan.IsZero() || silent.Before(loss.earliest) {
+		return loss
+	}
+	loss.latest = timing.Earlier(loss.latest, silent)
+	isInherited := record.Record{ID: f.ID, Gen: 1, Since: f.Since, Outage: f.Reboot}.FollowsEarlierOutage()
+	if !isInherited {
+		loss.earliest = timing.Later(loss.earliest, f.heartbeat(loss.latest))
+	}
+	return loss
+}
+
 // startOf returns when the host failed before one fencing.
 func (b *builder) startOf(f Fencing) start {
 	if !f.Reboot.IsZero() {
-		return start{interval{f.Reboot.From, f.Reboot.To}, FromFailure}
+		return start{b.lossBeforeBoot(f), FromFailure}
 	}
 	fenced, failure := stamped(b.fencedOf(f)), b.failureOf(f)
 	heartbeat := f.heartbeat(fenced.latest)

@@ -13,6 +13,7 @@ func TestOutageBeginsAfterTheLastSignOfLife(t *testing.T) {
 	heard := func(second int) []event.Event { return []event.Event{{Name: event.Fenced, Heartbeat: after(second)}} }
 	first := Fencing{Gen: 1, Since: after(-600), Events: heard(-620)}
 	again := func(events []event.Event) Fencing { return Fencing{Gen: 2, Events: events, Earlier: []Fencing{first}} }
+	boot := record.Outage{From: after(-250), To: after(0)}
 	firstOnly := record.NewlyFenced("compute-1", "", record.Stamp{At: after(-600)})
 	for _, c := range []struct {
 		name    string
@@ -34,6 +35,10 @@ func TestOutageBeginsAfterTheLastSignOfLife(t *testing.T) {
 		{"a failed fencing, and one of an earlier outage",
 			Fencing{Events: heard(-140), FencingFailed: timesAfter(-900, -70)}, nil, "-140 -70 last_heartbeat"},
 		{"a reboot", Fencing{Reboot: record.Outage{From: after(-90), To: after(-30)}}, nil, "-90 -30 failure"},
+		{"a reset behind the gate", Fencing{Reboot: boot, WaitBegan: after(-60), Events: heard(-75)}, nil, "-75 -59 failure"},
+		{"a heartbeat after that boot", Fencing{Reboot: boot, WaitBegan: after(-60), Events: heard(-20)}, nil, "-250 -59 failure"},
+		{"the guests of an earlier boot", Fencing{ID: firstOnly.ID, Reboot: boot, WaitBegan: after(-60), Events: heard(-75)},
+			nil, "-250 -59 failure"},
 		{"the host has not come back between two fencings", again(heard(-620)), nil, "-620 -599 last_heartbeat"},
 		{"it may have", again(nil), nil, "-620 1 last_heartbeat"},
 		{"it has, and the start has failed", again(heard(-20)),

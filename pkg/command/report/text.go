@@ -83,13 +83,24 @@ func (r Report) title() string {
 		return what + " was evacuated, starting at " + r.Fenced.Format(time.RFC3339)
 	}
 	if r.Rebooted {
-		return what + " had rebooted without a fencing by " + r.Fenced.Format(time.RFC3339)
+		return what + " had " + r.describeBoot() + " by " + r.Fenced.Format(time.RFC3339)
 	}
 	what += " was fenced at " + r.Fenced.Format(time.RFC3339)
 	if r.Gen > 1 {
 		what += fmt.Sprintf(", generation %d", r.Gen)
 	}
 	return what
+}
+
+// describeBoot says what a host has done that has booted without a fencing.
+func (r Report) describeBoot() string {
+	switch r.BootCause {
+	case record.HostFailed:
+		return "failed, and rebooted without a fencing"
+	case record.ClusterFailed:
+		return "booted at a cold start"
+	}
+	return "rebooted without a fencing"
 }
 
 // evacuated returns how many instances were evacuated, and how many of them are known to work.

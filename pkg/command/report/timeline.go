@@ -20,7 +20,7 @@ func (b *builder) timeline(r Report) []TimelineEntry {
 	case r.FencedUnknown:
 		fenced.What = "the first evacuation began; the host was fenced before that"
 	case r.Rebooted:
-		fenced.Name, fenced.What = event.Returning, "the host has rebooted without a fencing, and has left guests off"
+		fenced.Name, fenced.What = event.Returning, "the host has "+r.describeBoot()
 	case b.Fencing.By != "":
 		fenced.What += ", recorded by " + b.Fencing.By
 	}
