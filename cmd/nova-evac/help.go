@@ -34,6 +34,9 @@ var examples = map[string][]example{
 		{"Simulate that two hosts fail together", "nova-evac rehearse compute-1 compute-2"},
 		{"Simulate that a controller fails during the evacuation", "nova-evac rehearse compute-1 --owner-dies"},
 	},
+	"test-alert": {
+		{"Page the operator on call, through Prometheus", "nova-evac test-alert"},
+	},
 	"test-webhook": {
 		{"Test the configured webhook", "nova-evac test-webhook"},
 		{"Try a receiver before you configure it", "nova-evac test-webhook --webhook https://alerts.example.org/hook"},

@@ -157,7 +157,7 @@ func commands() []*cli.Command {
 		}
 	}
 	add("Configuration and readiness", setupCommand(), checkCommand(), planCommand(), rehearseCommand(),
-		testWebhookCommand())
+		testAlertCommand(), testWebhookCommand())
 	add("Maintenance", maintenanceCommand(), disarmCommand(), armCommand())
 	add("Recovery of failed hosts", statusCommand(), resumeCommand(), holdCommand(), hostCommand(), admitCommand(),
 		forgetCommand(), retryCommand(), reportCommand(), acknowledgeCommand())

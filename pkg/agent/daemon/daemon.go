@@ -184,11 +184,18 @@ func (d Daemon) forwardNotices(ctx context.Context, s *supervisor.Supervisor, on
 // serveControl handles requests on the control socket until ctx ends.
 func (d Daemon) serveControl(ctx context.Context, s withWarnings) error {
 	return control.Serve(ctx, control.Socket(d.StateDir), func(ctx context.Context, r control.Request) control.Response {
-		if r.Op == control.OpReload {
+		switch r.Op {
+		case control.OpReload:
 			setVerbose(d.Supervisor.Log.Logger, r.Verbose)
-			return control.Response{OK: true, Node: s.Owner}
+		case control.OpTestAlert:
+			if err := d.Metrics.RaiseTestAlert(); err != nil {
+				return control.Response{Error: err.Error()}
+			}
+			d.Supervisor.Log.Info("an operator has raised the test alert")
+		default:
+			return s.Handle(ctx, r)
 		}
-		return s.Handle(ctx, r)
+		return control.Response{OK: true, Node: s.Owner}
 	})
 }
 

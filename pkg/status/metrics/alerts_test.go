@@ -324,7 +324,8 @@ func TestAlertsKeepTheirNames(t *testing.T) {
 	for name := range strings.FieldsSeq(`HostNotFenced HostLost HostsSilent Unprotected HostsAtRisk NeedsOperator HostHeld Waiting
 		InstancesFail RecordUnreadable InstancesSuspect Slow Unhealthy LoginRefused NoQuorum SupervisorGone WouldFail
 		ComputeSilent NoRoom CheckOld NoSupervisor NotScraped FencingOff CheckMissing HostUnmanaged HealthCheckFails
-		CannotFence GuestsMayHang HostsCutOff HostFailed FailureSeries ControllerDown HostsOutsideCluster StatusIncomplete`) {
+		CannotFence GuestsMayHang HostsCutOff HostFailed FailureSeries ControllerDown HostsOutsideCluster StatusIncomplete
+		Test`) {
 		if !slices.ContainsFunc(rules, func(r rule) bool { return r.Alert == "NovaEvac"+name }) {
 			t.Errorf("NovaEvac%s is gone", name)
 		}

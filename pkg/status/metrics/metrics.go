@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,6 +25,9 @@ type Metrics struct {
 	hosts    prometheus.Histogram
 	writes   *prometheus.CounterVec
 	requests *prometheus.HistogramVec
+
+	isServed     atomic.Bool
+	testAlertEnd atomic.Pointer[time.Time]
 }
 
 // New returns metrics with all counters at 0. version is the label of nova_evac_build_info.
@@ -62,7 +66,7 @@ func New(version string) *Metrics {
 	for _, outcome := range []string{"done", "conflict", "failed"} {
 		m.writes.WithLabelValues(outcome)
 	}
-	m.registry.MustRegister(m.events, m.rebuilds, m.hosts, m.writes, m.requests, build,
+	m.registry.MustRegister(m.events, m.rebuilds, m.hosts, m.writes, m.requests, build, m.testAlertGauge(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
 }

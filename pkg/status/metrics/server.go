@@ -78,6 +78,8 @@ func (m *Metrics) Serve(ctx context.Context, e Endpoint, s Source) error {
 	if err != nil {
 		return fmt.Errorf("show the metrics: %w", err)
 	}
+	m.isServed.Store(true)
+	defer m.isServed.Store(false)
 	server := &http.Server{
 		Handler:        m.handler(e, s, time.Now),
 		ConnState:      limitConnections(),

@@ -28,6 +28,8 @@ const (
 	OpStatus = "status"
 	// OpReload passes the parameters that can change while the supervisor is running.
 	OpReload = "reload"
+	// OpTestAlert has the supervisor's metrics raise the test alert.
+	OpTestAlert = "test-alert"
 )
 
 // Request is a request to the supervisor.

@@ -14,7 +14,7 @@ type Span struct {
 // program matches the start of a command that a message may advise. A program's name alone is not enough: "nova-evac"
 // also begins sentences, and a tenant may call an instance "openstack".
 const program = `(?:nova-evac (?:acknowledge|admit|arm|check|disarm|forget|hold|host|maintenance|plan|rehearse` +
-	`|report|resume|retry|setup|status|test-webhook)\b` +
+	`|report|resume|retry|setup|status|test-alert|test-webhook)\b` +
 	`|openstack (?:-|(?:aggregate|compute|console|network|port|resource|server|volume) )` +
 	`|(?:crm_[a-z]+|cibadmin|stonith_admin|attrd_updater|journalctl) -` +
 	`|(?:crm|pcs) (?:configure|node|property|resource|stonith) ` +
