@@ -57,6 +57,26 @@ func expiring(server string, left time.Duration) []tlsexpiry.Use {
 	return []tlsexpiry.Use{{Server: server, Certificate: &x509.Certificate{NotAfter: noon.Add(left)}}}
 }
 
+func TestACertificateIsReportedOnceItsRenewalIsOverdue(t *testing.T) {
+	const day = 24 * time.Hour
+	for _, c := range []struct {
+		lifetime, left time.Duration
+		want           int
+	}{
+		{365 * day, 30 * day, 0}, {365 * day, 29 * day, 1},
+		{45 * day, 12 * day, 0}, {45 * day, 11 * day, 1},
+		{day, 7 * time.Hour, 0}, {day, 5 * time.Hour, 1}, {day, -time.Hour, 1},
+	} {
+		uses := expiring("hooks:443", c.left)
+		uses[0].NotBefore = uses[0].NotAfter.Add(-c.lifetime)
+		var ck checker
+		ck.addExpiring(uses, noon, "webhook", "", "")
+		if len(ck.findings) != c.want {
+			t.Errorf("%v left of %v: got %d findings, want %d", c.left, c.lifetime, len(ck.findings), c.want)
+		}
+	}
+}
+
 func TestCertificatesOfTheAPIAreReportedOnceEach(t *testing.T) {
 	served, cacert := selfSigned(t, "127.0.0.1", time.Hour)
 	ours, cert := selfSigned(t, "127.0.0.9", 2*time.Hour)

@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/tlsexpiry"
 )
 
-// checkCertificates warns of the certificates that we verify or present, and that expire within expiryNotice.
+// checkCertificates warns of the certificates that we verify or present, and whose renewal is overdue.
 func (ck *checker) checkCertificates(f Facts) {
 	if f.Cloud != nil {
 		var uses []tlsexpiry.Use
@@ -29,12 +29,18 @@ func (ck *checker) checkCertificates(f Facts) {
 	ck.addExpiring(f.Webhook.Certificates, f.Now, "webhook", "no event is delivered", "")
 }
 
+// noticeFor returns how long before its expiry a certificate is reported. ACME clients renew one with a third of its
+// lifetime left, which may be less than expiryNotice.
+func noticeFor(use tlsexpiry.Use) time.Duration {
+	return min(expiryNotice, use.NotAfter.Sub(use.NotBefore)/4)
+}
+
 // addExpiring adds one finding for each certificate that expires soon, however many servers depend on it. harm is what
 // its expiry causes, and ourFiles says where a client certificate is.
 func (ck *checker) addExpiring(uses []tlsexpiry.Use, now time.Time, about, harm, ourFiles string) {
 	for n, use := range uses {
 		isSame := func(other tlsexpiry.Use) bool { return other.IsOurs == use.IsOurs && other.Equal(use.Certificate) }
-		if use.NotAfter.Sub(now) >= expiryNotice || slices.ContainsFunc(uses[:n], isSame) {
+		if use.NotAfter.Sub(now) >= noticeFor(use) || slices.ContainsFunc(uses[:n], isSame) {
 			continue
 		}
 		var servers []string

@@ -53,9 +53,9 @@ const (
 	// endpoint of this type and region; a password or application credential that expires, as a warning from 30 days
 	// before.
 	Login Topic = "login"
-	// Certificates: a certificate that expires within 30 days, if nova-evac verifies or presents it: those of the APIs,
-	// of RabbitMQ and of the webhook, their CAs, and client certificates. Of servers that share an address, the check
-	// sees one.
+	// Certificates: a certificate that expires within 30 days or a quarter of its lifetime, whichever is less, if
+	// nova-evac verifies or presents it: those of the APIs, of RabbitMQ and of the webhook, their CAs, and client
+	// certificates. Of servers that share an address, the check sees one.
 	Certificates Topic = "certificates"
 	// Alerts: supervisors with neither `metrics` nor `webhook`; a webhook whose key cannot be read, or whose TLS fails.
 	// The check sends no event, and cannot see whether Prometheus scrapes the metrics.
