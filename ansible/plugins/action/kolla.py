@@ -47,7 +47,8 @@ class ActionModule(ActionBase):  # type: ignore
             return {"problems": list(self.try_command(command, task_vars.get("ansible_limit")))}
         if self._task.check_mode:
             return {"changed": True}
-        code, output = self.execute([*command, "--tags", "hacluster", "-e", "enable_hacluster=true"])
+        role = ["prometheus"] if args["step"] == "prometheus" else ["hacluster", "-e", "enable_hacluster=true"]
+        code, output = self.execute([*command, "--tags", *role])
         self._display.v(output)
         return {"changed": True, "failed": code != 0, "msg": errors_in(output) if code else ""}
 

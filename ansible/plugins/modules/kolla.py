@@ -12,7 +12,8 @@ options:
       - C(switches) finds the settings that would start the role hacluster, or override ours.
       - C(try) has kolla-ansible run a playbook that only logs in to the machines.
       - C(run) runs the role hacluster. Fencing must be off.
-    choices: [switches, try, run]
+      - C(prometheus) runs the role prometheus.
+    choices: [switches, try, run, prometheus]
     type: str
     required: true
   config: {description: The directory with globals.yml., type: path, required: true}

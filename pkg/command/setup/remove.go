@@ -146,6 +146,9 @@ func (r *Removal) listLeft(c cib.Config) {
 		if p.Alias != "" || p.Type == ocf.Gate.Name {
 			r.leave("your resource %s, which runs nova-evac. Delete it before you remove the packages", p.ID)
 		}
+		if p.Type == agentType && p.Parameters["metrics"] != "" {
+			r.leave("the scrape job and the alert rules in Prometheus. Remove them first, or a critical alert fires")
+		}
 		if p.Type == agentType && p.Parameters["reserve"] != "" {
 			r.leave("the reserved hosts, which stay disabled in Nova")
 		}

@@ -27,6 +27,8 @@ ctl1
 [hacluster-remote]
 compute-1
 compute-2
+[monitoring]
+ctl1
 [all:vars]
 nova_evac_node="{{ inventory_hostname }}"
 ansible_connection=local
@@ -68,6 +70,9 @@ func newRemovalSite(t *testing.T, program string) removalSite {
 		"nova-evac":        note + skipApply + program + ` "$@"`,
 		"stop":             note + "touch " + s.path("stopped-") + "$2",
 		"purge":            note,
+		"systemctl":        note + "test ! -e " + s.path("no-unit"),
+		"pgrep":            "exit 0",
+		"kolla-ansible":    `set -- "$1" "$5" "$6"; ` + note,
 		"corosync-cfgtool": note,
 		"crm_node":         note + `cibadmin --delete-all --force --xpath "//*[@uname='$3']"`,
 		"attrd_updater":    "exit 78",
@@ -88,9 +93,11 @@ func newRemovalSite(t *testing.T, program string) removalSite {
 	for _, file := range []string{"uninstall/tasks/debian.yml", "uninstall/tasks/kolla.yml"} {
 		s.write(collection+"roles/"+file, "- {ansible.builtin.command: 'purge {{ inventory_hostname }}', throttle: 1}")
 	}
-	for _, file := range []string{"site/tasks/no_instance_monitor.yml", "monitoring/tasks/remove.yml"} {
-		s.write(collection+"roles/"+file, "[]")
-	}
+	s.write(collection+"roles/site/tasks/no_instance_monitor.yml", "[]")
+	s.cut("roles/monitoring/tasks/remove.yml", "- name: Remove the hourly check", "")
+	s.edit("roles/monitoring/defaults/main.yml", "/etc/prometheus/scrape.d", s.dir)
+	s.edit("roles/monitoring/defaults/main.yml", "/etc/prometheus/rules.d", s.path("rules.d"))
+	s.edit("roles/monitoring/defaults/main.yml", "/var/lib/grafana", s.dir)
 	return s
 }
 
@@ -168,6 +175,7 @@ func TestRemovalsTakeTheirStepsInOrder(t *testing.T) {
 	forEachRemoval(t, map[string]func(removalSite){
 		"a compute host": removeComputeHost, "a dead controller": removeDeadController,
 		"an interrupted run": completeRemoval, "uninstall": uninstall, "uninstall under Kolla": uninstallUnderKolla,
+		"uninstall without Prometheus's unit": uninstallWithoutReload,
 	})
 }
 
@@ -220,20 +228,37 @@ func (s removalSite) addACLs() {
 	s.editCIB("</configuration>", `<acls><acl_role id="nova-evac-acl-read"/></acls></configuration>`)
 }
 
+const rulesFile = "rules.d/nova-evac.yml"
+
 func uninstall(s removalSite) {
 	s.addACLs()
+	s.write(rulesFile, "")
 	s.expectDryRun("uninstall")
-	s.expectSteps("uninstall", uninstallSteps...)
+	out := s.expectSteps("uninstall", append([]string{"systemctl reload prometheus"}, uninstallSteps...)...)
+	if !strings.Contains(out, "STILL FENCES") {
+		s.Errorf("the summary does not say that the cluster still fences:\n%s", out)
+	}
 	if left := s.configuration(); strings.Contains(left, "nova") {
 		s.Errorf("nova-evac remains:\n%s", left)
 	}
 	s.expectSteps("uninstall", "purge compute-1", "purge compute-2", "purge ctl1") // the program would be gone
 }
 
+func uninstallWithoutReload(s removalSite) {
+	s.addACLs()
+	s.write(rulesFile, "")
+	s.write("no-unit", "")
+	if steps, out, err := s.try("uninstall"); err == nil || len(steps) != 1 || !strings.Contains(out, "still installed") {
+		s.Fatalf("want only a failed reload, got %v and the steps %q\n%s", err, steps, out)
+	}
+	s.expectSteps("uninstall", uninstallSteps...)
+}
+
 func uninstallUnderKolla(s removalSite) {
+	s.write("config/prometheus/nova-evac.rules", "")
 	s.addACLs()
 	s.editCIB(`id="bmc" class`, `id="bmc" description="created by nova_evac.ha" class`)
-	s.expectSteps("uninstall"+underKolla, uninstallSteps...)
+	s.expectSteps("uninstall"+underKolla, append([]string{"kolla-ansible reconfigure --tags prometheus"}, uninstallSteps...)...)
 	left := s.configuration()
 	if strings.Contains(left, `"bmc"`) || !strings.Contains(left, `"stonith-enabled" value="false"`) {
 		s.Errorf("the collection's device remains, or fencing is on:\n%s", left)
@@ -259,7 +284,6 @@ func TestARefusedRemovalChangesNothing(t *testing.T) {
 			}
 			before := state()
 			steps, out, err := s.try(playbook)
-			steps = slices.DeleteFunc(steps, func(step string) bool { return step == "--yes --remove" })
 			if err == nil || !strings.Contains(out, why) || len(steps) > 0 || state() != before {
 				s.Errorf("want only the refusal %q, got %v and the steps %q\n%s", why, err, steps, out)
 			}
@@ -282,7 +306,8 @@ func TestARefusedRemovalChangesNothing(t *testing.T) {
 		"a controller that is not fenced": refused(removeNode+"ctl3", "has yet to fence ctl3", func(s removalSite) {
 			s.editCIB(ctl3IsOnline, ctl3IsLost)
 		}),
-		"uninstall with a dead node": refused("uninstall", "not online", removalSite.fenceCtl3),
+		"uninstall with a dead node": refused("uninstall", "not online", removalSite.fenceCtl3,
+			func(s removalSite) { s.write(rulesFile, "") }),
 	})
 }
 

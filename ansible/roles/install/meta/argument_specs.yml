@@ -58,10 +58,6 @@ argument_specs:
           A file of apt (.sources or .list) or dnf (.repo) on the machine that runs Ansible. It replaces the package
           sources of that image.
         type: path
-      nova_evac_kolla_command:
-        description: The command that runs kolla-ansible. The playbook adds the inventory, the tag and its own options.
-        type: list
-        elements: str
       nova_evac_kolla_volumes:
         description: Further volumes of the container hacluster_pacemaker.
         type: list

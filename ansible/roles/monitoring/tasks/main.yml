@@ -42,3 +42,12 @@
 
     - name: Write the dashboard
       ansible.builtin.copy: {src: nova-evac-dashboard.json, dest: "{{ nova_evac_dashboard_file }}", mode: "0644"}
+
+- name: Note the remaining steps
+  ansible.builtin.set_fact:
+    nova_evac_next_step:
+      - >-
+        {{ "Next: run 'kolla-ansible reconfigure --tags prometheus,grafana'." if nova_evac_under_kolla
+           else 'Next: have prometheus.yml load ' ~ nova_evac_scrape_file ~ ' and ' ~ nova_evac_rules_file
+                ~ ', as in docs/ansible.md, and reload Prometheus.' }}
+      - Then run 'nova-evac test-alert' on a controller, to prove that a page arrives.

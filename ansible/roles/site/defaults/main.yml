@@ -1,6 +1,7 @@
 ---
 # meta/argument_specs.yml describes these.
 nova_evac_engine: ""
+nova_evac_kolla_command: [kolla-ansible, reconfigure]
 nova_evac_address: "{{ ansible_host | default(inventory_hostname) }}"
 nova_evac_second_address: ""
 nova_evac_bmc: ""

@@ -6,6 +6,10 @@ argument_specs:
       nova_evac_engine:
         description: Kolla's container engine. Empty for Debian packages.
         choices: ["", docker, podman]
+      nova_evac_kolla_command:
+        description: The command that runs kolla-ansible. The playbook adds the inventory, the tag and its own options.
+        type: list
+        elements: str
       nova_evac_node:
         description: This machine's name in the cluster. The default is its C(uname -n).
       nova_evac_address:

@@ -1,16 +1,6 @@
 ---
-- name: Check the groups
-  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: whole_site}
-
-- name: Require all controllers
-  ansible.builtin.assert:
-    that: nova_evac_controllers == groups.hacluster
-    fail_msg: This playbook needs every host of the group hacluster.
-    quiet: true
-  run_once: true
-
-- name: Read the cluster
-  ansible.builtin.import_role: {name: nova_evac.ha.site, tasks_from: read}
+- name: Check the site
+  ansible.builtin.import_tasks: ask.yml
 
 # The program is gone once a run has got past the ACLs.
 - name: Remove nova-evac from the cluster
@@ -41,6 +31,15 @@
 - name: Remove nova-evac from the controllers
   ansible.builtin.include_tasks: "{{ 'kolla.yml' if nova_evac_under_kolla else 'debian.yml' }}"
   when: nova_evac_is_controller
+
+- name: Note the summary
+  ansible.builtin.set_fact:
+    nova_evac_headline:
+      - >-
+        nova-evac is uninstalled, and no failed host is evacuated any more.
+        {{ "Fencing is disabled. Next: run 'kolla-ansible reconfigure --tags nova'." if nova_evac_under_kolla
+           else 'The cluster stays, and STILL FENCES a host that fails, or that reboots too slowly.' }}
+  when: not ansible_check_mode
 
 # After the instance monitor has stopped, which would note them again.
 - name: Remove the mounts for which the gate has waited
