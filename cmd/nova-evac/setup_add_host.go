@@ -163,6 +163,6 @@ func (s *clusterSetup) addHost(assigned config.Assignments) error {
 	if len(plan.Problems) > 0 {
 		return refused("fix the problems above, then run 'nova-evac setup --apply'")
 	}
-	s.next("run 'nova-evac check'. It sees the host's gate within five minutes")
+	s.next("in five minutes, when the host's gate has announced itself, run 'nova-evac check'")
 	return nil
 }

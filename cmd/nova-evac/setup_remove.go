@@ -79,6 +79,7 @@ func (s *clusterSetup) oldHost(conn connections, state setup.State, node string)
 		return setup.OldHost{}, err
 	}
 	h := setup.OldHost{Node: node, Nova: setup.FindService(state.Config, services, conn.cfg.Supervisor.Domain, node)}
+	h.IsGoneFromNova = s.Bool(deleteServiceFlag) && h.Nova.State == hostname.Unknown
 	if h.Nova.State != hostname.Unique || h.Nova.Service.Partial {
 		return h, nil
 	}
@@ -141,6 +142,9 @@ func (s *clusterSetup) removeHost(node string) error {
 	}
 	if deletes && !state.Config.ConfiguredNodes().Has(node) {
 		s.note("%s is no node of this cluster. Make sure that it does not belong to another one", node)
+	}
+	if h.IsGoneFromNova && !state.Config.ConfiguredNodes().Has(node) {
+		s.note("Neither the cluster nor Nova has a host %s. Unless you have removed it before, check its name", node)
 	}
 	if deletes {
 		after = append(after, "delete the service of "+service.Host+" in Nova, which takes it out of its aggregates")

@@ -3,8 +3,8 @@ package check
 import "slices"
 
 // gateRemedy says how to get a current gate, and how to verify one that has not announced itself.
-const gateRemedy = "install or upgrade nova-evac-compute there. " +
-	"If the host has it and has just joined the cluster, wait five minutes. " +
+const gateRemedy = "if the host has just joined the cluster, wait five minutes. " +
+	"Otherwise install or upgrade nova-evac-compute there. " +
 	"For a current gate without that package, run 'nova-evac gate --announce' on the host"
 
 // checkGates reports the compute hosts that are not known to have a gate. Broker access is no substitute: a purge may be
@@ -26,7 +26,7 @@ func (ck *checker) checkGates(c Cluster, nodes []node, version string) {
 			others = append(others, n.name)
 		}
 	}
-	const unknown = "The package nova-evac-compute seems to be missing: no gate has announced itself on "
+	const unknown = "No gate has announced itself on "
 	const harm = "nova-compute may execute stale requests, and start second guests (split brain)"
 	if len(rebooting) > 0 {
 		ck.add(Warning, Gate, soleName(rebooting),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 )
 
@@ -53,6 +54,15 @@ func (h NewHost) isDevice(p cib.Primitive) bool {
 	return p.Type == h.Agent && p.Parameters["ip"] == h.BMC["ip"] && p.Parameters["ipport"] == h.BMC["ipport"]
 }
 
+// differences returns the names of the BMC's parameters for which its device has another value.
+func (h NewHost) differences(device cib.Primitive) []string {
+	has := map[string]string{}
+	for name, value := range device.Parameters {
+		has[bmc.PresentName(name)] = value
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(h.BMC)), func(name string) bool { return has[name] == h.BMC[name] })
+}
+
 // planNewHost plans the connection and the fence device of NewHost. The other parts of New then take them for existing.
 func (b *builder) planNewHost() {
 	if b.NewHost == nil {
@@ -72,13 +82,18 @@ func (b *builder) planNewHost() {
 		b.refuse(BadAddress, "%s is a remote node already, at another address", h.Node)
 	}
 	devices := b.powerDevicesOf(h.Node)
-	if len(devices) == 0 {
+	const remedy = "Correct that with crm or pcs, or remove the host first"
+	switch at := slices.IndexFunc(devices, h.isDevice); {
+	case len(devices) == 0:
 		device := h.device()
 		device.Meta = b.newDeviceMeta()
 		b.create(device, "cut the host's power when it fails")
-	} else if connection.IsConnection() && !slices.ContainsFunc(devices, h.isDevice) {
-		b.refuse(BadDevice, "%s has another fence device already: %s. Correct that with crm or pcs, or remove the "+
-			"host first", h.Node, abridged(cib.IDs(devices)))
+	case !connection.IsConnection(): // checkNewNode has refused the devices
+	case at < 0:
+		b.refuse(BadDevice, "%s has another fence device already: %s. %s", h.Node, abridged(cib.IDs(devices)), remedy)
+	case len(h.differences(devices[at])) > 0:
+		b.refuse(BadDevice, "%s has the fence device %s already, with another value for %s. %s", h.Node, devices[at].ID,
+			strings.Join(h.differences(devices[at]), ", "), remedy)
 	}
 }
 

@@ -27,6 +27,13 @@ func TestANewHostJoinsBeforeAnythingCanFenceIt(t *testing.T) {
 	if again := New(newHostInput(s, "n3")); again.Blocked() || len(again.Missing()) > 0 {
 		t.Errorf("a second run has %v and %v", again.Problems, again.Missing())
 	}
+	for _, name := range []string{"username", "password_script", "cipher"} {
+		in := newHostInput(s, "n3")
+		in.NewHost.BMC[name] = "other"
+		if got := New(in); !slices.Contains(kinds(got), BadDevice) {
+			t.Errorf("a run with another %s: got %v, want %s", name, got.Problems, BadDevice)
+		}
+	}
 }
 
 func TestANewHostIsRefused(t *testing.T) {

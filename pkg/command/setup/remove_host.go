@@ -25,6 +25,8 @@ type OldHost struct {
 	// DeletesService is true if that service is about to be deleted. IsStopping is true if its nova-compute is expected
 	// to stop before that.
 	DeletesService, IsStopping bool
+	// IsGoneFromNova is true if its service was to be deleted, and Nova has none.
+	IsGoneFromNova bool
 }
 
 // FindService returns the match for a node among Nova's services. It goes by the hook's host map.
@@ -138,6 +140,7 @@ func (r *HostRemoval) checkName(s State, h OldHost) {
 	case connection.IsConnection():
 	case c.ConfiguredNodes().Has(other):
 		r.refuse(UnknownNode, "The cluster has no remote node %s, but the node %s", h.Node, other)
+	case h.IsGoneFromNova: // an earlier run may have left nothing
 	case !hasTrace && !wasRemoved:
 		r.refuse(UnknownNode, "The cluster has no node %s%s", h.Node, hostname.Hint(h.Node, c.NodeNames()))
 	}
