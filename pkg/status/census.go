@@ -92,6 +92,11 @@ func (v Viewer) quietHeadline(verdict string) string {
 	if c == nil || !c.isChecked() {
 		return verdict + v.gaps()
 	}
+	// Such a host is being checked, or has got its record since the records were read.
+	hasUnaccounted := c.Protected+len(c.Maintenance)+len(c.Unused) < c.Hosts
+	if hasUnaccounted && c.Protected > 0 && verdict == nothingToDo {
+		verdict = notKnown
+	}
 	count := fmt.Sprintf("%d of %d hosts are protected.", c.Protected, c.Hosts+len(v.Warnings.Outside))
 	sentences := []string{verdict, count}
 	switch {
@@ -103,7 +108,7 @@ func (v Viewer) quietHeadline(verdict string) string {
 		sentences[1] = "No host is known to be protected yet."
 	case v.Unread.mayHideUnprotected():
 		sentences = []string{verdict}
-	case v.hasReadAll() && c.isComplete() && len(c.Unused)+len(v.Warnings.Outside) == 0:
+	case v.hasReadAll() && c.isComplete() && !hasUnaccounted && len(c.Unused)+len(v.Warnings.Outside) == 0:
 		sentences = []string{verdict, noneDown, count}
 	}
 	if c.Protected == 0 && verdict == nothingToDo {

@@ -54,7 +54,7 @@ func (p Past) Warnings(now time.Time, flappingTime time.Duration) Warnings {
 		for _, f := range slices.Backward(recent) {
 			w.Series.Hosts = append(w.Series.Hosts, f.Host)
 		}
-		w.Series.Suspects = p.suspects(w.Series.Hosts, now.Add(-flappingTime))
+		w.Series.Suspects = p.suspects(recent)
 	}
 	return w
 }
@@ -100,11 +100,12 @@ func withMember(set map[string]bool, member string) map[string]bool {
 	return set
 }
 
-// suspects returns the instances that were on several of the hosts when those failed, most suspect first.
-func (p Past) suspects(hosts []string, since time.Time) (suspects []Suspect) {
+// suspects returns the instances that were on several of the hosts at these failures, most suspect first.
+func (p Past) suspects(failures []Failure) (suspects []Suspect) {
 	wasOn := map[string]map[string]bool{}
 	for _, m := range p.Evacuations {
-		if slices.Contains(hosts, m.Source) && !m.Created.Before(since) {
+		isCause := func(f Failure) bool { return f.Host == m.Source && !m.Created.Before(f.At.Add(-timing.ClockMargin)) }
+		if slices.ContainsFunc(failures, isCause) {
 			wasOn[m.Instance] = withMember(wasOn[m.Instance], m.Source)
 		}
 	}
@@ -130,6 +131,9 @@ type Series struct {
 type Suspect struct {
 	ID    string `json:"id"`
 	Hosts int    `json:"hosts"`
+	// Name and Project, which is an ID, are empty until Nova has told them.
+	Name    string `json:"name,omitempty"`
+	Project string `json:"project,omitempty"`
 }
 
 // Named returns the suspects that a warning lists.
@@ -156,7 +160,12 @@ func (s Series) Problem() string {
 		if suspect.Hosts < len(s.Hosts) {
 			on = fmt.Sprint(suspect.Hosts)
 		}
-		suspects = append(suspects, suspect.ID+" (on "+on+" of them)")
+		who := suspect.ID
+		if suspect.Name != "" {
+			who = record.QuoteName(suspect.Name) + " " + who + " of project " + record.Foreign(suspect.Project)
+		}
+		suspects = append(suspects, who+" (on "+on+" of them)")
 	}
-	return text + " A guest may be the cause: " + hostname.Abridged(suspects, maxWarned) + "."
+	return text + " Some instances were on several of them: " + hostname.Abridged(suspects, maxWarned) +
+		". Usually the evacuations have only carried them along, but a guest can crash its host."
 }

@@ -56,7 +56,7 @@ func TestThreeHostsAreASeriesThatNamesWhatWasOnEach(t *testing.T) {
 		2 * time.Hour: "4 hosts have failed within 2h: c1, c2, c3, c4. .* poison (on each of them), early (on 3 of them).",
 	} {
 		begin, end, _ := strings.Cut(want, " .*")
-		if got := p.Warnings(now, within).Series.Problem(); !strings.HasPrefix(got, begin) || !strings.HasSuffix(got, ":"+end) {
+		if got := p.Warnings(now, within).Series.Problem(); !strings.HasPrefix(got, begin) || !strings.Contains(got, ":"+end) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -147,8 +147,8 @@ var monitorFaults = []monitorFault{
 	{
 		matches: isError(instancemonitor.ErrOtherKey),
 		found:   "The instance monitor has another key than this controller on ",
-		remedy: "give the host the controllers' " + instancemonitor.DefaultKeyFile + ", then run 'systemctl restart " +
-			monitorUnit + "' there",
+		remedy: "give the host the controllers' " + instancemonitor.DefaultKeyFile +
+			", then run 'systemctl restart pacemaker_remote' there",
 	},
 	{
 		matches:     func(err error) bool { return errors.As(err, new(libvirtError)) },

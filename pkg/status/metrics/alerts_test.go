@@ -267,7 +267,7 @@ func TestTheAlertForAnOperatorHasTheReasonAndTheInstances(t *testing.T) {
 	const alert = "NovaEvacNeedsOperator"
 	rules := allRules(t)
 	annotations := rules[slices.IndexFunc(rules, func(r rule) bool { return r.Alert == alert })].Annotations
-	annotations["summary"] = "c1 or its instances need an operator: storm; instances down: 8; broken: 2"
+	annotations["summary"] = "c1 or its instances need an operator: storm; instances down, counting any stopped ones: 8; broken: 2"
 	annotations["description"] = strings.ReplaceAll(annotations["description"], "{{ $labels.host }}", "c1")
 	evaluateRules(t, []object{{"interval": "1m",
 		"input_series": inputOf(onAll("", `nova_evac_host_needs_operator{host="c1"}`, "1x9"),

@@ -210,6 +210,9 @@ func (m *memory) addWarnings(f *Findings) {
 		if m.betterSupervisor != "" && !h.trouble.ofLibvirt {
 			warning = outOfEarshotMessage(m.betterSupervisor, h.trouble.text)
 		}
+		if h.trouble.ofKey {
+			warning.Action = copyTheKey
+		}
 		e := h.entry(status.Unprotected, cause, h.troubleSince).WithStatus(record.Join(warning))
 		e.Urgency = record.Deferred // it names a command, but must not page
 		f.Entries = append(f.Entries, e)

@@ -264,3 +264,13 @@ func TestWhichFindingsHaveEvacuationsAvoidAHost(t *testing.T) {
 		})
 	}
 }
+
+func TestAMonitorWithAnotherKeyNeedsTheKey(t *testing.T) {
+	onSite(t, novasim.Batch{}, func(s *site) {
+		s.reports["a"] = func(instancemonitor.Report) (instancemonitor.Report, error) {
+			return instancemonitor.Report{}, instancemonitor.ErrOtherKey
+		}
+		s.watch(grace + roundInterval)
+		s.entry("a", status.NoMonitor, "Copy the key")
+	})
+}

@@ -92,8 +92,8 @@ type host struct {
 
 // trouble is the error of a monitor, or of its libvirt. It is zero if there is none.
 type trouble struct {
-	ofLibvirt bool
-	text      string
+	ofLibvirt, ofKey bool
+	text             string
 }
 
 // answer is the result of asking a monitor.
@@ -108,7 +108,7 @@ func (a answer) showsLife() bool {
 
 func (a answer) trouble() trouble {
 	if a.err != nil {
-		return trouble{text: a.err.Error()}
+		return trouble{ofKey: errors.Is(a.err, instancemonitor.ErrOtherKey), text: a.err.Error()}
 	}
 	return trouble{ofLibvirt: a.LibvirtError != "", text: a.LibvirtError}
 }

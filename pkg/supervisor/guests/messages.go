@@ -13,6 +13,10 @@ import (
 
 const seeManual = "See 'Second guests' in the manual."
 
+// copyTheKey is the advice if a monitor has another key than this controller. Either may have the wrong one.
+const copyTheKey = "Copy the key: every controller and host needs the same " + instancemonitor.DefaultKeyFile +
+	". A pacemaker_remote that gets another key needs a restart."
+
 func some(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
 
 // nameOf returns an instance's name and ID, or only its ID if Nova has not provided the name.

@@ -95,6 +95,7 @@ type Watcher struct {
 	seen             seen
 	outside          outside
 	acknowledgements acknowledgements
+	suspects         suspects
 }
 
 // New returns a Watcher that is ready to Run.
@@ -126,6 +127,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.publish(site) // Nova may hang, as after the death of a controller
 		w.evacuations.renew(ctx, site.Records)
 		w.outside.renew(ctx, site)
+		w.suspects = w.suspects.renew(ctx, w.Nova, w.Findings().Warnings.Series)
 		if ctx.Err() != nil {
 			return
 		}
@@ -144,6 +146,7 @@ func (w *Watcher) publish(site Site) {
 	found.Warnings.DeadControllers, found.Warnings.OfflineControllers = w.seen.absentControllers(site.Controllers)
 	found.Warnings.Outside, found.Warnings.MismatchedBMCs = w.outside.hosts(site.Census), site.MismatchedBMCs
 	found.Unread = found.Unread.With(status.SourceOutside, site.Census != nil && !w.outside.isRead())
+	w.suspects.describe(&found.Warnings.Series)
 	w.findings.Store(&found)
 }
 

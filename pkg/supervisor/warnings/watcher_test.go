@@ -173,7 +173,7 @@ func (s *site) Server(_ context.Context, id string) (server nova.Server, err err
 		err = s.err
 		for host, other := range s.instances {
 			if other == id && err == nil {
-				server = nova.Server{ID: id, Host: host}
+				server = nova.Server{ID: id, Host: host, Name: "web", Project: "shop"}
 				return
 			}
 		}
@@ -302,6 +302,32 @@ func TestAnEvacuationIsReportedWithoutAnyMemory(t *testing.T) {
 		s.restart()
 		s.expect(noChange, time.Minute, "c1 failed")
 		s.expect(func() { s.inCluster = []string{"c2"} }, time.Minute, "") // it is another cluster's
+	})
+}
+
+func TestASeriesDescribesOnlyAnInstanceThatWasAtEachHostsLastFailure(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.do(func() { s.inCluster, s.instances["c3"] = []string{"c1", "c2", "c3"}, "" })
+		evacuate := func(id string, hosts ...string) string {
+			for _, host := range hosts {
+				s.do(func() {
+					if len(s.evacuations) > 0 {
+						s.boot()
+					}
+					s.failAndEvacuate()
+					last := &s.evacuations[len(s.evacuations)-1]
+					s.records[0].Host, last.Source, last.Instance, s.instances["c2"] = host, host, id, id
+				})
+				time.Sleep(20 * time.Minute)
+			}
+			return s.watcher.Findings().Warnings.Series.Problem()
+		}
+		if got, want := evacuate("a", "c1", "c2", "c3"), "web a of project shop (on each"; !strings.Contains(got, want) {
+			s.Errorf("got %q, want %q", got, want)
+		}
+		if got := evacuate("b", "c1"); strings.Contains(got, "instances") {
+			s.Errorf("after a failure without that instance: got %q, want no suspect", got)
+		}
 	})
 }
 
