@@ -1,6 +1,8 @@
 package event
 
 import (
+	"math"
+
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
@@ -36,7 +38,7 @@ func (o *Observer) OnVerifications(all []verify.Verification) {
 				e.Preexisting, e.Since = o.verifications == nil, v.Since
 				o.emit(record.Record{Host: v.Host}, e)
 			}
-			if was.State == r.State && was.Cause == r.Cause && was.AliveAt.Equal(r.AliveAt) {
+			if was.State == r.State && was.Cause == r.Cause && was.AliveAt.Equal(r.AliveAt) && !isDownLonger(v, was, r) {
 				continue
 			}
 			e := resultEvent(v, r)
@@ -48,6 +50,13 @@ func (o *Observer) OnVerifications(all []verify.Verification) {
 		}
 	}
 	o.verifications = current
+}
+
+// isDownLonger is true each time that a finding's downtime has grown by about a tenth. The journal then gets an event,
+// because DownAt would be lost with the supervisor. A finding that lasts a month takes 100 events.
+func isDownLonger(v verify.Verification, was, r verify.Result) bool {
+	step := func(r verify.Result) int { return int(10 * math.Log(max(r.DownAt.Sub(v.Since).Minutes(), 1))) }
+	return r.State == verify.NeedsLook && step(r) > step(was)
 }
 
 // OnRestartWorks emits the event Working for a guest that was started without an evacuation. No verification has such a

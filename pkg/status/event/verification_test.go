@@ -58,6 +58,22 @@ func TestVerificationEventsAndNotifications(t *testing.T) {
 	}
 }
 
+func TestALastingFindingKeepsItsDowntimeInTheJournal(t *testing.T) {
+	var events []Event
+	o := &Observer{Now: func() time.Time { return t0 }, Sinks: []func(Event){func(e Event) { events = append(events, e) }}}
+	for down := time.Minute; down <= 24*time.Hour; down += time.Minute {
+		r := verify.Result{Evacuation: 1, State: verify.NeedsLook, Cause: verify.PortUnbound, DownAt: t0.Add(down)}
+		o.OnVerifications([]verify.Verification{{Host: "compute-1", Since: t0, Results: []verify.Result{r}}})
+		last := events[len(events)-1]
+		if got := last.DownAt.Sub(t0); got < down*9/10 || last.Repeated != (len(events) > 1) {
+			t.Fatalf("after %v: the last event has %v, and Repeated is %v", down, got, last.Repeated)
+		}
+	}
+	if len(events) > 70 {
+		t.Errorf("events in a day: got %d, want at most 70", len(events))
+	}
+}
+
 func TestVerificationTexts(t *testing.T) {
 	for want, e := range map[string]Event{
 		"Instance `web-1`, evacuated from compute-1, needs a look. `No network: port p is down on compute-2.": resultEvent(verify.Verification{}, verify.Result{

@@ -89,9 +89,11 @@ func (m *Metrics) ObserveRequest(method string, code int, took time.Duration) {
 	m.requests.WithLabelValues(method, strconv.Itoa(code)).Observe(took.Seconds())
 }
 
-// ObserveEvent counts an event, unless it predates the supervisor. It is a sink for an event.Observer.
+// ObserveEvent counts an event, unless it predates the supervisor or repeats a finding. It is a sink for an
+// event.Observer.
 func (m *Metrics) ObserveEvent(e event.Event) {
-	if e.Preexisting {
+	repeatsFinding := e.Name == event.NeedsLook && e.Repeated
+	if e.Preexisting || repeatsFinding {
 		return
 	}
 	m.events.WithLabelValues(string(e.Name)).Inc()
