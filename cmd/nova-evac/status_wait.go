@@ -73,7 +73,7 @@ func waitUntilProtected(c *cli.Context, r *statusReader) error {
 	case obstacle != nil:
 		return fmt.Errorf("status: gave up after %v: %w", limit, obstacle)
 	}
-	fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Abridged(protected.Protected, hostname.MaxNamed))
+	fmt.Fprintf(c.App.Writer, "protected: %s\n", hostname.Few(protected.Protected))
 	for _, warning := range protected.DiskWarnings {
 		fmt.Fprintln(c.App.Writer, "WARNING: "+strings.Join(record.Lines(warning), "\n  "))
 	}
@@ -114,7 +114,7 @@ func (r *statusReader) requireProtection(ctx context.Context, names, unfenceable
 			hostname.Hint(p.Unknown[0], shown.Census.Names))
 	case len(p.Unprotected) > 0:
 		return none, notYet("not protected: %s; to see why: nova-evac status",
-			hostname.Abridged(p.Unprotected, hostname.MaxNamed))
+			hostname.Few(p.Unprotected))
 	}
 	return none, notYet("no host is known to be protected; to see why: nova-evac status")
 }

@@ -32,6 +32,7 @@ type Sources struct {
 // it. A host that those list keeps its entry, except as the row says.
 var sources = []func(Sources, []Host) []Host{
 	Sources.records,
+	Sources.heldCounts,     // adds to the record of a held host
 	Sources.unfenced,       // replaces the record of an evacuated or returning host
 	Sources.asked,          // likewise, and replaces the entry of a lost host
 	Sources.windows,        // marks a listed host as in maintenance

@@ -50,3 +50,13 @@ func isOlder(polled, shown record.Counts) bool {
 	moreRemain := polled.Total-polled.Done > shown.Total-shown.Done
 	return polled.Done < shown.Done && moreRemain
 }
+
+// heldCounts gives a held host its number of instances, unless an owner has counted them.
+func (s Sources) heldCounts(hosts []Host) []Host {
+	for n, h := range hosts {
+		if h.Phase == Held && h.Total == 0 {
+			hosts[n].Total = s.Warnings.OnHeldHosts[h.Host]
+		}
+	}
+	return hosts
+}

@@ -87,7 +87,7 @@ func (p Past) lastFailures() (all []Failure) {
 		hasBooted := p.Booted[host] && len(evacuated[host]) == 0
 		all = append(all, Failure{Host: host, At: at, Evacuated: len(evacuated[host]), HasBooted: hasBooted})
 	}
-	slices.SortFunc(all, func(a, b Failure) int { return cmp.Or(b.At.Compare(a.At), compareNames(a.Host, b.Host)) })
+	slices.SortFunc(all, func(a, b Failure) int { return cmp.Or(b.At.Compare(a.At), hostname.Compare(a.Host, b.Host)) })
 	return all
 }
 

@@ -45,7 +45,7 @@ func (c *Census) storageLines(limit int) (lines []string) {
 		return nil
 	}
 	names := func(hosts []string) string {
-		return hostname.Abridged(slices.SortedFunc(slices.Values(hosts), compareNames), limit)
+		return hostname.Abridged(slices.SortedFunc(slices.Values(hosts), hostname.Compare), limit)
 	}
 	var alone []string
 	for _, g := range c.Storages {

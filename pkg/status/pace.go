@@ -83,7 +83,8 @@ func (p Pace) remaining(h Host, now time.Time) (time.Duration, bool) {
 	if h.Done < min(instances, settings.DefaultPolicy.MaxInFlight) {
 		return 0, false
 	}
-	if h.Reason == record.ReasonControllerLost || hasMissedEstimate(h, instances, now) {
+	isStalled := h.Reason == record.ReasonControllerLost || h.Reason == record.ReasonNovaUnavailable
+	if isStalled || hasMissedEstimate(h, instances, now) {
 		return 0, false
 	}
 	return time.Duration(float64(instances) / perMinute * float64(time.Minute)), true

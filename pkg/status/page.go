@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -77,8 +78,9 @@ type pageData struct {
 	Problems []banner
 	Headline banner
 	Tone     tone
-	Cards    []card
-	Notes    []note
+	// Warnings come before the cards, of which there may be many, and Notes after them.
+	Warnings, Notes []note
+	Cards           []card
 
 	HasCensus bool
 	// IsCounted is false while it is unknown how many hosts are protected.
@@ -91,6 +93,20 @@ type pageData struct {
 
 // banner is a text whose first sentence is a heading.
 type banner struct{ Lead, Rest string }
+
+// bannerOf splits a headline after its first sentence. A bare "WARNING." says nothing, so it keeps the next one.
+func bannerOf(headline string) banner {
+	const bare = "WARNING. "
+	text, isBare := strings.CutPrefix(headline, bare)
+	b := banner{Lead: text}
+	if lead, rest, found := strings.Cut(text, ". "); found {
+		b = banner{lead + ".", rest}
+	}
+	if isBare {
+		b.Lead = bare + b.Lead
+	}
+	return b
+}
 
 // note is a warning or a remark that belongs to no entry.
 type note struct {
@@ -134,10 +150,7 @@ func (p Page) data() pageData {
 	}
 	view := p.Viewer(p.Now)
 	view.Degraded = p.hasFault()
-	d.Headline.Lead = Summary(p.Hosts, p.Pace, view)
-	if lead, rest, found := strings.Cut(d.Headline.Lead, ". "); found {
-		d.Headline = banner{lead + ".", rest}
-	}
+	d.Headline = bannerOf(Summary(p.Hosts, p.Pace, view))
 	if p.Stuck != nil {
 		d.Problems = append(d.Problems, banner{"This page may be out of date.", capitalized(p.Stuck.Error())})
 	}
@@ -149,7 +162,7 @@ func (p Page) data() pageData {
 
 	hosts := slices.Clone(p.Hosts)
 	slices.SortStableFunc(hosts, func(a, b Host) int {
-		return cmp.Or(compareTones(a.tone(p.Now), b.tone(p.Now)), compareNames(a.Host, b.Host))
+		return cmp.Or(compareTones(a.tone(p.Now), b.tone(p.Now)), hostname.Compare(a.Host, b.Host))
 	})
 	d.Cards, hosts = sharedHolds(hosts, p.Now)
 	for _, h := range withoutRepetitions(hosts) {
@@ -157,7 +170,7 @@ func (p Page) data() pageData {
 	}
 	slices.SortStableFunc(d.Cards, func(a, b card) int { return compareTones(a.Tone, b.Tone) })
 	for _, w := range p.Warnings.Open() {
-		d.Notes = append(d.Notes, note{warning, record.Lines(w.Text)})
+		d.Warnings = append(d.Warnings, note{warning, record.Lines(w.Text)})
 	}
 	for _, text := range p.Warnings.remarks(p.Hosts) {
 		d.Notes = append(d.Notes, note{neutral, record.Lines(text)})

@@ -33,8 +33,10 @@ function show(main) {
   [...document.querySelectorAll(".command > button")].find(b => commandOf(b) === focused)?.focus({preventScroll: true});
 }
 
+// A command with a placeholder gets no button, because it would not run.
 function addButtons() {
   for (const code of document.querySelectorAll("main > section code")) {
+    if (code.querySelector("var")) continue;
     const command = document.createElement("span"), button = document.createElement("button");
     command.className = "command";
     button.textContent = "Copy";

@@ -42,10 +42,18 @@ func cardOfHold(held []Host, text string, now time.Time) card {
 		Name: fmt.Sprintf("%d hosts", len(held)), Phase: held[0].label(), Tone: held[0].tone(now),
 		Verdict: held[0].verdict(now),
 	}
-	command := "nova-evac resume"
+	command, down, isComplete := "nova-evac resume", 0, true
 	for _, h := range held {
+		n, isCounted := h.down()
+		down, isComplete = down+n, isComplete && isCounted
 		c.Hosts = append(c.Hosts, hostLink{Name: screen.OneLine(h.Host), Anchor: anchor(h.Host)})
 		command += " " + h.Host
+	}
+	switch {
+	case isComplete:
+		c.Progress = instancesOf(down) + " down"
+	case down > 0:
+		c.Progress = "At least " + instancesOf(down) + " down"
 	}
 	c.Advice = record.Lines(text + command)
 	return c

@@ -1,12 +1,10 @@
 package status
 
 import (
-	"cmp"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -69,7 +67,7 @@ func (p Page) hostGroups() []hostGroup {
 	add("Out of use", neutral, p.Census.Unused...)
 	add("Not known to be protected", warning, p.Census.Names...) // the others share a cause that concerns all hosts
 	for _, g := range groups {
-		slices.SortFunc(g.Hosts, func(a, b hostLink) int { return compareNames(a.Name, b.Name) })
+		slices.SortFunc(g.Hosts, func(a, b hostLink) int { return hostname.Compare(a.Name, b.Name) })
 	}
 	slices.SortStableFunc(groups, func(a, b hostGroup) int { return compareTones(a.Tone, b.Tone) })
 	return groups
@@ -81,12 +79,4 @@ func (h Host) label() string {
 		return "in maintenance"
 	}
 	return phase(h)
-}
-
-var number = regexp.MustCompile(`[0-9]+`)
-
-// compareNames sorts compute-2 before compute-10.
-func compareNames(a, b string) int {
-	pad := func(digits string) string { return strings.Repeat("0", max(10-len(digits), 0)) + digits }
-	return cmp.Compare(number.ReplaceAllStringFunc(a, pad), number.ReplaceAllStringFunc(b, pad))
 }

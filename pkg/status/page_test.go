@@ -166,6 +166,39 @@ func TestPageShowsASharedHoldOnceAndFirst(t *testing.T) {
 	}
 }
 
+func TestPageCountsAMassFailureAndAdvisesFirst(t *testing.T) {
+	var hosts []Host
+	for _, name := range []string{"compute-1", "compute-2"} {
+		storm := record.Message{Reason: record.ReasonStorm, Problem: "Too many are down."}
+		hosts = append(hosts, Host{Host: name, Phase: Held, Gen: 1, Power: "off", Since: now, Updated: now}.
+			WithStatus(record.Join(storm.WithCommand("start now", "nova-evac resume "+name))))
+	}
+	for want, counts := range map[string]map[string]int{
+		"7 instances down": {"compute-1": 3, "compute-2": 4}, "At least 3 instances down": {"compute-1": 3},
+	} {
+		p := pageOf(4)
+		p.Warnings = Warnings{OnHeldHosts: counts, Series: Series{Hosts: []string{"compute-1"}, Within: time.Hour}}
+		p.Hosts = Build(Sources{Known: hosts, KnownHasRecords: true, Warnings: p.Warnings}).Hosts
+		page := render(t, p)
+		if !strings.Contains(page, "<p>"+want+"</p>") {
+			t.Errorf("the card lacks %q: %q", want, textsOf(page, `<p>(.*)`))
+		}
+		if got := textsOf(page, `<section class="(\w+)`); !slices.Equal(got, []string{"note", "host"}) {
+			t.Errorf("sections: got %q, want the warning before the card", got)
+		}
+	}
+}
+
+func TestPageHasNoEstimateWhileNovaFails(t *testing.T) {
+	h := evacuating("compute-1")
+	for reason, want := range map[record.Reason]bool{record.ReasonInProgress: true, record.ReasonNovaUnavailable: false} {
+		h.Reason = reason
+		if got := strings.Contains(render(t, pageOf(2, h)), " left"); got != want {
+			t.Errorf("%s: it has an estimate: got %v, want %v", reason, got, want)
+		}
+	}
+}
+
 func TestPageDoesNotCountAHoldAsWork(t *testing.T) {
 	h := evacuating("compute-1")
 	h.Since, h.Phase, h.Done = now.Add(-time.Hour), Held, 0
@@ -206,10 +239,14 @@ func TestPageOffersOnlyOurCommands(t *testing.T) {
 	}
 	want := []string{
 		"nova-evac admit compute-1", "openstack console log show id-1", "virsh domblklist id-1",
-		"rbd lock ls POOL/id-1_disk", "openstack server reboot --hard id-1", "nova-evac forget --findings compute-1",
+		"rbd lock ls POOL/id-1_disk", `rbd lock rm POOL/id-1_disk "ID" LOCKER`,
+		"openstack server reboot --hard id-1", "nova-evac forget --findings compute-1",
 	}
 	if got := textsOf(page, `<code>(.*?)</code>`); !slices.Equal(got, want) {
 		t.Errorf("commands: %q\nwant: %q", got, want)
+	}
+	if got, want := textsOf(page, `<var>(.*?)</var>`), []string{"POOL", "POOL", "ID", "LOCKER"}; !slices.Equal(got, want) {
+		t.Errorf("placeholders: %q\nwant: %q", got, want)
 	}
 }
 

@@ -162,7 +162,8 @@ func TestTheHeadlineWarnsIfNoSupervisorCanEvacuate(t *testing.T) {
 			}
 			for _, page := range []Page{{Degraded: "refused"}, {Stuck: errors.New("stuck")}} {
 				page.Now, page.Hosts, page.Census = now, c.hosts, census
-				if got := page.data().Headline.Lead; got != c.want {
+				want := strings.Replace(c.want, "WARNING.", "WARNING. "+cannotEvacuate, 1)
+				if got := page.data().Headline.Lead; got != want {
 					t.Errorf("%+v: %s", page, got)
 				}
 			}

@@ -47,6 +47,8 @@ type Warnings struct {
 	Outside []string `json:"outside,omitempty"`
 	// MismatchedBMCs are the hosts with the cause BMCMismatch.
 	MismatchedBMCs []string `json:"mismatched_bmcs,omitempty"`
+	// OnHeldHosts has the number of instances on each host that was held before its record got a count.
+	OnHeldHosts map[string]int `json:"on_held_hosts,omitempty"`
 	// History is zero while this supervisor's history is written.
 	History HistoryTrouble `json:"history,omitzero"`
 }
@@ -125,7 +127,7 @@ func (w Warnings) remarks(entries []Host) (texts []string) {
 }
 
 func listed(machines []string) string {
-	return hostname.Abridged(slices.SortedFunc(slices.Values(machines), compareNames), maxWarned)
+	return hostname.Abridged(slices.SortedFunc(slices.Values(machines), hostname.Compare), maxWarned)
 }
 
 func describeFailures(failures []Failure) string {

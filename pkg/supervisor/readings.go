@@ -48,7 +48,7 @@ func (s *Supervisor) Unread() (u status.Unread) {
 	u = u.With(status.SourceRecords, !s.readings.hasRecords.Load() || s.Healthy() != nil)
 	u = u.With(status.SourceCluster, s.monitor != nil && !s.monitor.HasObserved())
 	u = u.With(status.SourceCluster, s.facts.HasLeaseLapsed())
-	u = u.With(status.SourceNova, !hasServices)
+	u = u.With(status.SourceNova, !hasServices || s.facts.NovaHangs())
 	u = u.With(status.SourceVerifications, s.verifier != nil && s.verifications.Load() == &beforeVerifying)
 	u = u.With(status.SourceMonitors, hasHosts && s.guests != nil && !s.guestFindings().IsSettled)
 	u = u.With(status.SourceDisks, hasHosts && s.does(FindingDisks) && !s.monitor.HasJudgedDisks())

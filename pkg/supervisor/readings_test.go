@@ -96,6 +96,21 @@ func (n hangingServices) Services(ctx context.Context) ([]nova.Service, error) {
 	return n.Nova.Services(ctx)
 }
 
+func TestNovaIsUnreadSoonAfterAListBeginsToHang(t *testing.T) {
+	newSite(t, func(s *site) {
+		var hangs atomic.Bool
+		options := s.options
+		s.options = func(o *fakes) { options(o); o.Nova = hangingServices{o.Nova, &hangs} }
+		s.supervise()
+		hangs.Store(true)
+		s.running["ctl1"].OnClusterEvent(true)
+		time.Sleep(25 * time.Second)
+		if got := s.running["ctl1"].Unread(); !got.Has(status.SourceNova) {
+			s.Errorf("got %q, want Nova among them", got)
+		}
+	})
+}
+
 func TestASourceIsUnreadWhileItsQueriesFailOrHang(t *testing.T) {
 	newSite(t, func(s *site) {
 		var novaHangs, clusterFails atomic.Bool

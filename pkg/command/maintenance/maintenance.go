@@ -127,7 +127,7 @@ func (m Command) checkWatchdogs(ctx context.Context, hosts []string, nodes map[s
 	}
 	return fmt.Errorf("sbd would reset %s, with all guests, when the cluster disconnects. First run 'systemctl stop "+
 		"pacemaker_remote' there, which also stops sbd. Then repeat this command",
-		hostname.Abridged(atRisk, hostname.MaxNamed))
+		hostname.Few(atRisk))
 }
 
 // obstacles returns what may still switch one of the hosts.

@@ -305,7 +305,7 @@ func TestDecide(t *testing.T) {
 				s.Snapshot.Servers = []nova.Server{rebuilding("a"), server("b"), server("c")}
 				s.Snapshot.Evacuations = []nova.Migration{evacuation(1, "a", "pre-migrating", "d1")}
 			}),
-			want: "a:rebuilding b:waiting c:waiting", send: "b", wait: "Instances: 2 starting on other hosts (1 on d1), 1 queued (2 at a time).",
+			want: "a:rebuilding b:waiting c:waiting", send: "b", wait: "Instances: 2 starting on other hosts (1 on d1, 1 not placed yet), 1 queued (2 at a time).",
 		},
 		{
 			name: "no task is not completion while the record is open",

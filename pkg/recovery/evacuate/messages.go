@@ -168,18 +168,22 @@ func lostHostsMessage(plan Plan, s Situation) record.Message {
 
 // progressMessage reports how many instances are in progress, and how many are queued.
 func progressMessage(plan Plan) record.Message {
-	where := map[string]int{}
+	where, placed := map[string]int{}, 0
 	for _, i := range plan.Instances {
 		if i.State == record.InstanceRebuilding && i.Dest != "" {
 			where[i.Dest]++
+			placed++
 		}
 	}
 	var on, parts []string
-	for _, host := range slices.Sorted(maps.Keys(where)) {
+	for _, host := range slices.SortedFunc(maps.Keys(where), hostname.Compare) {
 		on = append(on, fmt.Sprintf("%d on %s", where[host], host))
 	}
 	if n := plan.Count(record.InstanceRebuilding, record.InstanceSent) + len(plan.Send); n > 0 {
 		text := fmt.Sprintf("%d starting on other hosts", n)
+		if placed > 0 && placed < n {
+			on = append(on, fmt.Sprintf("%d not placed yet", n-placed))
+		}
 		if len(on) > 0 {
 			text += " (" + strings.Join(on, ", ") + ")"
 		}

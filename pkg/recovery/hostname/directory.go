@@ -278,8 +278,10 @@ func Abridged(names []string, limit int) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), len(names)-limit)
 }
 
-// Few is Abridged with the usual limit.
-func Few(names []string) string { return Abridged(names, MaxNamed) }
+// Few is Abridged with the usual limit, and in the order of Compare.
+func Few(names []string) string {
+	return Abridged(slices.SortedFunc(slices.Values(names), Compare), MaxNamed)
+}
 
 // AbridgedInstances is Abridged for instances, whose whole list an operator may have to work through. If it omits any,
 // it says which command lists them.

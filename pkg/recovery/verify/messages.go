@@ -93,9 +93,9 @@ func (r Result) Explain() Explanation {
 			"Likely causes: Ceph still has the disk locked for the dead host, " +
 				"or the guest is stuck in its boot. Some guests never write.",
 			[]string{console, fmt.Sprintf("To find its disk's POOL, on %s: virsh domblklist %s", host, id),
-				"To look for a lock: rbd lock ls POOL/" + disk,
-				"Only if the lock has the dead host's address, remove it with 'rbd lock rm'. " +
-					"Then: openstack server reboot --hard " + id}}
+				"To find a lock's ID and LOCKER: rbd lock ls POOL/" + disk,
+				"Only if the lock has the dead host's address: rbd lock rm POOL/" + disk + ` "ID" LOCKER`,
+				"Then: openstack server reboot --hard " + id}}
 	case NoPackets:
 		return Explanation{"The guest has exchanged no packets with its network.",
 			"Likely causes: " + host + " has no uplink to that network, or the guest has not configured its interface. " +

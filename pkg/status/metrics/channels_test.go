@@ -206,6 +206,8 @@ func allStates(t *testing.T, now time.Time) (all []state) {
 			sample: `nova_evac_warning{cause="controller_down",host="ctl3"} 1`},
 		"OfflineControllers": {cluster: warned(status.Warnings{OfflineControllers: []string{"ctl3"}}),
 			sample: `nova_evac_quorum 1`, silent: "that is part of each reboot"},
+		"OnHeldHosts": {cluster: warned(status.Warnings{OnHeldHosts: map[string]int{"compute-1": 2}}),
+			sample: `nova_evac_quorum 1`, silent: "it only adds a count to the entry of a held host"},
 		"MismatchedBMCs": {cluster: warned(status.Warnings{MismatchedBMCs: one}), event: event.Unprotected,
 			sample: `nova_evac_warning{cause="bmc_mismatch",host="compute-1"} 1`},
 		"Outside": {cluster: warned(status.Warnings{Outside: one}), event: event.Unprotected,

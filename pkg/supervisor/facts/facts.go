@@ -13,6 +13,7 @@ package facts
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -95,6 +96,8 @@ type Facts struct {
 	quorum   *SharedQuery[bool]
 	views    *SharedQuery[cluster.View]
 	services *SharedQuery[[]nova.Service]
+	// listingSince is when the list of services began that is awaited, or nil.
+	listingSince atomic.Pointer[time.Time]
 	// queryCtx is the context of the shared queries, and cancelQueries cancels it. queries tracks the shared queries
 	// and the first probes that are in flight.
 	queryCtx      context.Context

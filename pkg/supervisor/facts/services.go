@@ -24,12 +24,20 @@ func (f *Facts) Services(ctx context.Context) ([]nova.Service, error) {
 }
 
 func (f *Facts) queryServices(ctx context.Context) ([]nova.Service, error) {
+	f.listingSince.Store(new(f.Now()))
 	services, err := f.Nova.Services(ctx)
+	defer f.listingSince.Store(nil)
 	if err == nil {
 		f.Controllers.observeServices(services, history.ClockOf(f.Nova.Skew()), f.Now())
 	}
 	f.OnServices(services, err)
 	return services, err
+}
+
+// NovaHangs reports whether a list of the services has been awaited for far longer than a working Nova needs.
+func (f *Facts) NovaHangs() bool {
+	since := f.listingSince.Load()
+	return since != nil && f.Now().Sub(*since) > 2*WatchInterval
 }
 
 // Directory returns the means to find a host among services by any of its names.

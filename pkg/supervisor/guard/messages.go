@@ -2,7 +2,6 @@ package guard
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +28,7 @@ func tooManyHosts(o downCount, hosts int) record.Message {
 func tooManyDown(o downCount, limit string) record.Message {
 	names := ""
 	if len(o.hosts()) > 0 {
-		names = " (" + hostname.Abridged(slices.Sorted(slices.Values(o.hosts())), hostname.MaxNamed) + ")"
+		names = " (" + hostname.Few(o.hosts()) + ")"
 	}
 	return record.Message{
 		Reason:  record.ReasonStorm,

@@ -17,7 +17,7 @@ const seeManual = "See 'Second guests' in the manual."
 const copyTheKey = "Copy the key: every controller and host needs the same " + instancemonitor.DefaultKeyFile +
 	". A pacemaker_remote that gets another key needs a restart."
 
-func some(names []string) string { return hostname.Abridged(names, hostname.MaxNamed) }
+func some(names []string) string { return hostname.Few(names) }
 
 // nameOf returns an instance's name and ID, or only its ID if Nova has not provided the name.
 func nameOf(id string, server nova.Server) string {

@@ -96,7 +96,10 @@ func (s *seen) observe(ctx context.Context, site Site) error {
 
 func (s *seen) noteRecords(ctx context.Context, site Site) error {
 	for _, r := range site.Records {
-		if r.Err != nil || !r.IsFailure() || time.Since(r.Since) > s.period {
+		// Without a witness, only the first owner judges a fencing's cause, and the guard keeps a host from getting one.
+		isHeldUnjudged := r.Hold == record.HeldByGuard && !r.HasCause()
+		hasFailed := r.IsFailure() || isHeldUnjudged
+		if r.Err != nil || !hasFailed || time.Since(r.Since) > s.period {
 			continue
 		}
 		m := site.Directory.Of(r.Record)

@@ -96,6 +96,7 @@ type Watcher struct {
 	outside          outside
 	acknowledgements acknowledgements
 	suspects         suspects
+	held             held
 }
 
 // New returns a Watcher that is ready to Run.
@@ -127,6 +128,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.publish(site) // Nova may hang, as after the death of a controller
 		w.evacuations.renew(ctx, site.Records)
 		w.outside.renew(ctx, site)
+		w.held = w.held.renew(ctx, w.Nova, site)
 		w.suspects = w.suspects.renew(ctx, w.Nova, w.Findings().Warnings.Series)
 		if ctx.Err() != nil {
 			return
@@ -146,6 +148,7 @@ func (w *Watcher) publish(site Site) {
 	found.Warnings.DeadControllers, found.Warnings.OfflineControllers = w.seen.absentControllers(site.Controllers)
 	found.Warnings.Outside, found.Warnings.MismatchedBMCs = w.outside.hosts(site.Census), site.MismatchedBMCs
 	found.Unread = found.Unread.With(status.SourceOutside, site.Census != nil && !w.outside.isRead())
+	found.Warnings.OnHeldHosts = w.held.instances()
 	w.suspects.describe(&found.Warnings.Series)
 	w.findings.Store(&found)
 }

@@ -331,6 +331,20 @@ func TestASeriesDescribesOnlyAnInstanceThatWasAtEachHostsLastFailure(t *testing.
 	})
 }
 
+func TestAHostThatTheGuardHoldsHasFailedAndIsCounted(t *testing.T) {
+	newSite(t, func(s *site) {
+		s.expect(func() {
+			s.fence(record.CauseUnknown)
+			s.records[0].Hold, s.instances["c1"] = record.HeldByGuard, "a"
+		}, time.Minute, "c1 failed")
+		s.do(func() {
+			if got := s.watcher.Findings().Warnings.OnHeldHosts; got["c1"] != 1 || s.serverLists != 1 {
+				s.Errorf("got %v after %d lists, want 1 instance on c1 after 1", got, s.serverLists)
+			}
+		})
+	})
+}
+
 func TestAFencingIsNoFailureWithoutEvidence(t *testing.T) {
 	for name, change := range map[string]func(s *site){
 		"the host had shut down":                    func(s *site) { s.fence(record.HadLeft) },

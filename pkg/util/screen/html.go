@@ -22,13 +22,21 @@ func markCommands(line string) template.HTML {
 	var out template.HTML
 	for _, s := range Spans(OneLine(line)) {
 		if s.Command {
-			out += "<code>" + markWords(s.Text) + "</code>"
+			out += "<code>" + markPlaceholders(markWords(s.Text)) + "</code>"
 		} else {
 			out += markWords(s.Text)
 		}
 	}
 	return out
 }
+
+// markPlaceholders makes a var element of each word of a command that the operator has to replace. A page offers no
+// button to copy such a command.
+func markPlaceholders(command template.HTML) template.HTML {
+	return template.HTML(placeholder.ReplaceAllString(string(command), "<var>$0</var>"))
+}
+
+var placeholder = regexp.MustCompile(`\b(?:HOST|ID|LOCKER|NAME|POOL|VOLUME)\b`)
 
 // markWords escapes a text, and keeps a browser from breaking its names, IDs and options at their hyphens.
 func markWords(text string) template.HTML {
