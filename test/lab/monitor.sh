@@ -9,16 +9,16 @@ shift
 for node; do
     need "$node"
     node_init=$(node_pid "$node") || die "$node has no power"
-    state=$DIR/nova/state/$node
-    command="$DIR/fakemonitor $DIR/authkey $state"
+    state=$DIR/nova/state/$node key=$DIR/authkey-$node # fakemonitor finds the lab beside its key
+    command="$DIR/fakemonitor $key $state"
     running=$(pgrep --ns "$node_init" --nslist pid --full --exact "$command")
     if [[ $action = stop && $running ]]; then
         kill "$running"
         wait_for 10 test ! -e "/proc/$running/fd/0" || die "the monitor of $node does not stop"
     elif [[ $action = start && ! $running ]]; then
-        mkdir -p "$state" || exit
+        mkdir -p "$state" && ln -sf "$DIR/nodes/$node/disk/etc-pacemaker/authkey" "$key" || exit
         # The node's init adopts it. A parent outside would stop with it, and keep the node from ending.
         detached "$DIR/nodes/$node/monitor.log" nsenter --target "$node_init" --net --pid -- \
-            setsid --fork "$DIR/fakemonitor" "$DIR/authkey" "$state"
+            setsid --fork "$DIR/fakemonitor" "$key" "$state"
     fi
 done
