@@ -25,7 +25,8 @@ func instanceMonitorCommand() *cli.Command {
 			"clients that have Pacemaker's key.\nIt also tells them which instances' disks nova-compute would find. " +
 			"Every minute it writes this host's mark\nbeside those disks. If other hosts share their directory, " +
 			"it adds the mount to " + cluster.MountsFile + ".\nAt the request of an evacuation, it shuts down and " +
-			"undefines a guest that Nova has defined in the last 30\nminutes. It deletes no disk.",
+			"undefines a guest that Nova has defined in the last 30\nminutes. It deletes no disk. It reads the statistics of " +
+			"the guests that hang_rules selects.",
 		Flags: append([]cli.Flag{
 			&cli.StringFlag{Name: "address", Usage: "listen only at this `IP` address (default: all)"},
 			&cli.StringFlag{Name: "key-file", Usage: "`FILE` with the key of Pacemaker's remote connections",
@@ -69,6 +70,8 @@ func runInstanceMonitor(c *cli.Context) error {
 		Now: time.Now, Log: log})
 	server := monitor.Server{KeyFile: keyFile, Domains: libvirt.Domains, Marks: storage.Marks,
 		Answer: storage.Answer, Guests: remover.Answer, OnSilence: storage.OnSilence, Log: log}
+	sampler := monitor.NewSampler(libvirt, time.Now, log)
+	server.Sample, server.Pulses = sampler.Request, sampler.Pulses
 	server.Machine = monitor.LocalMachine
 	server.PanicLog = func() instancemonitor.PanicLog { return monitor.ReadPanicLog(os.DirFS("/sys")) }
 	if err := server.Serve(c.Context, listener); err != nil {

@@ -13,6 +13,8 @@ type Monitors struct {
 	OnReport func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Report, error)
 	OnDisks  func(ctx context.Context, host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error)
 	OnGuests func(ctx context.Context, r instancemonitor.GuestRequest) (map[string]instancemonitor.Guest, error)
+	// OnSample is nil for monitors that take no PulseRequest, like those of 0.9.0.
+	OnSample func(ctx context.Context, host string, r instancemonitor.PulseRequest) error
 	// OnKeepalive is nil for monitors that take no keepalive connection, like those of 0.9.0.
 	OnKeepalive func(ctx context.Context, node instancemonitor.Node) (instancemonitor.Keepalive, error)
 }
@@ -54,6 +56,14 @@ func (m *Monitors) Guests(
 ) (map[string]instancemonitor.Guest, error) {
 	r.Host = host
 	return m.OnGuests(ctx, r)
+}
+
+// Sample implements instancemonitor.Monitors.
+func (m *Monitors) Sample(ctx context.Context, host string, r instancemonitor.PulseRequest) error {
+	if m.OnSample == nil {
+		return instancemonitor.ErrTooOldForPulses
+	}
+	return m.OnSample(ctx, host, r)
 }
 
 // Keepalive implements instancemonitor.Monitors.

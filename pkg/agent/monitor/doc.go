@@ -3,7 +3,8 @@
 // the client. The monitor runs no tool of Pacemaker, since those can crash or hang the controller that holds the host's
 // connection.
 //
-//	Client.Ask       -> Server -> Libvirt.Domains, StorageWatch.Marks
+//	Client.Ask       -> Server -> Libvirt.Domains, StorageWatch.Marks, Sampler.Pulses
+//	Client.AskPulses -> Server -> Sampler.Request     -> Libvirt.Sample, which may wait for a QEMU -> pulse
 //	Client.AskGuests -> Server -> Remover.Answer      -> removal.run, the only one that changes a domain
 //	Client.AskDisks  -> Server -> StorageWatch.Answer -> compute.look -> look.py, in nova-compute's place
 //	every minute:                 StorageWatch.Run    -> compute.look -> look.py writes the mark; mountNoter

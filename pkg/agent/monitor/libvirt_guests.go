@@ -55,10 +55,9 @@ func inspect(daemon *libvirt.Libvirt, domain libvirt.Domain) (Inspection, error)
 
 // hasJob reports whether a domain migrates, is being saved, or may be doing so behind a QEMU that hangs.
 func hasJob(daemon *libvirt.Libvirt, domain libvirt.Domain) (bool, error) {
-	// This call never waits for QEMU. The next would hold one of libvirtd's few workers for 30 s, at each poll.
-	control, _, milliseconds, err := daemon.DomainGetControlInfo(domain, 0)
-	isOccupied := libvirt.DomainControlState(control) != libvirt.DomainControlOk
-	if isOccupied && milliseconds >= uint64(hangTime.Milliseconds()) {
+	// Behind such a QEMU, the next call would hold one of libvirtd's few workers for 30 s, at each poll.
+	hangs, err := keepsCallWaiting(daemon, domain)
+	if hangs {
 		return true, nil
 	}
 	var job int32
@@ -72,6 +71,13 @@ func hasJob(daemon *libvirt.Libvirt, domain libvirt.Domain) (bool, error) {
 		return true, nil
 	}
 	return libvirt.DomainJobType(job) != libvirt.DomainJobNone, err
+}
+
+// keepsCallWaiting reports whether a call has occupied a domain for hangTime. It never waits for QEMU.
+func keepsCallWaiting(daemon *libvirt.Libvirt, domain libvirt.Domain) (bool, error) {
+	control, _, milliseconds, err := daemon.DomainGetControlInfo(domain, 0)
+	isOccupied := libvirt.DomainControlState(control) != libvirt.DomainControlOk
+	return isOccupied && milliseconds >= uint64(hangTime.Milliseconds()), err
 }
 
 func hasCode(err error, code libvirt.ErrorNumber) bool {

@@ -18,8 +18,8 @@ import (
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 )
 
-// Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion or
-// GuestRequest, or keeps it open as a keepalive connection.
+// Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion,
+// GuestRequest or PulseRequest, or keeps it open as a keepalive connection.
 type Server struct {
 	// KeyFile has Pacemaker's key. It is read for each connection, so a new key needs no restart.
 	KeyFile string
@@ -38,6 +38,9 @@ type Server struct {
 	OnSilence func(isSilent bool)
 	// Machine is that part of a report. Without it, the server reports none, like that of 0.9.0.
 	Machine func() protocol.Machine
+	// Sample is Sampler.Request, and Pulses is Sampler.Pulses. Without these two, the server is like that of 0.9.0.
+	Sample func(protocol.PulseRequest) error
+	Pulses func([]protocol.Domain) map[string]protocol.Pulse
 	// Log gets libvirt's failures and the refused clients at the level debug. Anybody could fill a log with the latter.
 	Log *logrus.Entry
 
@@ -123,6 +126,8 @@ func (s *serving) exchange(ctx context.Context, plain net.Conn, leave func()) er
 		return s.takeQuestion(ctx, conn, leave)
 	case protocol.GuestsProtocol:
 		return sendReply(conn, s.replyWithGuests(ctx, conn))
+	case protocol.PulsesProtocol:
+		return sendReply(conn, s.takePulseRequest(conn))
 	}
 	return json.NewEncoder(conn).Encode(s.report(ctx))
 }
@@ -169,6 +174,8 @@ func (s Server) lacks(name string) bool {
 		return s.Guests == nil
 	case protocol.KeepaliveProtocol:
 		return s.OnSilence == nil
+	case protocol.PulsesProtocol:
+		return s.Sample == nil
 	}
 	return true
 }
@@ -185,6 +192,19 @@ func (s *serving) replyWithGuests(ctx context.Context, from io.Reader) protocol.
 		return protocol.GuestReply{Error: err.Error()}
 	}
 	return protocol.GuestReply{Host: r.Host, Guests: guests}
+}
+
+func (s *serving) takePulseRequest(from io.Reader) protocol.PulseReply {
+	var r protocol.PulseRequest
+	release, err := s.requestBytes.decode(from, &r)
+	defer release()
+	if err == nil {
+		err = s.Sample(r)
+	}
+	if err != nil {
+		return protocol.PulseReply{Error: err.Error()}
+	}
+	return protocol.PulseReply{}
 }
 
 // replyWithDisks calls onRead when it has read a whole question.
@@ -216,6 +236,9 @@ func (s Server) report(ctx context.Context) protocol.Report {
 	if err != nil {
 		s.Log.Debugf("query libvirt: %v", err)
 		report = protocol.Report{LibvirtError: err.Error()}
+	}
+	if err == nil && s.Pulses != nil {
+		report.Pulses = s.Pulses(domains)
 	}
 	if s.Machine != nil {
 		report.Machine = s.Machine()

@@ -44,6 +44,10 @@ func (monitors) Guests(
 	return nil, errors.ErrUnsupported
 }
 
+func (monitors) Sample(context.Context, string, instancemonitor.PulseRequest) error {
+	return errors.ErrUnsupported
+}
+
 func (monitors) Keepalive(context.Context, instancemonitor.Node) (instancemonitor.Keepalive, error) {
 	return nil, errors.ErrUnsupported
 }

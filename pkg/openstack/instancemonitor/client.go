@@ -78,6 +78,19 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 	return guests, err
 }
 
+// AskPulses sends a request to the monitor at an address, within the limits of Ask.
+func (c *Client) AskPulses(ctx context.Context, address string, r PulseRequest) error {
+	return c.exchange(ctx, address, []string{PulsesProtocol}, ExchangeTimeout, func(conn *tls.Conn) error {
+		if conn.ConnectionState().NegotiatedProtocol != PulsesProtocol {
+			return ErrTooOldForPulses
+		}
+		if err := json.NewEncoder(conn).Encode(r); err != nil {
+			return err
+		}
+		return readPulseReply(conn)
+	})
+}
+
 // exchange connects to a monitor, and calls talk. limit is for all of that.
 func (c *Client) exchange(
 	ctx context.Context, address string, protocols []string, limit time.Duration, talk func(*tls.Conn) error,

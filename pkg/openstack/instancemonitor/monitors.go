@@ -21,6 +21,8 @@ type Monitors interface {
 	// Guests returns the requested instances that have a domain on the host, within AskTimeout. It sets the request's
 	// Host. After an error it is unknown whether a removal has begun.
 	Guests(ctx context.Context, host string, r GuestRequest) (map[string]Guest, error)
+	// Sample has the host's monitor sample some guests, within AskTimeout. Later reports have their Pulses.
+	Sample(ctx context.Context, host string, r PulseRequest) error
 	// Keepalive opens a keepalive connection to the machine of a node. The caller must call Wait.
 	Keepalive(ctx context.Context, node Node) (Keepalive, error)
 }
@@ -112,6 +114,16 @@ func (c *HostClient) Guests(ctx context.Context, host string, r GuestRequest) (m
 	return askNode(ctx, c, c.locate.Node(ctx, host), func(address string) (map[string]Guest, error) {
 		return c.client.AskGuests(ctx, address, r)
 	})
+}
+
+// Sample implements Monitors.
+func (c *HostClient) Sample(ctx context.Context, host string, r PulseRequest) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, AskTimeout, ErrSilent)
+	defer cancel()
+	_, err := askNode(ctx, c, c.locate.Node(ctx, host), func(address string) (struct{}, error) {
+		return struct{}{}, c.client.AskPulses(ctx, address, r)
+	})
+	return err
 }
 
 // Keepalive implements Monitors.

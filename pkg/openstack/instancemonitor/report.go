@@ -22,6 +22,8 @@ type Report struct {
 	Marks *Marks `json:"marks,omitempty"`
 	// Machine is zero in the report of a monitor of 0.9.0.
 	Machine Machine `json:"machine,omitzero"`
+	// Pulses are by ID. The map is nil in the report of a monitor of 0.9.0, and with a LibvirtError.
+	Pulses map[string]Pulse `json:"pulses,omitzero"`
 }
 
 // Machine identifies a host's machine and its boot. Each field is a UUID in lower case, or empty if it is unknown.

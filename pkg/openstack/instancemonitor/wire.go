@@ -37,6 +37,8 @@ const (
 	GuestsProtocol = "nova-evac-guests/1"
 	// KeepaliveProtocol has no message, and lasts until either end leaves. A monitor of 0.9.0 does not agree to it.
 	KeepaliveProtocol = "nova-evac-keepalive/1"
+	// PulsesProtocol begins with a PulseRequest, and ends with a PulseReply. A monitor of 0.9.0 does not agree to it.
+	PulsesProtocol = "nova-evac-pulses/1"
 )
 
 const (
@@ -111,6 +113,10 @@ func readReport(from io.Reader) (Report, error) {
 	r.LibvirtError = Printable(r.LibvirtError)
 	if r.Marks != nil {
 		*r.Marks = r.Marks.checked()
+	}
+	for id, pulse := range r.Pulses {
+		pulse.Progress = Printable(pulse.Progress)
+		r.Pulses[id] = pulse
 	}
 	r.Machine = Machine{UUID: uuid.FindString(r.Machine.UUID), BootID: uuid.FindString(r.Machine.BootID)}
 	return r, nil
@@ -222,6 +228,22 @@ func readGuests(from io.Reader, r GuestRequest) (map[string]Guest, error) {
 		reply.Guests[id] = guest
 	}
 	return reply.Guests, nil
+}
+
+// Check fails if the request has a malformed ID.
+func (r PulseRequest) Check() error {
+	if slices.ContainsFunc(r.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+		return errors.New("the request has an ID that is no UUID")
+	}
+	return nil
+}
+
+func readPulseReply(from io.Reader) error {
+	var reply PulseReply
+	if err := Decode(from, "its answer", &reply); err != nil || reply.Error == "" {
+		return err
+	}
+	return errors.New(Printable(reply.Error))
 }
 
 func setOf(values []string) map[string]bool {
