@@ -124,7 +124,8 @@ func TestEveryDefinitionIsWhole(t *testing.T) {
 			want := map[Kind]any{Text: new(string), Password: new(nova.Secret), YesNo: new(bool), Number: new(int),
 				Seconds: new(time.Duration), OneOf: new(string), File: new(string), SomeOf: new([]string), Address: new(string),
 				Files: new([]string), URL: new(string), Rules: new(rules.List), Tiers: new(rules.Tiers), Command: new(tools.Line),
-				Attributes: new([]string), Names: new([]string), Restarts: new(rules.Restarts)}[p.Kind]
+				Attributes: new([]string), Names: new([]string), Restarts: new(rules.Restarts),
+				Hangs: new(rules.Hangs)}[p.Kind]
 			if reflect.TypeOf(p.dest) != reflect.TypeOf(want) {
 				t.Errorf("it fills a %T, its kind needs a %T", p.dest, want)
 			}

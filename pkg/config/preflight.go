@@ -36,6 +36,9 @@ func (c Config) FileWarnings() (warnings []string) {
 	case !c.Supervisor.InstanceMonitor && len(c.Supervisor.Policy.Rules.Restarts) > 0:
 		warnings = append(warnings, "restart_rules has no effect without instance_monitor")
 	}
+	if !c.Supervisor.InstanceMonitor && len(c.Supervisor.Policy.Rules.Hangs) > 0 {
+		warnings = append(warnings, "hang_rules has no effect without instance_monitor")
+	}
 	switch {
 	case c.WebhookSecretFile == "":
 	case c.Webhook == "":

@@ -137,6 +137,8 @@ const (
 	ReasonGuestPaused Reason = "guest_paused"
 	// ReasonGuestCrashed: a guest has crashed on a host that has not failed.
 	ReasonGuestCrashed Reason = "guest_crashed"
+	// ReasonGuestHung: a guest runs, and does not answer.
+	ReasonGuestHung Reason = "guest_hung"
 	// ReasonUnknown: the record was written by an older version, which has no reason codes.
 	ReasonUnknown Reason = "unknown"
 )

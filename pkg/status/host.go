@@ -39,7 +39,7 @@ type Host struct {
 	Maintenance Maintenance `json:"maintenance,omitzero"`
 	// Outage is when the guests of a host went off that has the cause Rebooted.
 	Outage record.Outage `json:"outage,omitzero"`
-	// GuestsDown is how many further instances are down, because their guests have crashed or are paused for an I/O error.
+	// GuestsDown is how many further instances are down, because their guests have crashed, hang or are paused.
 	GuestsDown int `json:"guests_down,omitempty"`
 	// GuestsRunning is how many of the instances that have not moved are not down, because a leftover guest runs.
 	GuestsRunning int `json:"guests_running,omitempty"`
@@ -128,6 +128,8 @@ const (
 	NoLibvirt Cause = "no_libvirt"
 	// NoMonitor: the host's instance monitor does not answer, or cannot look for disks.
 	NoMonitor Cause = "no_monitor"
+	// NoQEMU: the QEMU of a guest that hang_rules selects does not answer libvirt.
+	NoQEMU Cause = "no_qemu"
 	// Unstable: the host was evacuated three times or more within flapping_time.
 	Unstable Cause = "unstable"
 	// SecondGuest: the host has a guest of an instance that Nova has elsewhere.
@@ -138,6 +140,8 @@ const (
 	GuestPaused Cause = "paused"
 	// Crashed: a guest has crashed, and is not restarted.
 	Crashed Cause = "crashed"
+	// GuestHung: a guest that hang_rules selects runs, and does not answer.
+	GuestHung Cause = "hung"
 	// UnknownHost: the node matches no host in Nova, or several.
 	UnknownHost Cause = "unknown_host"
 	// NovaUnavailable: Nova does not list its compute services, or the host's cell is down.
@@ -170,7 +174,7 @@ type Guest struct {
 	Why   string `json:"why,omitempty"`
 }
 
-// Crash identifies the crash of a guest.
+// Crash identifies the crash or the hang of a guest.
 type Crash struct {
 	// Host is the name in Nova, and Node that in the cluster.
 	Host, Node string

@@ -93,7 +93,7 @@ func (s Snapshot) contradictsProtection(host string) bool {
 	return slices.ContainsFunc(s.Hosts, func(h Host) bool {
 		wouldBeEvacuated := h.Phase == Verifying || h.Phase == Guests || h.Phase == Draining ||
 			h.Cause == NoMonitor || h.Cause == Unstable || h.Cause == NoNetwork || h.Cause == StorageLost ||
-			h.Cause.isDiskSetting()
+			h.Cause == NoQEMU || h.Cause.isDiskSetting()
 		return !wouldBeEvacuated && (h.Host == record.AllHosts || len(Named([]Host{h}, host)) > 0)
 	})
 }

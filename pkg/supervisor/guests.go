@@ -22,8 +22,8 @@ func (s *Supervisor) newGuestWatcher() *guests.Watcher {
 	return guests.New(guests.Options{
 		State:    guestHosts{s.facts, s.account, s.gates.Has, s.readVetoes},
 		Monitors: s.monitors, Nova: s.Nova, Rules: s.Policy.Rules.Restarts, MayLackMonitors: !s.ExpectsMonitors(),
-		BetterSupervisor: s.betterSupervisor,
-		OnStart:          s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
+		HangRules: s.Policy.Rules.Hangs, BetterSupervisor: s.betterSupervisor,
+		OnStart: s.verifyStart, DeleteMarks: s.deleteRetired, Observer: s.Observer, Now: s.Now, Log: s.Log,
 	})
 }
 

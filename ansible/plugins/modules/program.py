@@ -39,7 +39,7 @@ TRANSPORT_IN_USE = Path("/etc/nova-evac/transport.conf")
 OCF_ERR_CONFIGURED = 6
 CHECK_SECONDS = 600
 # setup joins the lines of these parameters, and refuses any other value that has several.
-RULES = ("instance_rules", "instance_tiers", "restart_rules")
+RULES = ("instance_rules", "instance_tiers", "restart_rules", "hang_rules")
 # The agent only warns of two rules that run together, since a cluster may have them already. setup refuses them.
 RUN_TOGETHER = re.compile(rf"(?:{'|'.join(RULES)}): .* is read as a part of the rule before it.*")
 

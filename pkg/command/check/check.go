@@ -146,7 +146,8 @@ const (
 	Health Topic = "health"
 	// Monitors: no instance_monitor; with it, a connected host whose instance monitor does not run, cannot be reached,
 	// has another key, gets no answer from libvirt, or needs a restart of nova-compute; an old domain of an instance
-	// that Nova has on another host; restart_rules without instance_monitor; how many instances restart_rules selects.
+	// that Nova has on another host; restart_rules or hang_rules without instance_monitor, and how many instances each
+	// selects; with hang_rules, a monitor that is too old, and a guest whose balloon has not answered.
 	// The check asks each monitor from this machine.
 	Monitors Topic = "instance-monitor"
 	// Detection: which of the connected hosts would be [recovered early](../detection.md) after a power cut, and which

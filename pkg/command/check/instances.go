@@ -29,6 +29,9 @@ func (ck *checker) checkRules(f Facts) {
 	for _, warning := range set.Restarts.Warnings() {
 		ck.add(Warning, Instances, "restart_rules", warning, "correct the rule")
 	}
+	for _, warning := range set.Hangs.Warnings() {
+		ck.add(Warning, Instances, "hang_rules", warning, "correct the rule")
+	}
 	if f.Cloud == nil {
 		return
 	}

@@ -17,7 +17,11 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
 
-const monitorUnit = "nova-evac-instance-monitor.service"
+const (
+	monitorUnit    = "nova-evac-instance-monitor.service"
+	enableMonitors = "enable " + monitorUnit + " on the compute hosts, " +
+		"then run 'nova-evac setup --apply --set instance_monitor=yes'"
+)
 
 // InstanceMonitors holds the answers of the connected compute hosts' instance monitors.
 type InstanceMonitors struct {
@@ -31,6 +35,8 @@ type InstanceMonitors struct {
 	ShutOff map[string][]string
 	// PanicLogs has an entry for each node whose monitor has answered, even without libvirt.
 	PanicLogs map[string]instancemonitor.PanicLog
+	// Pulses has an entry for each node whose monitor has listed the domains. It is nil for a monitor of 0.9.0.
+	Pulses map[string]map[string]instancemonitor.Pulse
 }
 
 // libvirtError is the answer of a monitor that libvirt does not answer.
@@ -65,7 +71,7 @@ func queryReports(
 	ctx context.Context, monitors instancemonitor.Monitors, nodes []instancemonitor.Node,
 ) InstanceMonitors {
 	all := InstanceMonitors{Errs: map[string]error{}, Marks: disks.Reports{}, ShutOff: map[string][]string{},
-		PanicLogs: map[string]instancemonitor.PanicLog{}}
+		PanicLogs: map[string]instancemonitor.PanicLog{}, Pulses: map[string]map[string]instancemonitor.Pulse{}}
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for _, node := range nodes {
@@ -79,6 +85,9 @@ func queryReports(
 			}
 			if err == nil && report.LibvirtError != "" {
 				all.Errs[node.Name] = libvirtError(report.LibvirtError)
+			}
+			if all.Errs[node.Name] == nil {
+				all.Pulses[node.Name] = report.Pulses
 			}
 			if node.Host != "" {
 				all.Marks[node.Host] = disks.ReportOf(report, err)
@@ -179,18 +188,19 @@ func (m InstanceMonitors) anyRuns() bool {
 
 // checkMonitors adds one finding for each cause, however many hosts have it.
 func (ck *checker) checkMonitors(f Facts) {
-	const enable = "enable " + monitorUnit + " on the compute hosts, " +
-		"then run 'nova-evac setup --apply --set instance_monitor=yes'"
 	hasSupervisors := f.Cluster != nil && len(f.Cluster.Config.OfType("nova-evacuate")) > 0
 	switch {
 	case f.Supervisor.InstanceMonitor:
 	case len(f.Supervisor.Policy.Rules.Restarts) > 0:
 		ck.add(Warning, Monitors, "restart_rules",
-			"It has no effect without instance_monitor: no crashed guest is restarted", enable)
+			"It has no effect without instance_monitor: no crashed guest is restarted", enableMonitors)
 	case hasSupervisors:
-		ck.add(Hint, Monitors, "", withoutMonitors, enable)
+		ck.add(Hint, Monitors, "", withoutMonitors, enableMonitors)
 	}
-	ck.countRestartable(f)
+	if restarts := f.Supervisor.Policy.Rules.Restarts; len(restarts) > 0 {
+		ck.countSelected(f, "restart_rules", restarts, "for a restart after a crash")
+	}
+	ck.checkHangRules(f)
 	if f.Monitors == nil {
 		return
 	}
@@ -215,10 +225,9 @@ func (ck *checker) checkMonitors(f Facts) {
 	}
 }
 
-// countRestartable shows what restart_rules selects. Otherwise only a crash would reveal a mistyped key.
-func (ck *checker) countRestartable(f Facts) {
-	restarts := f.Supervisor.Policy.Rules.Restarts
-	if !f.Supervisor.InstanceMonitor || len(restarts) == 0 || f.Cloud == nil {
+// countSelected shows what the rules of a parameter select. Otherwise only a failure would reveal a mistyped key.
+func (ck *checker) countSelected(f Facts, parameter string, selection rules.Selection, purpose string) {
+	if !f.Supervisor.InstanceMonitor || f.Cloud == nil {
 		return
 	}
 	var names []string
@@ -227,7 +236,7 @@ func (ck *checker) countRestartable(f Facts) {
 		facts := factsOf(host)
 		for _, i := range f.Cloud.Instances[host].Value {
 			total++
-			selected, missing := restarts.Selects(i, facts)
+			selected, missing := selection.Selects(i, facts)
 			if i.Partial || missing != rules.Nothing {
 				unknown++
 			} else if selected {
@@ -235,17 +244,17 @@ func (ck *checker) countRestartable(f Facts) {
 			}
 		}
 	}
-	found := fmt.Sprintf("It selects %d of %s for a restart after a crash", len(names), count(total, "instance"))
+	found := fmt.Sprintf("It selects %d of %s %s", len(names), count(total, "instance"), purpose)
 	switch unlisted := f.Cloud.unlistedHosts(); {
 	case total == 0:
 	case len(unlisted) > 0:
-		ck.add(Hint, Monitors, "restart_rules", found+". That leaves out the instances of "+abridged(unlisted), "")
+		ck.add(Hint, Monitors, parameter, found+". That leaves out the instances of "+abridged(unlisted), "")
 	case unknown > 0:
-		ck.add(Hint, Monitors, "restart_rules", fmt.Sprintf("%s. A query has failed for %d more", found, unknown), "")
+		ck.add(Hint, Monitors, parameter, fmt.Sprintf("%s. A query has failed for %d more", found, unknown), "")
 	case len(names) == 0:
-		ck.add(Hint, Monitors, "restart_rules", found, "check the rules; names, tags and keys are case-sensitive")
+		ck.add(Hint, Monitors, parameter, found, "check the rules; names, tags and keys are case-sensitive")
 	default:
-		ck.addListing(Fine, Monitors, "restart_rules", names, found+": "+abridgedInstances(names), "")
+		ck.addListing(Fine, Monitors, parameter, names, found+": "+abridgedInstances(names), "")
 	}
 }
 

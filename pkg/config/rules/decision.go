@@ -47,6 +47,8 @@ type Set struct {
 	Tiers Tiers
 	// Restarts selects the instances that are started again if their guests crash.
 	Restarts Restarts
+	// Hangs selects the instances that are reported if their guests hang.
+	Hangs Hangs
 }
 
 // HostFacts is what is known about a host and its instances' images and disks, as input to the rules.

@@ -23,7 +23,7 @@ type API interface {
 
 // Dangling is a rule that matches no instance, because what it names does not exist.
 type Dangling struct {
-	// Parameter is instance_rules, instance_tiers or restart_rules.
+	// Parameter is instance_rules, instance_tiers, restart_rules or hang_rules.
 	Parameter string
 	// Warning quotes the rule, and says what is missing.
 	Warning string
@@ -52,6 +52,9 @@ func (s Set) Dangling(ctx context.Context, cloud API) (found []Dangling) {
 	}
 	for _, r := range s.Restarts {
 		check("restart_rules", r.String(), r)
+	}
+	for _, r := range s.Hangs {
+		check("hang_rules", r.String(), r)
 	}
 	return found
 }

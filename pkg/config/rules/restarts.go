@@ -18,7 +18,7 @@ func ParseRestarts(text string) (Restarts, error) {
 	return parseAll(text, func(one string) (Rule, error) { return parseWith(one, Restart, Leave) })
 }
 
-// Selects reports whether the rules restart an instance of the given host. It is meaningless unless missing is Nothing.
+// Selects implements Selection.
 func (r Restarts) Selects(server nova.Server, hostFacts HostFacts) (selected bool, missing Fact) {
 	known := facts{host: hostFacts}
 	return List(r).first(server, &known).Action == Restart, known.missing

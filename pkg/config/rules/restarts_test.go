@@ -37,6 +37,9 @@ func TestEachKindOfRulesHasItsOwnActions(t *testing.T) {
 	if _, err := ParseRestarts("evacuate all"); err == nil || !strings.Contains(err.Error(), "with restart or leave") {
 		t.Errorf("restart_rules: %v", err)
 	}
+	if _, err := ParseHangs("restart all"); err == nil || !strings.Contains(err.Error(), "with watch or leave") {
+		t.Errorf("hang_rules: %v", err)
+	}
 	if _, err := Parse("restart all"); err == nil || !strings.Contains(err.Error(), "with evacuate, leave or stopped") {
 		t.Errorf("instance_rules: %v", err)
 	}

@@ -15,7 +15,7 @@ type List []Rule
 
 // Rule assigns an action to the instances that match a selector, written "ACTION WHAT:NAME=VALUE".
 type Rule struct {
-	// Action is Evacuate, Leave, Stopped or Restart.
+	// Action is Evacuate, Leave, Stopped, Restart or Watch.
 	Action string
 	// What is the subject that the selector tests, such as "metadata", "tag" or "flavor".
 	What string

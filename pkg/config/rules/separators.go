@@ -9,7 +9,8 @@ import (
 // This file divides a text into rules. A comma separates them, and so does a line break.
 
 // firstWord matches the first word of a rule of any kind.
-var firstWord = `(?:` + strings.Join([]string{Evacuate, Leave, Stopped, Restart, ByTier, ByPriority, `\d+`}, "|") + `)`
+var firstWord = `(?:` +
+	strings.Join([]string{Evacuate, Leave, Stopped, Restart, Watch, ByTier, ByPriority, `\d+`}, "|") + `)`
 
 var (
 	lineBreak = regexp.MustCompile(`[\s,]*[\r\n][\s,]*`)

@@ -16,6 +16,10 @@ var parsers = map[string]func(string) (rules string, warnings []string, err erro
 		list, err := ParseRestarts(text)
 		return fmt.Sprintf("%q", list), list.Warnings(), err
 	},
+	Watch: func(text string) (string, []string, error) {
+		list, err := ParseHangs(text)
+		return fmt.Sprintf("%q", list), list.Warnings(), err
+	},
 	"900": func(text string) (string, []string, error) {
 		list, err := ParseTiers(text)
 		return fmt.Sprintf("%q", list), list.Warnings(), err

@@ -71,5 +71,6 @@ type Health struct {
 
 // ExpectsMonitors reports whether an operator relies on the instance monitors, so that a site without any is a fault.
 func (s Settings) ExpectsMonitors() bool {
-	return s.InstanceMonitor && (s.InstanceMonitorIsSet || len(s.Policy.Rules.Restarts) > 0)
+	hasRules := len(s.Policy.Rules.Restarts) > 0 || len(s.Policy.Rules.Hangs) > 0
+	return s.InstanceMonitor && (s.InstanceMonitorIsSet || hasRules)
 }

@@ -83,6 +83,8 @@ const (
 	GuestCrashed Name = "guest_crashed"
 	// GuestRestarted: Nova has accepted the start of a crashed guest.
 	GuestRestarted Name = "guest_restarted"
+	// GuestHung: a guest that `hang_rules` selects does not answer. nova-evac does not restart it.
+	GuestHung Name = "guest_hung"
 	// GuestRemoved: Nova has lost the result of an instance's rebuild, so its leftover guest is shut down for a retry.
 	GuestRemoved Name = "guest_removed"
 	// Test: an operator is testing the webhook. The host is empty, and systemd's journal does not get this event.
@@ -120,7 +122,9 @@ const (
 )
 
 // IsOneOff reports whether the event is emitted once, and belongs to no record.
-func (n Name) IsOneOff() bool { return n == GuestCrashed || n == GuestRestarted || n == Spared }
+func (n Name) IsOneOff() bool {
+	return n == GuestCrashed || n == GuestRestarted || n == GuestHung || n == Spared
+}
 
 // The causes that only notifications have. Their values are stable.
 const (
@@ -215,7 +219,8 @@ type Event struct {
 	Repeated bool `json:"-"`
 	Resolved bool `json:"-"`
 
-	// Run tells the crashes of an instance apart, for GuestCrashed and GuestRestarted, and its guests for GuestRemoved.
+	// Run tells the crashes of an instance apart, for GuestCrashed and GuestRestarted, its hangs for GuestHung, and its
+	// guests for GuestRemoved.
 	Run string `json:"-"`
 
 	// Lost is how many events were dropped, for the event Lost.

@@ -15,6 +15,9 @@ func (o *Observer) OnCrash(c status.Crash) { o.emitCrash(GuestCrashed, c, c.Pree
 // OnRestart emits the event GuestRestarted.
 func (o *Observer) OnRestart(c status.Crash) { o.emitCrash(GuestRestarted, c, false) }
 
+// OnHang emits the event GuestHung.
+func (o *Observer) OnHang(c status.Crash) { o.emitCrash(GuestHung, c, c.Preexisting) }
+
 // OnRemoval emits the event GuestRemoved.
 func (o *Observer) OnRemoval(r record.Record, removal evacuate.Removal) {
 	o.mu.Lock()
@@ -31,6 +34,10 @@ func (o *Observer) emitCrash(name Name, c status.Crash, preexisting bool) {
 	if c.Node != c.Host {
 		r.Node = c.Node
 	}
+	reason := record.ReasonGuestCrashed
+	if name == GuestHung {
+		reason = record.ReasonGuestHung
+	}
 	o.emit(r, Event{Name: name, Preexisting: preexisting, Instance: c.Instance, InstanceName: c.Name, Run: c.Run,
-		Project: c.Project, Reason: record.ReasonGuestCrashed})
+		Project: c.Project, Reason: reason})
 }

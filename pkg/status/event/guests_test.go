@@ -34,3 +34,20 @@ func TestEachCrashHasOneIDOnAllControllers(t *testing.T) {
 		}
 	}
 }
+
+func TestHangIsNotifiedAndStaysOutOfTheJournal(t *testing.T) {
+	var emitted Event
+	observer := &Observer{Machine: "ctl1", Now: time.Now, Sinks: []func(Event){func(e Event) { emitted = e }}}
+	observer.OnHang(status.Crash{Host: "compute-1", Node: "compute-1", Instance: "id", Name: "db", Run: "1/2/3"})
+	n, wanted := new(Notifications).Of(emitted)
+	if !wanted || n.localOnly || n.Instance != "id" || !strings.Contains(n.Text, "does not answer on compute-1") {
+		t.Errorf("the notification is %+v, and is wanted: %t", n, wanted)
+	}
+	journal := Journal{Dir: t.TempDir()}
+	if err := journal.Append(emitted); err != nil {
+		t.Fatal(err)
+	}
+	if events, _, err := ReadJournal(journal.Dir); len(events) > 0 || err != nil {
+		t.Errorf("the journal has %+v, %v", events, err)
+	}
+}

@@ -42,6 +42,9 @@ type journalLine struct {
 
 // Append writes an event to the end of the journal.
 func (j Journal) Append(e Event) error {
+	if e.Name == GuestHung { // no report needs it, and that of 0.9.0 would take it for a fencing
+		return nil
+	}
 	stored := journalLine{Event: e}
 	if e.Name == BMCLogged {
 		stored.Host, stored.BMCOf = "", e.Host

@@ -157,9 +157,9 @@ func notificationOf(e Event) (n Notification, wanted bool) {
 		if e.Proof != "" {
 			n.Urgency, discriminator = record.ActionRequired, fmt.Sprint(e.Evacuation, " ", e.Proof)
 		}
-	case GuestCrashed, GuestRestarted, GuestRemoved:
+	case GuestCrashed, GuestHung, GuestRestarted, GuestRemoved:
 		n.Instance, n.InstanceName, discriminator = e.Instance, e.InstanceName, e.Instance+" "+e.Run
-		n.Urgency, n.localOnly = record.NoAction, e.Name != GuestCrashed
+		n.Urgency, n.localOnly = record.NoAction, e.Name == GuestRestarted || e.Name == GuestRemoved
 	case BMCLogged:
 		if e.Repeated {
 			return n, false

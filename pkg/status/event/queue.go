@@ -34,7 +34,7 @@ func (n Notification) priority() priority {
 	switch n.Name {
 	case Fenced, Unfenced:
 		return hostFailure
-	case Failed, NeedsLook, Working, NotVerified, DiskReplaced, GuestCrashed, GuestRestarted, GuestRemoved:
+	case Failed, NeedsLook, Working, NotVerified, DiskReplaced, GuestCrashed, GuestHung, GuestRestarted, GuestRemoved:
 		return instanceChange
 	}
 	return hostChange

@@ -31,6 +31,7 @@ var messageIDs = map[Name]string{
 	Asked:             "b291c1351e91e2b701489511d8485c5b",
 	Maintenance:       "df8abb2d460199659550f9bd1e3e71fc",
 	GuestCrashed:      "1d18b9aa10354418b63b08170b5cde0a",
+	GuestHung:         "e3b1a7c85f9d4026b4c87d1a60f52e97",
 	Spared:            "30e522604bf34853ba82becdb2c61c98",
 	GuestRestarted:    "f089dad03d2b46cfbace0cce56e4cee0",
 	GuestRemoved:      "638ffbed6069498e8db270b8be34be20",
@@ -44,7 +45,8 @@ func ToSystemd(n Notification) error {
 	}
 	priority := journal.PriNotice
 	switch n.Name {
-	case Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified, NeedsOperator, GuestCrashed, DiskReplaced:
+	case Unfenced, Unprotected, Held, Failed, TakenOver, NeedsLook, NotVerified, NeedsOperator, GuestCrashed, DiskReplaced,
+		GuestHung:
 		priority = journal.PriWarning
 	}
 	if n.isPart() { // its group has alerted the reader; the part is for a search by host

@@ -113,6 +113,8 @@ func (n Notification) sentences(quote func(string) string) string {
 		return "The instances evacuated from " + host + " cannot be verified: " + n.Reason + "."
 	case GuestCrashed:
 		what = fmt.Sprintf("The guest of instance %s has crashed on %s.", instance, host)
+	case GuestHung:
+		what = fmt.Sprintf("The guest of instance %s does not answer on %s.", instance, host)
 	case GuestRestarted:
 		what = fmt.Sprintf("Instance %s is being restarted on %s after its crash.", instance, host)
 	case GuestRemoved:

@@ -38,7 +38,7 @@ func New(version string) *Metrics {
 			Help: "State changes of hosts and instances that this supervisor has observed: " +
 				"fenced, detected, claimed, released, taken_over, held, resumed, evacuated, returning, " +
 				"gone, unfenced, unprotected; sent, failed, doubtful, skipped, left; " +
-				"started, working, needs_look, not_verified, exempt; guest_crashed, guest_restarted."},
+				"started, working, needs_look, not_verified, exempt; guest_crashed, guest_restarted, guest_hung."},
 			[]string{"event"}),
 		rebuilds: prometheus.NewHistogram(prometheus.HistogramOpts{Name: "nova_evac_instance_seconds",
 			Help: "Time from an instance's evacuation request until Nova shows it on another host, " +
@@ -78,7 +78,7 @@ var countedEvents = []event.Name{
 	event.Sent, event.Failed, event.Unconfirmed, event.Skipped, event.Moved,
 	event.Started, event.Working, event.NeedsLook, event.NotVerified, event.Exempt, event.DiskReplaced,
 	event.DiskProven, event.GuestCrashed, event.GuestRestarted, event.GuestRemoved, event.Spared, event.Waited,
-	event.BMCLogged,
+	event.BMCLogged, event.GuestHung,
 }
 
 // watch registers the gauges that each scrape reads from s.

@@ -114,11 +114,13 @@ func (m *memory) findings(restarts bool) *Findings {
 				pages[h] = append(pages[h], page{status.Crashed, crashMessage(h, c, v), c.changedAt, 1, guestOn(h, c.id)})
 			}
 		}
+		pages[h] = append(pages[h], m.hangPages(h)...)
 		if len(pages[h]) > 0 {
 			f.Entries = append(f.Entries, entryOf(h, pages[h]))
 		}
 	}
 	m.addWarnings(f)
+	m.addBlocked(f)
 	slices.Sort(f.Avoided)
 	f.Avoided = slices.Compact(f.Avoided)
 	return f

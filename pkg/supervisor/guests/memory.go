@@ -1,5 +1,6 @@
-// Package guests watches the guests of the compute hosts through their instance monitors. It names second guests, paused
-// guests, and monitors or libvirt daemons that do not answer. It starts the crashed guests that restart_rules selects.
+// Package guests watches the guests of the compute hosts through their instance monitors. It names second guests, guests
+// that are paused or hang, and monitors or libvirt daemons that do not answer. It starts the crashed guests that
+// restart_rules selects.
 //
 // A host's report counts only against starting something, or for the instances that Nova has on that host. It never
 // replaces a fencing, and nothing is destroyed because of it. Every supervisor watches, and only the first one acts.
@@ -20,6 +21,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hangs"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
@@ -49,6 +51,8 @@ type memory struct {
 	hasMonitors bool
 	// betterSupervisor is the last result of Options.BetterSupervisor.
 	betterSupervisor string
+	// areHangsSettled is the last result of hangs.Watcher.IsSettled.
+	areHangsSettled bool
 }
 
 // unknownToNova stands for the host of a domain that is no instance. No host can have this name.
@@ -84,6 +88,9 @@ type host struct {
 	// pauses and crashes are by instance.
 	pauses  map[string]*pause
 	crashes map[string]*crash
+	// pulses are from this round's report, and hangs is what package hangs has found.
+	pulses map[string]instancemonitor.Pulse
+	hangs  hangs.Findings
 	// fullRoundAt is the last round in which the host's crashes did not have to wait for those of other hosts.
 	fullRoundAt time.Time
 	// restarts has our recent restarts on the host, by instance. It is read from Nova only when a guest has crashed.
@@ -163,9 +170,9 @@ func (m *memory) observe(h *host, a answer) {
 		h.troubleSince = m.now
 	}
 	h.trouble = trouble
-	h.machine = nil
+	h.machine, h.pulses = nil, nil
 	if a.err == nil {
-		h.machine = new(a.Machine)
+		h.machine, h.pulses = new(a.Machine), a.Pulses
 	}
 	m.noteMarks(h, a)
 	m.noteCrashes(h, isFirst)

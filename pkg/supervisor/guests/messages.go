@@ -78,15 +78,22 @@ func (m *memory) pauseMessage(p *pause) record.Message {
 		Action: record.Steps(fmt.Sprintf("To resume it, on %s: virsh resume %s", p.host.name, id),
 			"If that fails, boot it again, which discards its memory: openstack server reboot --hard "+id),
 	}
+	message.Action = m.unlessOtherGuest(p.host, id, "resume or reboot", message.Action)
+	return message
+}
+
+// unlessOtherGuest returns the advice that makes a guest of a host work again, or a warning if another host may have a
+// guest of the instance too. verb says what the advice does.
+func (m *memory) unlessOtherGuest(home *host, id, verb, advice string) string {
 	others := m.hostsWhere(func(h *host) bool {
 		isUnknown := !h.answers && !h.Off
-		return h != p.host && (h.isActive(id) || isUnknown)
+		return h != home && (h.isActive(id) || isUnknown)
 	})
-	if len(others) > 0 {
-		message.Action = fmt.Sprintf("Before you resume or reboot it, make sure that it has no guest on %s. %s",
-			some(displayNames(others)), seeManual)
+	if len(others) == 0 {
+		return advice
 	}
-	return message
+	return fmt.Sprintf("Before you %s it, make sure that it has no guest on %s. %s",
+		verb, some(displayNames(others)), seeManual)
 }
 
 func monitorMessage(hosts []string, err string) record.Message {

@@ -161,7 +161,8 @@ func (w *Watcher) gather(ctx context.Context, h *host, id string) (f facts, err 
 		return f, err
 	}
 	f.actions = withoutLocks(actions)
-	if f.selected, err = w.selects(ctx, h, f.server); err != nil || !f.selected || f.server.VMState != "stopped" {
+	f.selected, err = new(rules.CloudFacts).Select(ctx, w.Nova, w.Rules, f.server, h.Service)
+	if err != nil || !f.selected || f.server.VMState != "stopped" {
 		return f, err
 	}
 	if f.watchdogPowersOff, err = w.watchdogPowersOff(ctx, f.server); err != nil {
@@ -169,30 +170,6 @@ func (w *Watcher) gather(ctx context.Context, h *host, id string) (f facts, err 
 	}
 	f.guestMayBeOn, err = w.guestMayBeOn(ctx, f.server)
 	return f, err
-}
-
-// selects applies restart_rules, and fetches what they need.
-func (w *Watcher) selects(ctx context.Context, h *host, server nova.Server) (bool, error) {
-	var cloud rules.CloudFacts
-	for {
-		selected, missing := w.Rules.Selects(server, cloud.Of(h.Service))
-		switch missing {
-		case rules.Aggregates:
-			all, err := w.Nova.Aggregates(ctx)
-			if err != nil {
-				return false, err
-			}
-			cloud = cloud.WithAggregates(all)
-		case rules.Image:
-			image, err := w.Nova.Image(ctx, server.Image)
-			if err != nil {
-				return false, err
-			}
-			cloud.Images = map[string]nova.Image{server.Image: image}
-		default:
-			return selected, nil
-		}
-	}
 }
 
 // watchdogPowersOff follows nova/virt/libvirt/driver.py, _add_watchdog_action: the image overrides the flavor.

@@ -12,7 +12,7 @@ func (m *memory) isSettled() bool {
 		return true
 	}
 	isInDoubt := func(s *suspect) bool { return !s.isNamed() }
-	return !slices.ContainsFunc(slices.Collect(maps.Values(m.suspects)), isInDoubt) &&
+	return m.areHangsSettled && !slices.ContainsFunc(slices.Collect(maps.Values(m.suspects)), isInDoubt) &&
 		!slices.ContainsFunc(m.hosts, m.hasTrouble)
 }
 
@@ -20,5 +20,5 @@ func (m *memory) isSettled() bool {
 func (m *memory) hasTrouble(h *host) bool {
 	isUnexplained := func(p *pause) bool { return !p.activeSince.IsZero() }
 	return m.hasMonitors && h.trouble.text != "" || len(m.pausedOn(h)) > 0 || len(h.openCrashes()) > 0 ||
-		slices.ContainsFunc(slices.Collect(maps.Values(h.pauses)), isUnexplained)
+		len(h.hangs.Blocked) > 0 || slices.ContainsFunc(slices.Collect(maps.Values(h.pauses)), isUnexplained)
 }

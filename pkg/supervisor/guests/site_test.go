@@ -43,6 +43,7 @@ type site struct {
 	// crashesMu guards crashes during a round, which handles its hosts concurrently.
 	crashesMu sync.Mutex
 	crashes   []status.Crash
+	hangs     []status.Crash
 }
 
 // onSite runs a test with a watcher that has had its first round.
@@ -105,6 +106,8 @@ func (s *site) OnCrash(c status.Crash) {
 }
 
 func (s *site) OnRestart(status.Crash) {}
+
+func (s *site) OnHang(c status.Crash) { s.hangs = append(s.hangs, c) }
 
 func (s *site) ask(_ context.Context, node instancemonitor.Node) (instancemonitor.Report, error) {
 	report, err := s.Monitor(node.Name)

@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hangs"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
@@ -48,6 +49,8 @@ type Observer interface {
 	OnCrash(status.Crash)
 	// OnRestart receives a crash after which Nova has accepted this supervisor's start.
 	OnRestart(status.Crash)
+	// OnHang receives each hang of a guest that hang_rules selects.
+	OnHang(status.Crash)
 }
 
 // Options are the dependencies of a Watcher.
@@ -57,6 +60,8 @@ type Options struct {
 	Monitors instancemonitor.Monitors
 	Nova     Nova
 	Rules    rules.Restarts
+	// HangRules select the guests that are watched for hangs.
+	HangRules rules.Hangs
 	// MayLackMonitors is true if no operator has asked for monitors. No host is then named until some monitor answers.
 	MayLackMonitors bool
 	// BetterSupervisor returns a controller whose supervisor reaches a monitor while this one reaches none, or "". It is
@@ -76,6 +81,7 @@ type Options struct {
 type Watcher struct {
 	Options
 	memory   memory
+	hangs    *hangs.Watcher
 	findings atomic.Pointer[Findings]
 	// locate finds the hosts of the latest round.
 	locate   atomic.Pointer[instancemonitor.Locate]
@@ -91,6 +97,7 @@ func New(o Options) *Watcher {
 	w := &Watcher{Options: o, memory: newMemory(), awaitedUntil: o.Now().Add(maxWaitForFirstRound),
 		firstRound: make(chan struct{})}
 	w.memory.hasMonitors = !o.MayLackMonitors
+	w.hangs = hangs.New(hangs.Options{Rules: o.HangRules, Nova: o.Nova, Monitors: o.Monitors, Now: o.Now, Log: o.Log})
 	w.endFirstRound = sync.OnceFunc(func() { close(w.firstRound) })
 	w.findings.Store(&Findings{})
 	w.locate.Store(new(instancemonitor.Among(nil)))
@@ -116,11 +123,12 @@ func (w *Watcher) AwaitFirstRound(ctx context.Context) {
 	}
 }
 
-// Run runs a round every ten seconds, and searches for abandoned marks every hour, until ctx ends.
+// Run runs a round every ten seconds, watches for hangs, and searches for abandoned marks every hour, until ctx ends.
 func (w *Watcher) Run(ctx context.Context) {
 	var background sync.WaitGroup
 	defer background.Wait()
 	background.Go(func() { w.retireMarks(ctx) })
+	background.Go(func() { w.hangs.Run(ctx) })
 	for range loop.Every(ctx, roundInterval, loop.Immediately) {
 		if ctx.Err() != nil { // after a long round, the next one is due too
 			return
@@ -165,6 +173,7 @@ func (w *Watcher) Round(ctx context.Context) {
 	for n, h := range m.hosts {
 		m.observe(h, answers[n])
 	}
+	w.noteHangs()
 	if w.BetterSupervisor != nil {
 		m.betterSupervisor = w.BetterSupervisor()
 	}
