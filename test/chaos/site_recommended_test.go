@@ -36,6 +36,7 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Settings = defaultSettings()
 	p.s.chooseLocalDisks(o)
 	o.Policy.Rules.Restarts = rules.Restarts{{Action: rules.Restart, What: rules.All}}
+	o.Policy.Rules.Hangs = p.s.hungGuests.rules
 	o.Broker, o.Forecast, o.Connections = p, p.forecast, siteConnections{p}
 	p.monitorWith(o)
 	o.Probe = func(context.Context, string) cluster.ProbeResult { return cluster.NotProbed } // Nova has no addresses
@@ -43,7 +44,7 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 
 func (p *siteProcess) monitorWith(o *supervisor.Options) {
 	p.monitors = novasim.Monitors{OnReport: p.askMonitor, OnDisks: p.askDisks, OnGuests: p.askGuests,
-		OnKeepalive: p.openKeepalive}
+		OnKeepalive: p.openKeepalive, OnSample: p.askSample}
 	o.InstanceMonitor, o.ConnectMonitors = true, p.monitors.Connect
 }
 
@@ -132,6 +133,7 @@ func (p *siteProcess) askMonitor(_ context.Context, node instancemonitor.Node) (
 	report, err := p.s.cloud.Monitor(node.Name)
 	if err == nil {
 		p.s.locked(func() { report.Machine = p.s.compute(node.Name).machine() })
+		report.Pulses = p.s.pulsesOf(node.Name, report.Domains)
 	}
 	return report, err
 }

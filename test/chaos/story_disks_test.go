@@ -20,7 +20,7 @@ import (
 const someHosts = `(compute-\d+(?:\.\.\d+)?)`
 
 // storageCommands describe the site, like layoutCommands.
-var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, markSiteCommands, []storyCommand{
+var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, markSiteCommands, hangSiteCommands, []storyCommand{
 	{someHosts + ` (?:has|have) a shared directory`, false,
 		changeHosts(novasim.HostChange{Storage: "nfs", StorageKind: instancemonitor.Files})},
 	{someHosts + ` (?:has|have) a pool in Ceph`, false,
@@ -38,7 +38,7 @@ var storageCommands = slices.Concat(sharingSiteCommands, silenceSiteCommands, ma
 })
 
 // diskCommands are more storyCommands.
-var diskCommands = slices.Concat(sharingCommands, silenceCommands, markCommands, []storyCommand{
+var diskCommands = slices.Concat(sharingCommands, silenceCommands, markCommands, hangCommands, []storyCommand{
 	{someHosts + ` loses? the mount`, false, changeHosts(novasim.HostChange{Mounted: new(false)})},
 	{someHosts + ` (?:has|have) the mount again`, false, changeHosts(novasim.HostChange{Mounted: new(true)})},
 	{`the storage of ` + someHosts + ` hangs`, false, changeHosts(novasim.HostChange{StorageHangs: new(true)})},
