@@ -31,7 +31,6 @@ shutdown_timeout = 0
 virt_type = qemu
 cpu_mode = none
 sysinfo_serial = os
-mem_stats_period_seconds = 0
 [os_brick]
 lock_path = /run/lock
 # nova-compute is root already, and needs neither sudo nor rootwrap

@@ -8,6 +8,7 @@ import disks
 import lab
 
 FLAVOR = 'guest'
+LINUX = {'flavor': 'linux', 'imageRef': '22222222-2222-2222-2222-222222222222'}     # see stub.py
 cloud = lab.Cloud()
 
 
@@ -34,7 +35,8 @@ def prepare(*hosts):
     for service in call('compute', 'GET', '/os-services?binary=nova-compute')['services']:
         if service['host'] not in hosts:
             call('compute', 'DELETE', '/os-services/' + service['id'])
-    call('compute', 'POST', '/flavors', {'flavor': {'id': FLAVOR, 'name': FLAVOR, 'vcpus': 1, 'ram': 32, 'disk': 1}})
+    for flavor, ram in (FLAVOR, 32), (LINUX['flavor'], 128):
+        call('compute', 'POST', '/flavors', {'flavor': {'id': flavor, 'name': flavor, 'vcpus': 1, 'ram': ram, 'disk': 1}})
 
     def ready():
         # From 2.88 on this request asks each nova-compute for its uptime, and hangs if one is away.
@@ -75,7 +77,7 @@ def apart_group():
 
 
 def request_boot(host, name):
-    guest, options = {'name': name}, {}
+    guest, options = {'name': name}, dict(LINUX) if name.startswith('linux') else {'flavor': FLAVOR}
     if os.path.isdir(disks.GUESTS + '/ovn'):
         guest['address'], guest['port'] = make_port(name)
         options['networks'] = [{'port': guest['port']}]
@@ -86,7 +88,7 @@ def request_boot(host, name):
             'delete_on_termination': True}])
     if name.startswith('apart'):
         options['hints'] = {'group': apart_group()}
-    answer = cloud.boot(name, None if host == 'any' else host, flavor=FLAVOR, **options)
+    answer = cloud.boot(name, None if host == 'any' else host, **options)
     if answer.code != 202:
         sys.exit('%s: %s %s' % (name, answer.code, lab.msg(answer)))
     return guest | {'id': answer['server']['id']}
