@@ -5,10 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 )
@@ -83,18 +80,4 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 		}
 	}
 	return hosts
-}
-
-// observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
-func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
-	return evacuate.Observation{
-		Host: host, Record: r, CanReturn: s.canReturn(r), Gap: s.facts.Gap, Disks: s.disksOf(r),
-		Monitors: s.monitors, Guests: s.leftoverGuests(),
-		Fenced: func(c history.Clock, marker record.NovaMarker) history.FencingTime {
-			return s.facts.FencingTimeBy(r, c, marker)
-		},
-		FencedHosts: func(services []nova.Service) evacuate.FencedHosts {
-			return s.fencedHosts(s.facts.Directory(services))
-		},
-	}
 }

@@ -62,7 +62,7 @@ func (c *claim) returnToService() error {
 	if service, err = c.removeMarker(service); err != nil {
 		return err
 	}
-	fencing := c.fenced(history.ClockOf(c.s.Nova.Skew()), marker)
+	fencing := c.s.facts.FencingTimeBy(c.stored().Record, history.ClockOf(c.s.Nova.Skew()), marker)
 	down, err := c.restart(service.Host, fencing)
 	if err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
-	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
@@ -55,18 +54,6 @@ func (s *Supervisor) storageOf(r record.Record) record.Storage {
 	host := s.listedName(r)
 	unheard := heartbeats.StorageOf(host, r.Since, s.facts.FencedAt(r))
 	return r.Storage.With(unheard).With(disks.ReportedStorage(s.guestFindings().LastMarks, host))
-}
-
-// disksOf returns what is known of the disks of r's host, for an observer of its evacuation.
-func (s *Supervisor) disksOf(r record.Record) evacuate.Disks {
-	return evacuate.Disks{
-		KnownGroup: s.knownGroup, Mute: s.muteHosts,
-		LastMark: func() (time.Time, bool) {
-			known := s.storageOf(r)
-			return known.LastMark, known.HasMarked()
-		},
-		IsFullMember: func() bool { return s.isFullMember(r) },
-	}
 }
 
 // muteHosts is the value of evacuate.Disks.Mute.
@@ -129,23 +116,6 @@ func (m notingMonitors) Disks(
 		return answer, err
 	}
 	return answer, m.note(q.Source, answer)
-}
-
-// disks returns what is known of the disks of the claimed host, and the means to store more.
-func (e *evacuator) disks() evacuate.Disks {
-	return evacuate.Disks{
-		KnownGroup: e.s.knownGroup, Mute: e.s.muteHosts,
-		AwaitMark: func(ctx context.Context, host string) { e.s.marks.AwaitReading(ctx, host) },
-		HasHadYes: e.claimed.Storage.IsShared, WasSilent: e.claimed.Silent > 0,
-		IsFullMember: func() bool { return e.s.isFullMember(e.claimed) },
-		LastMark: func() (time.Time, bool) {
-			r := e.stored().Record
-			return e.s.storageOf(r).LastMark, r.Storage.HasMarked()
-		},
-		Note: func(_ context.Context, kind instancemonitor.StorageKind) error {
-			return e.storeStorage(record.Storage{Kind: string(kind)})
-		},
-	}
 }
 
 // noteSharing notes an answer that shows a disk beside a fresh mark. Only that tells a later owner that a blank disk

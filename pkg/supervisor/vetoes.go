@@ -1,9 +1,11 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
@@ -38,4 +40,26 @@ func (s *Supervisor) readVetoes(ctx context.Context, r record.Record, host strin
 		s.changed()
 	}
 	return vetoes, nil
+}
+
+// readVetoesOf reads the vetoes of a host without a record afresh. host is its name in Nova.
+func (s *Supervisor) readVetoesOf(ctx context.Context, host string) (permit.Vetoes, error) {
+	view, err := s.facts.ViewNow(ctx)
+	if err != nil {
+		return permit.None, err
+	}
+	services, err := s.Nova.Services(ctx)
+	if err != nil {
+		return permit.None, err
+	}
+	directory, plugs := s.facts.Directory(services), s.account().Plugs
+	own := record.Record{Host: host} // it may be outside the cluster
+	for node := range view.Nodes {
+		r := record.Record{Host: cmp.Or(plugs[node], node), Node: node}
+		if m := directory.Of(r); m.State == hostname.Unique && m.Service.Host == host {
+			own = r
+		}
+	}
+	vetoes, err := s.readVetoes(ctx, own, host)
+	return vetoes | permit.OfView(view, own.NodeName()), err
 }

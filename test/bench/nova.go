@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -21,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/support/soleowner"
 )
 
 const (
@@ -226,15 +224,11 @@ func (s senders) novaEvac(ctx context.Context, claim record.NovaMarker) error {
 func (s senders) engineAlone(ctx context.Context, claim record.NovaMarker) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*novaWait) // a slow Neutron needs more than one
 	defer cancel()
-	log := logrus.New()
-	log.SetOutput(io.Discard)
 	failed := 0
-	e := evacuate.Engine{Host: novaHost, Marker: claim, Nova: s.client, Policy: s.policy,
-		PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
-		CheckQuorum: func() error { return nil }, OnProgress: func(p evacuate.Progress) { failed = p.Failed },
-		Log: logrus.NewEntry(log)}
+	e, owner := soleowner.New(novaHost, claim, s.client, s.policy)
+	owner.OnProgress = func(p evacuate.Progress) { failed = p.Failed }
 	// A supervisor gives this share to the only host that has failed.
-	e.Share = func(destinations int) (slots, burst int) { return s.policy.Limit(destinations), evacuate.Burst }
+	owner.Share = func(destinations int) (slots, burst int) { return s.policy.Limit(destinations), evacuate.Burst }
 	if err := e.Run(ctx); err != nil {
 		return fmt.Errorf("%w, %d failed", err, failed)
 	}

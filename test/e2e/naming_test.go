@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
 	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/support/soleowner"
 )
 
 // The cloud of TestNamingPlacesAsTheSchedulerDoes.
@@ -139,12 +140,10 @@ func evacuateWithFakeMonitors(ctx context.Context, client *nova.Client) error {
 		OnReport: func(context.Context, instancemonitor.Node) (instancemonitor.Report, error) {
 			return instancemonitor.Report{}, instancemonitor.ErrSilent
 		}}
-	engine := evacuate.Engine{Host: failingHost, Marker: record.NovaMarker{Gen: 1, Since: died, Claim: "test/1"},
-		Nova: client, Policy: policy, PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
-		CheckQuorum: func() error { return nil }, OnProgress: func(evacuate.Progress) {}, Log: logrus.NewEntry(log),
-		Share:    func(destinations int) (slots, burst int) { return policy.Limit(destinations), evacuate.Burst },
-		Forecast: forecast.NewForecaster(client, settings.Settings{Policy: policy}).Of,
-		Monitors: monitors,
-		Disks:    evacuate.Disks{LastMark: func() (time.Time, bool) { return died, true }}}
+	engine, owner := soleowner.New(failingHost, record.NovaMarker{Gen: 1, Since: died, Claim: "test/1"}, client, policy)
+	engine.Monitors, engine.Log = monitors, logrus.NewEntry(log)
+	owner.Share = func(destinations int) (slots, burst int) { return policy.Limit(destinations), evacuate.Burst }
+	owner.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: policy}).Of
+	owner.LastMark = func() (time.Time, bool) { return died, true }
 	return engine.Run(ctx)
 }

@@ -6,51 +6,50 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// noteArrivals adds to e.arrived the instances that this process has moved and that must be stopped.
+// arrivals are the moved instances that still need something of the engine.
+type arrivals struct {
+	toStop      map[string]bool  // must be stopped
+	stopKnown   map[string]bool  // moved by other processes, and their wanted power state is known
+	stopUnknown int              // number of those whose wanted power state is not known yet
+	orphaned    []record.Message // about deleted instances whose guest may still run on the destination
+}
+
+func newArrivals() arrivals { return arrivals{toStop: map[string]bool{}, stopKnown: map[string]bool{}} }
+
+// noteArrivals notes the instances that this process has moved and that must be stopped.
 func (e *Engine) noteArrivals(s Situation) {
 	for id, a := range s.Attempts {
 		if a.Stop && !s.History.HasInstance(id) && !a.newerThan(s.History.Began) {
-			e.arrived[id] = true
+			e.arrivals.toStop[id] = true
 		}
 	}
 }
 
-// queryArrivals adds to e.arrived the instances that other processes have moved and that must be stopped: an owner may
+// queryArrivals notes the instances that other processes have moved and that must be stopped: an owner may
 // have died before stopping them. It gives up for this poll once MaxInFlight of them remain unknown.
 func (e *Engine) queryArrivals(ctx context.Context, s Situation) {
-	e.stopUnknown = 0
+	e.arrivals.stopUnknown = 0
 	var unreachable error
 	for _, id := range s.History.MovedOnRetry {
-		if _, ours := s.Attempts[id]; ours || e.stopKnown[id] {
+		if _, ours := s.Attempts[id]; ours || e.arrivals.stopKnown[id] {
 			continue
 		}
-		e.stopUnknown++
-		if e.stopUnknown > e.Policy.MaxInFlight {
+		e.arrivals.stopUnknown++
+		if e.arrivals.stopUnknown > e.Policy.MaxInFlight {
 			return
 		}
-		if power, known := e.power(ctx, id, false, &unreachable); known {
-			e.stopKnown[id] = true
-			e.stopUnknown--
+		if power, known := e.reader.power(ctx, id, false, &unreachable); known {
+			e.arrivals.stopKnown[id] = true
+			e.arrivals.stopUnknown--
 			if power.StaysStopped() {
-				e.arrived[id] = true
+				e.arrivals.toStop[id] = true
 			}
 		}
 	}
-}
-
-// power derives the power state of an instance from its actions. onHost is false if it has moved. known is
-// false if the query failed.
-func (e *Engine) power(ctx context.Context, id string, onHost bool, unreachable *error) (_ history.Power, known bool) {
-	var actions []nova.Action
-	q := query{id, queryActions}
-	e.runQuery(q, unreachable, func() (err error) { actions, err = e.Nova.Actions(ctx, id); return err })
-	_, failed := e.queryFailures[q]
-	return history.ReadPower(history.WithoutLostRebuilds(actions, e.fencing, onHost), e.fencing), !failed
 }
 
 // noteOrphans records the instances that their users deleted during the rebuild. Nova deletes their evacuation records
@@ -65,26 +64,26 @@ func (e *Engine) noteOrphans(s Situation) {
 			continue
 		}
 		message := deleted(i)
-		e.orphaned = append(e.orphaned, message)
-		e.logAbout(i.ID).Warn(message)
+		e.arrivals.orphaned = append(e.arrivals.orphaned, message)
+		e.log.about(i.ID).Warn(message)
 	}
 }
 
 // stopArrivals stops the instances that noteArrivals and queryArrivals have found. If Nova refuses or no longer knows
 // the instance, it is dropped. Any other failure is retried after the next poll, and blocks nothing else.
 func (e *Engine) stopArrivals(ctx context.Context) error {
-	for _, id := range slices.Sorted(maps.Keys(e.arrived)) {
-		if err := e.CheckQuorum(); err != nil {
+	for _, id := range slices.Sorted(maps.Keys(e.arrivals.toStop)) {
+		if err := e.Owner.CheckQuorum(); err != nil {
 			return err
 		}
-		log := e.logAbout(id)
+		log := e.log.about(id)
 		err := e.Nova.Stop(ctx, id)
 		if err != nil && !errors.Is(err, nova.ErrRefused) && !errors.Is(err, nova.ErrNotFound) {
 			log.Warnf("the instance was stopped when its host failed, and is running now: %v", err)
 			continue
 		}
 		log.Info("stopped again, as it was when its host failed")
-		delete(e.arrived, id)
+		delete(e.arrivals.toStop, id)
 	}
 	return nil
 }

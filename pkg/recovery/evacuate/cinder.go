@@ -29,11 +29,11 @@ const slowRebuild = 30 * time.Second
 
 // explainByCinder adds to the obstacles that a check has found what Cinder shows of the rebuilds. It reports whether it
 // has sent a query.
-func (e *Engine) explainByCinder(ctx context.Context, h history.History, found map[string]Obstacle) (hasAsked bool) {
+func (r *reader) explainByCinder(ctx context.Context, h history.History, found map[string]Obstacle) (hasAsked bool) {
 	var mayBeHalfAttached, mayLackBackend []nova.Server
 	for _, inst := range h.Instances {
 		id := inst.Server.ID
-		o, before := found[id], e.obstacles[id]
+		o, before := found[id], r.obstacles[id]
 		isOver := inst.RebuildStarted() && !inst.InProgress
 		isSlow := inst.InProgress && !inst.Began.IsZero() && h.Age(inst.Began) >= slowRebuild
 		switch {
@@ -50,27 +50,27 @@ func (e *Engine) explainByCinder(ctx context.Context, h history.History, found m
 	ctx, cancel := context.WithTimeout(ctx, obstacleQueryTimeout)
 	defer cancel()
 	if len(mayBeHalfAttached) > 0 {
-		volumes, _ := e.Nova.HalfAttached(ctx, mayBeHalfAttached) // the next check asks again
+		volumes, _ := r.nova.HalfAttached(ctx, mayBeHalfAttached) // the next check asks again
 		for id, volume := range volumes {
 			found[id] = Obstacle{Volume: volume, Status: nova.Attaching, HalfAttached: true, Since: found[id].Since}
 		}
 	}
 	if len(mayLackBackend) > 0 {
-		e.addDownBackends(ctx, mayLackBackend, found)
+		r.addDownBackends(ctx, mayLackBackend, found)
 	}
 	return len(mayBeHalfAttached)+len(mayLackBackend) > 0
 }
 
 // addDownBackends adds the instances that need a cinder-volume which is down. If Cinder does not answer, the last
 // answer stands.
-func (e *Engine) addDownBackends(ctx context.Context, servers []nova.Server, found map[string]Obstacle) {
+func (r *reader) addDownBackends(ctx context.Context, servers []nova.Server, found map[string]Obstacle) {
 	var volumes []string
 	for _, s := range servers {
 		volumes = append(volumes, s.Volumes...)
 	}
-	down, err := e.Nova.DownBackends(ctx, volumes)
+	down, err := r.nova.DownBackends(ctx, volumes)
 	for _, s := range servers {
-		if before := e.obstacles[s.ID]; err != nil && before.DownBackend != "" {
+		if before := r.obstacles[s.ID]; err != nil && before.DownBackend != "" {
 			found[s.ID] = before
 		}
 		for _, volume := range s.Volumes {

@@ -49,7 +49,8 @@ func TestAHalfDoneAttachmentAsksForAnOperatorSoonAfterCindersReturn(t *testing.T
 					w.Errorf("after %v: got %q, want a request for an operator", wait, m)
 				}
 			}
-			observation := evacuate.Observation{Host: dead, Record: record.Record{Phase: record.Evacuating, Since: w.engine.Marker.Since}}
+			observation := evacuate.Observation{Host: dead, Record: record.Record{Phase: record.Evacuating, Since: w.engine.Marker.Since},
+				Cluster: evacuate.NoCluster{Died: w.engine.Marker.Since}}
 			listing, err := observation.Run(w.Context(), w.nova, w.engine.Policy, time.Now)
 			why := listing.Why
 			if err != nil || !why[instance.ID].NeedsOperator() || !strings.Contains(why[instance.ID].Action, reset) {

@@ -24,12 +24,22 @@ func (l ServiceList) isCurrent(now time.Time) bool {
 	return l.Services != nil && now.Sub(l.Received) <= max(time.Second, l.Received.Sub(l.Requested))
 }
 
+// novaClaim is how far the owner's claim has got in Nova.
+type novaClaim struct {
+	forceDownSent       bool // forced_down and our claim were written
+	forcedDownConfirmed bool // both were read back
+	compared            bool // the Nova marker was compared with the claim
+}
+
+// disabledReason returns the disabled_reason that names this owner's claim.
+func (e *Engine) disabledReason() string { return e.reader.fencing.AddTo(e.Marker).DisabledReason() }
+
 // claimEarly writes the claim without a poll, if Engine.Listed suffices for that. The first poll repeats what fails.
 func (e *Engine) claimEarly(ctx context.Context) {
 	if !e.Listed.isCurrent(e.Now()) {
 		return
 	}
-	snapshot, err := e.snapshotOf(e.Listed)
+	snapshot, err := e.reader.snapshotOf(e.Listed)
 	if err == nil {
 		_, err = e.claim(ctx, snapshot)
 	}
@@ -44,7 +54,7 @@ func (e *Engine) claimEarly(ctx context.Context) {
 // has only the services.
 func (e *Engine) claim(ctx context.Context, snapshot history.Snapshot) (sent bool, err error) {
 	service, _ := history.ServiceOf(snapshot.Services, e.Host)
-	disable, needed := service.ForceDownUpdate(e.fencing.AddTo(e.Marker).DisabledReason())
+	disable, needed := service.ForceDownUpdate(e.disabledReason())
 	if !needed || service.Partial || e.forceDownSent || e.forcedDownConfirmed {
 		return false, nil
 	}
@@ -53,7 +63,7 @@ func (e *Engine) claim(ctx context.Context, snapshot history.Snapshot) (sent boo
 			return false, err
 		}
 	}
-	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
+	snapshot.Now, snapshot.Clock = e.Now(), e.reader.clock()
 	if h := history.Read(snapshot); backInService(h) || h.HeartbeatAfterFencing {
 		return false, nil
 	}
@@ -77,7 +87,7 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 	case lost:
 		err = e.openInFlightWindow(ctx, "the record has lost an earlier owner's claim ("+found.Claim+"), which Nova "+
 			"still shows: that owner may have requested evacuations")
-	case !e.compared && !e.Unconfirmed && !service.CanStore(e.fencing.AddTo(e.Marker).DisabledReason()):
+	case !e.compared && !e.Unconfirmed && !service.CanStore(e.disabledReason()):
 		err = e.openInFlightWindow(ctx, "the operator's disabled_reason is too long to append a claim to it, so Nova "+
 			"would not show an earlier owner's: waiting as after a failover")
 	}
@@ -87,7 +97,7 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 
 // openInFlightWindow makes the engine wait for the requests of an earlier owner of which the record does not know.
 func (e *Engine) openInFlightWindow(ctx context.Context, why string) error {
-	if err := e.MarkUnconfirmed(ctx); err != nil {
+	if err := e.Owner.MarkUnconfirmed(ctx); err != nil {
 		return err
 	}
 	e.Log.Warn(why)

@@ -18,10 +18,10 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 		w.ID = "b"
 		return w
 	}
-	fresh, compared, named := Engine{}, Engine{compared: true}, Engine{compared: true, forcedDownConfirmed: true}
+	fresh, compared, named := novaClaim{}, novaClaim{compared: true}, novaClaim{compared: true, forcedDownConfirmed: true}
 	for _, c := range []struct {
 		name             string
-		e                Engine
+		claim            novaClaim
 		told             record.NovaMarker
 		superseded, lost bool
 	}{
@@ -40,8 +40,8 @@ func TestAClaimAndTheOneThatNovaNames(t *testing.T) {
 		{"of another record, which the hook wrote", fresh, other(3, ""), false, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.e.Marker, c.e.PriorClaim = gen(2, "ctl1/b"), "ctl3/a"
-			if superseded, lost := c.e.compareClaim(c.told); superseded != c.superseded || lost != c.lost {
+			e := Engine{Marker: gen(2, "ctl1/b"), PriorClaim: "ctl3/a", novaClaim: c.claim}
+			if superseded, lost := e.compareClaim(c.told); superseded != c.superseded || lost != c.lost {
 				t.Errorf("superseded %v, lost %v", superseded, lost)
 			}
 		})

@@ -91,7 +91,7 @@ func TestDiskCheckOutlastsTheOwnerAndTheDeclaration(t *testing.T) {
 		defer stop()
 		w.engine.Policy.MaxInFlight, w.engine.Policy.Rules.LocalDisks = 1, rules.Evacuate
 		_ = w.engine.Run(ctx)
-		w.engine = w.nextOwner()
+		w.takeOver()
 		w.declareAll("false")
 		w.run(nil)
 		w.expectDisksOn(map[string]int{dead: 3})
@@ -115,9 +115,9 @@ func (w *world) fenceAgain(first time.Time) {
 		r = r.NextGeneration("", record.Stamp{At: now, By: "me"})
 	}
 	w.must(w.cloud.SetService(dead, nova.ServiceChange{Status: new("enabled")}))
-	w.engine = w.nextOwner()
+	w.takeOver()
 	w.engine.Marker.Gen, w.engine.Marker.Since, w.engine.PriorClaim, w.engine.Unconfirmed = r.Gen, r.Since, "", false
-	w.engine.Fenced = func(c history.Clock, marker record.NovaMarker) history.FencingTime {
+	w.owner.FencingTime = func(c history.Clock, marker record.NovaMarker) history.FencingTime {
 		return c.RecordedFencing(r, marker, "me", history.FirstSeen{})
 	}
 }
@@ -230,7 +230,7 @@ func TestDiskCheckKeepsFalselyDeclaredDisksUntilTheyAreGivenUp(t *testing.T) {
 			w.Errorf("requests: got %d, want four for each", got)
 		}
 
-		w.engine = w.nextOwner()
+		w.takeOver()
 		w.engine.Policy.Rules.GivesUpDisks = true
 		w.run(nil)
 		if on := w.countByHost("disk"); on[dead] > 0 {

@@ -39,7 +39,7 @@ func (w *world) askMonitors() {
 		}
 	}
 	w.engine.Monitors = w.monitors
-	w.engine.Disks = evacuate.Disks{LastMark: func() (time.Time, bool) { return died, true }}
+	w.owner.LastMark = func() (time.Time, bool) { return died, true }
 }
 
 // slowDown has each look of some hosts take longer.
@@ -119,7 +119,7 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 			}
 		}
 		known = func(w *world) {
-			w.engine.Disks.KnownGroup = func(context.Context, string) ([]string, error) {
+			w.owner.KnownGroup = func(context.Context, string) ([]string, error) {
 				return []string{"d1", "d2", dead}, nil
 			}
 		}
@@ -130,20 +130,20 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 			}
 		}
 		hangs  = novasim.HostChange{StorageHangs: new(true)}
-		member = func(w *world) { w.engine.Disks.IsFullMember = func() bool { return true } }
+		member = func(w *world) { w.owner.IsFullMember = func() bool { return true } }
 		mute   = func(host string) step {
 			return func(w *world) {
-				w.engine.Disks.Mute = func(string, []string) map[string]bool { return map[string]bool{host: true} }
+				w.owner.MuteHosts = func(string, []string) map[string]bool { return map[string]bool{host: true} }
 			}
 		}
 		slow    = func(took time.Duration, hosts ...string) step { return func(w *world) { w.slowDown(took, hosts...) } }
 		allSlow = func(w *world) { w.slowDown(9*time.Second, "d1"); w.slowDown(20*time.Second, "d2", "d3") }
 		// The owner has never heard the host's monitor.
-		unheard  = func(w *world) { w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false } }
+		unheard  = func(w *world) { w.owner.LastMark = func() (time.Time, bool) { return time.Now(), false } }
 		unasked  = func(w *world) { w.engine.Monitors = nil }
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
-			w.engine.Disks.LastMark = func() (time.Time, bool) { return time.Now(), false }
+			w.owner.LastMark = func() (time.Time, bool) { return time.Now(), false }
 		}
 	)
 	// Unless a row changes that, d1 and d2 share the host's directory, and nothing is declared.
@@ -243,7 +243,7 @@ func TestNoDiskIsGivenUpUntilTheKnownSharingIsRead(t *testing.T) {
 	simulatePeers(t, append(disks(1), novasim.Batch{Host: dead, Name: "volume"}), func(w *world) {
 		w.engine.Policy.Rules.LocalDisks = rules.Evacuate
 		readable := time.Now().Add(5 * time.Minute)
-		w.engine.Disks.KnownGroup = func(context.Context, string) ([]string, error) {
+		w.owner.KnownGroup = func(context.Context, string) ([]string, error) {
 			if time.Now().Before(readable) {
 				return nil, errors.New("cibadmin timed out")
 			}
@@ -298,7 +298,7 @@ func TestASlowHostDelaysTheFirstRequestBySixSecondsUnlessItIsMute(t *testing.T) 
 	for isMute, want := range map[bool]int{false: 6, true: 0} {
 		simulateSharedDisks(t, disks(2), func(w *world) {
 			w.slowDown(instancemonitor.LookTimeout, "d3")
-			w.engine.Disks.Mute = func(string, []string) map[string]bool { return map[string]bool{"d3": isMute} }
+			w.owner.MuteHosts = func(string, []string) map[string]bool { return map[string]bool{"d3": isMute} }
 			w.run(func() {
 				got := 0
 				for time.Sleep(1400 * time.Millisecond); len(w.cloud.Migrations(dead)) == 0; time.Sleep(time.Second) {
@@ -343,8 +343,8 @@ func TestNoDiskMovesOnAMarkThatTheRecordLacks(t *testing.T) {
 	simulateSharedDisks(t, disks(2), func(w *world) {
 		var isNoted atomic.Bool
 		began := time.Now()
-		w.engine.Disks.LastMark = func() (time.Time, bool) { return began, isNoted.Load() }
-		w.engine.Disks.Note = func(_ context.Context, kind instancemonitor.StorageKind) error {
+		w.owner.LastMark = func() (time.Time, bool) { return began, isNoted.Load() }
+		w.owner.NoteMark = func(_ context.Context, kind instancemonitor.StorageKind) error {
 			if n := len(w.cloud.Migrations(dead)); n > 0 || kind != instancemonitor.Files {
 				w.Errorf("the mark in %s is noted after %d requests", kind, n)
 			}
@@ -392,10 +392,9 @@ func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 				_ = w.engine.Run(ctx)
 				w.changeHost("d1", novasim.HostChange{Power: "off"})
 				w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
-				disks := w.engine.Disks
-				disks.LastMark = func() (time.Time, bool) { return time.Now().Add(-time.Minute), false }
-				w.engine = w.nextOwner()
-				w.engine.Monitors, w.engine.Disks, w.engine.CanReturn = w.monitors, disks, func() bool { return true }
+				w.takeOver()
+				w.owner.LastMark = func() (time.Time, bool) { return time.Now().Add(-time.Minute), false }
+				w.engine.Monitors, w.owner.CanReturn = w.monitors, func() bool { return true }
 				w.run(func() {
 					time.Sleep(12 * time.Minute)
 					w.expectAlert(dead + " stays off")
@@ -430,7 +429,7 @@ func TestAHostThatNovaHasRefusedIsNotNamed(t *testing.T) {
 		}
 		full := 20
 		w.changeHosts(novasim.HostChange{Capacity: &full}, "d1", "d2")
-		w.engine.CanReturn = func() bool { return true }
+		w.owner.CanReturn = func() bool { return true }
 		w.run(nil)
 		w.expectDisksOn(map[string]int{dead: 2})
 	})

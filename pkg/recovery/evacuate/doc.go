@@ -1,9 +1,10 @@
 // Package evacuate moves the instances of one dead compute host, the source, to other hosts, the destinations.
 //
-//	Nova --snapshot--> history --> Situation --Decide--> Plan --Engine.Run--> requests to Nova
+//	Nova, the monitors, the Cluster --reader--> Situation --Decide--> Plan --Engine--> requests to Nova
 //
+// The reader changes nothing, and has the caches. An Engine acts for an Owner; an Observation and Predict only read.
 // Decide is pure, and gives each instance a Verdict. The Ledger has this process's requests, each of which occupies a
-// slot. Nothing else is remembered: a new owner needs only the host's record and a snapshot of Nova.
+// slot. A new owner needs none of that, but only the host's record and a snapshot of Nova.
 //
 // # Unconfirmed requests
 //

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
@@ -80,198 +78,71 @@ type Progress struct {
 	Why map[string]record.Message
 }
 
-// Engine evacuates one host. Set its exported fields before calling Run.
+// Engine evacuates one host. It has a reader observe, calls Decide, and executes the plan. Set its exported fields before
+// calling Run.
 type Engine struct {
 	// Host is Nova's name of the host, as resolved by package hostname.
 	Host string
-	// Marker and Unconfirmed come from the host's record, as claimed. PriorClaim is the record's previous claim.
-	Marker      record.NovaMarker
-	PriorClaim  string
-	Unconfirmed bool
-
-	// Fenced returns when the host was fenced, on Nova's clock. marker is the one on the host's service in Nova. If
-	// Fenced is nil, Marker.Since must be a time of this machine.
-	Fenced func(clock history.Clock, marker record.NovaMarker) history.FencingTime
-
-	Nova Nova
-	// Queues purges the RPC queues of dead destinations. If it is nil, none is purged.
-	Queues Queues
-	Policy settings.Policy
-	// PollInterval returns the minimum interval between polls while evacuations are in progress. Run calls it before
-	// each wait, so that a supervisor that evacuates many hosts can poll less often.
-	PollInterval func() time.Duration
-	// Now returns the time by this machine's clock.
-	Now func() time.Time
-	// CheckQuorum is called before every request that changes something. An error blocks the request.
-	CheckQuorum func() error
+	// Marker, Unconfirmed and AdmitRequested come from the host's record, as claimed. PriorClaim is its previous claim.
+	Marker         record.NovaMarker
+	PriorClaim     string
+	Unconfirmed    bool
+	AdmitRequested bool
+	// Earlier is what earlier owners have learned about the host's disks.
+	Earlier DiskHistory
 	// Listed is the latest list of services that the owner has requested since it wrote its claim, or zero. If it is
 	// recent, it serves to write that claim to Nova. Run then clears it, to free its memory.
 	Listed ServiceList
-	// BeforeFirstPoll, if not nil, is called once after that. It may wait for what Source and OnPoll are to return.
-	BeforeFirstPoll func()
-	// BeforeFirstRequest, if not nil, is called once before the first instance is submitted. It may take a long time.
-	BeforeFirstRequest func()
-	// Source returns the host's power state, given the liveness of its nova-compute. It is called at every poll and
-	// before every request, concurrently, and must not block. If nil, the state is derived from heartbeats alone.
-	Source func(history.Liveness) SourceState
-	// Share returns how many evacuations from the host may be in flight now, given the number of usable destinations, and
-	// the host's share of Burst. Lowering them cancels nothing. Policy.MaxInFlight and Burst are the upper limits, and
-	// the values if Share is nil.
-	Share func(destinations int) (slots, burst int)
-	// OnPoll receives the services of each poll before anything is decided. The owner may update its own state then, or
-	// end the evacuation. It returns what the cluster knows about fenced hosts. If OnPoll is nil, that is nothing.
-	OnPoll func([]nova.Service) FencedHosts
-	// Forecast returns the forecast for the instances of a host, or nil if there is none. It is called in the background,
-	// until Run's context ends, and may be nil.
-	Forecast func(ctx context.Context, host string) (Forecast, error)
-	// Monitors asks the other hosts for their disks and guests. It is nil without instance monitors.
-	Monitors instancemonitor.Monitors
-	// Disks is what is known of the host's storage besides their answers.
-	Disks Disks
-	// Guests is how leftover guests are removed.
-	Guests Guests
-	// AbandonedUpTo returns the value of history.Snapshot's field. It may be nil.
-	AbandonedUpTo func() int
-	// LostHosts returns Situation.LostHosts. It is called before every request, so it must not block. It may be nil.
-	LostHosts func([]nova.Service) []string
-	// Gap returns Situation.Gap, and is called like LostHosts. It may be nil.
-	Gap func([]nova.Service) history.Gap
-	// CanReturn reports whether the host can be powered on after the evacuation. If nil, it cannot.
-	CanReturn func() bool
-	// MachineOff reports whether the host's machine was probed and is unreachable. It is nil if it cannot be probed.
-	MachineOff func() bool
-	// AdmitRequested is as in Situation.
-	AdmitRequested bool
-	// OnProgress receives every progress report.
-	OnProgress func(Progress)
-	// StoreProgress, if not nil, returns once the latest report is where operators see it, or that has failed.
-	StoreProgress func(ctx context.Context)
-	// MarkUnconfirmed is called if the Nova marker names a claim that the record has lost, whose owner may have
-	// submitted requests. It must set Unconfirmed in the record. Nothing is submitted until it returns nil.
-	MarkUnconfirmed func(ctx context.Context) error
-	// Ledger holds the requests that this process has submitted for the host. If nil, Run creates an empty one.
-	Ledger *Ledger
-	// Throttle is shared by all evacuations of this process. If nil, Run creates one for this evacuation alone.
-	Throttle *Throttle
-	Log      *logrus.Entry
 
-	messages            func(Plan, Situation) []record.Message // Messages, or a stub in tests
-	services            []nova.Service                         // as of the last poll
-	fencing             history.FencingTime
-	writes              history.WriteTracker   // to Nova's database
-	inFlight            history.InFlightWindow // for an earlier owner's requests
-	poweredOnSince      map[string]time.Time   // see history.Snapshot
-	liveMigrations      fetchedMigrations
-	events              map[int]fetchedEvents    // by the ids of evacuation records
-	powers              map[string]fetchedPower  // by instance
-	resizes             map[string]fetchedResize // by instance
-	hasRefusal          bool                     // a destination has refused a disk
-	queryFailures       map[query]queryFailure
-	cloud               rules.CloudFacts
-	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
-	hypervisor          nova.Hypervisor
-	forecast            Forecast
-	forecasting         *forecastQuery      // the latest; nil before the first
-	capacityGrew        bool                // a compute host has become usable, and the backoffs have yet to end
-	capacitySince       time.Time           // when Run began, or a compute host last became usable
-	obstacles           map[string]Obstacle // by instance; nil before the first check
-	nextObstacleCheck   time.Time
-	placementFailedAt   time.Time
-	unhealthy           []string // see Situation
-	forceDownSent       bool     // forced_down and our claim were written to Nova
-	forcedDownConfirmed bool     // both were read back
-	heartbeats          history.Heartbeats
-	heartbeat           history.Liveness
-	tiersBegun          map[int]bool
-	closeUntil          time.Time // deadline for Nova to mark all evacuations done
-	heardUntil          time.Time // until then the host's next heartbeat may still come; zero before the first poll
-	lateUntil           time.Time // until then a request of ours may advance the service's updated_at, like a heartbeat
-	powerUnknownUntil   time.Time // until then it is unclear whether the host has run since its fencing
-	compared            bool      // the Nova marker was compared with the claim
-	lastError           string    // the last message about failing polls
-	last                Progress
-	projects            map[string]string // their IDs, by instance
-	tally               tally
-	isNarrowed          bool // Situation.Width limited the last poll
+	Owner Owner
+	Nova  Nova
+	// Monitors asks the other hosts for their disks and guests. It is nil if instance_monitor is off. RemovesGuests
+	// lets them remove leftover guests.
+	Monitors      instancemonitor.Monitors
+	RemovesGuests bool
+	Policy        settings.Policy
+	// Ledger holds the requests that this process has submitted for the host.
+	Ledger *Ledger
+	// Throttle is shared by all evacuations of this process.
+	Throttle *Throttle
+	// Now returns the time by this machine's clock.
+	Now func() time.Time
+	Log *logrus.Entry
+
+	novaClaim
+	reader     *reader
+	log        instanceLog
+	writes     history.WriteTracker   // to Nova's database
+	inFlight   history.InFlightWindow // for an earlier owner's requests
+	liveness   *liveness
+	capacity   capacity
+	arrivals   arrivals
+	purger     *purger
+	forecaster forecaster
+	tally      tally
+	tiersBegun map[int]bool
+	closeUntil time.Time // deadline for Nova to mark all evacuations done
+	once       onceOnly
+	logged     logged
+	last       Progress
+	messages   func(Plan, Situation) []record.Message // Messages, or a stub in tests
 	// sending is the context of the requests in flight. It outlives Run's context, and is canceled by abandon.
 	sending context.Context
 	abandon context.CancelFunc
-	// sharedHeartbeat is a copy of heartbeat for the goroutines of those requests.
-	sharedHeartbeat *atomic.Int32
-	// looker is nil unless the monitors are asked. looking is the context of its questions, which end with Run.
-	looker        *looker
-	looking       context.Context
-	hasNoteFailed bool // the last call of Disks.Note
-	known         knownGroup
-	// silences is Situation.Silences. Unless timesSilences, each counts as having lasted for long.
-	silences      map[string]time.Time
-	timesSilences bool
-	// sighter is nil unless leftover guests are removed. sighting is the context of its requests, which end with Run.
-	sighter     *sighter
-	sighting    context.Context
-	proofs      Proofs
-	interrupted map[string]bool // whether each has a volume, by instance; see Verdict.IsInterrupted
-	// domainAsker is nil unless the monitors are asked.
-	domainAsker *domainAsker
-	// purging is the context of the purges of queues, which end with Run. purges has the last one, by host.
-	purging context.Context
-	purges  map[string]*purge
-	dropped map[history.QueuedRebuild]bool
-
-	arrived     map[string]bool  // moved instances that must be stopped
-	stopKnown   map[string]bool  // instances moved by other processes whose wanted power state is known
-	stopUnknown int              // number of those whose wanted power state is not known yet
-	orphaned    []record.Message // about deleted instances whose guest may still run on the destination
 }
 
-// fetchedEvents holds the events of an evacuation, and when they were fetched.
-type fetchedEvents struct {
-	events  nova.RebuildEvents
-	at      time.Time
-	erredAt time.Time // the instance's updated_at then, if it was in error
-	failed  bool      // according to its record or its events
-}
+// onceOnly says which of the Owner's methods have had their one call.
+type onceOnly struct{ beforeFirstRequest, awaitMark bool }
 
-// final reports whether the events show how the evacuation ended, and so will not change. Those of a doubled request
-// never do: its rebuilds share one result.
-func (t fetchedEvents) final() bool {
-	hasRebuildEnded := t.events.Failed || !t.events.Ended.IsZero()
-	hasConductorGivenUp := t.failed && t.events.Err != ""
-	isDoubled := t.events.Conductors > 1 || t.events.Rebuilds > 1
-	return (hasRebuildEnded || hasConductorGivenUp) && !isDoubled
-}
-
-// query identifies a supplementary query about one instance or about the host.
-type query struct {
-	instance string
-	kind     queryKind
-}
-
-type queryKind int
-
-const (
-	queryAllocations queryKind = iota
-	queryEvents
-	queryActions
-	queryRecords
-	queryAggregates
-	queryImage
-	queryRootDisk
-	queryResize
-)
-
-// queryFailure is the latest failure of a query.
-type queryFailure struct {
-	err   error
-	at    time.Time
-	since time.Time // when it failed first
+// logged is the trouble that the log has last reported, so that it is not repeated at every poll.
+type logged struct {
+	pollError     string
+	isNarrowed    bool // Situation.Width limits the evacuation
+	hasNoteFailed bool // the last call of Owner.NoteMark
 }
 
 // Intervals and timeouts of the loop.
 const (
-	// queryRetryInterval is the minimum interval between two fetches of an evacuation's events, and before a failed
-	// query is retried.
-	queryRetryInterval = 15 * time.Second
 	// idlePollInterval is the poll interval while all remaining instances are in backoff. It is short, so that new
 	// capacity is noticed within seconds.
 	idlePollInterval = 3 * time.Second
@@ -314,36 +185,10 @@ var ErrReturned = errors.New("the host is up, and nothing is left to evacuate")
 // Run evacuates the host, and returns nil when nothing remains to be done. It retries indefinitely, and ends early only
 // with ErrReturned, with a SupersededError, or when ctx is done.
 func (e *Engine) Run(ctx context.Context) error {
-	if e.messages == nil {
-		e.messages = Messages
-	}
-	if e.Ledger == nil {
-		e.Ledger = NewLedger(e.Policy)
-	}
-	e.Ledger.begin()
-	if e.Throttle == nil {
-		e.Throttle = new(Throttle)
-	}
-	e.tally = tally{}
-	defer e.Throttle.leave(e.Host)
-	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
-	defer e.abandon()
-	e.sharedHeartbeat = new(atomic.Int32)
-	defer e.beginPurges(ctx)()
-	defer e.beginLooks(ctx)()
-	e.silences, e.timesSilences = nil, true
-	defer e.beginSightings(ctx, maxSilence)()
-	defer e.beginDomainQuestions(ctx)()
-	e.heartbeats, e.arrived, e.queryFailures = history.Heartbeats{}, map[string]bool{}, map[query]queryFailure{}
-	e.tiersBegun, e.stopKnown, e.capacitySince = map[int]bool{}, map[string]bool{}, e.Now()
-	if e.writes, e.inFlight = (history.WriteTracker{}), (history.InFlightWindow{}); e.Unconfirmed {
-		e.inFlight.Since = e.Now()
-	}
+	defer e.begin(ctx)()
 	e.claimEarly(ctx)
 	e.Listed = ServiceList{}
-	if e.BeforeFirstPoll != nil {
-		e.BeforeFirstPoll()
-	}
+	e.Owner.BeforeFirstPoll()
 	failed := 0
 	for {
 		delay, done, err := e.step(ctx)
@@ -356,7 +201,7 @@ func (e *Engine) Run(ctx context.Context) error {
 		case done:
 			return nil
 		case err != nil:
-			delay = max(min(e.PollInterval()<<min(failed, 8), maxErrorBackoff), e.PollInterval())
+			delay = max(min(e.Owner.PollInterval()<<min(failed, 8), maxErrorBackoff), e.Owner.PollInterval())
 			failed++
 			e.reportError(err)
 		default:
@@ -370,6 +215,34 @@ func (e *Engine) Run(ctx context.Context) error {
 	}
 }
 
+// begin prepares a run. Calling end abandons its questions and requests.
+func (e *Engine) begin(ctx context.Context) (end func()) {
+	if e.messages == nil {
+		e.messages = Messages
+	}
+	e.Ledger.begin()
+	e.log = newInstanceLog(e.Log)
+	e.reader = newReader(subject{host: e.Host, nova: e.Nova, cluster: e.Owner, monitors: e.Monitors, policy: e.Policy,
+		now: e.Now, log: e.log}, e.Earlier)
+	e.reader.timesSilences = true
+	e.liveness, e.arrivals, e.capacity = &liveness{}, newArrivals(), capacity{since: e.Now()}
+	e.tally, e.tiersBegun = tally{}, map[int]bool{}
+	e.writes, e.inFlight = history.WriteTracker{}, history.InFlightWindow{}
+	if e.Unconfirmed {
+		e.inFlight.Since = e.Now()
+	}
+	e.sending, e.abandon = context.WithCancel(context.WithoutCancel(ctx))
+	e.purger = newPurger(ctx, e.Owner.PurgeQueues, e.Now)
+	endQuestions, endHealing := e.reader.beginQuestions(ctx, ctx), e.beginHealing(ctx)
+	return func() {
+		endHealing()
+		endQuestions()
+		e.purger.end()
+		e.abandon()
+		e.Throttle.leave(e.Host)
+	}
+}
+
 // InFlightWindowClosed reports whether no request of an earlier owner can take effect any more.
 func (e *Engine) InFlightWindowClosed() bool { return !e.inFlight.Open() }
 
@@ -377,7 +250,7 @@ func (e *Engine) InFlightWindowClosed() bool { return !e.inFlight.Open() }
 // is finished.
 func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err error) {
 	began := e.Now()
-	snapshot, err := e.pollServices(ctx)
+	snapshot, err := e.reader.pollServices(ctx)
 	if err != nil {
 		return 0, false, err
 	}
@@ -389,22 +262,23 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 		return 0, false, err
 	}
 	e.addWidth(&s)
-	e.addLeftovers(&s)
+	e.reader.addLeftovers(&s)
 	plan := Decide(s, e.Policy)
-	e.noteProjects(plan)
+	e.log.noteProjects(plan)
 	if plan.ReadyToEnable {
 		return 0, false, fmt.Errorf("evacuate host %s: %w", e.Host, ErrReturned)
 	}
 	if !e.forcedDownConfirmed && plan.Service.ForcedDown && !plan.ForceDown {
 		e.forcedDownConfirmed = true
-		e.heartbeats = history.Heartbeats{} // our own requests may have advanced updated_at until now
+		e.liveness.heartbeats = history.Heartbeats{} // our own requests may have advanced updated_at until now
 	}
-	if plan.MaySend && plan.Count(record.InstanceWaiting) > 0 && e.BeforeFirstRequest != nil {
-		e.BeforeFirstRequest()
-		e.BeforeFirstRequest = nil
-		return 0, false, nil // the callback may have taken long, so the plan is stale
+	if plan.MaySend && plan.Count(record.InstanceWaiting) > 0 && !e.once.beforeFirstRequest {
+		e.once.beforeFirstRequest = true
+		if e.Owner.BeforeFirstRequest() {
+			return 0, false, nil // that may have taken long, so the plan is stale
+		}
 	}
-	e.purgeQueues(plan, s.History)
+	e.purger.purge(plan, s.History)
 	if plan.TierBegins.IsZero() {
 		e.tiersBegun[plan.Tier] = true
 	}
@@ -425,7 +299,7 @@ func (e *Engine) step(ctx context.Context) (delay time.Duration, done bool, err 
 	if isHastened {
 		return 0, false, nil
 	}
-	return e.nextPollDelay(plan, e.Now().Sub(began)), e.finished(plan.Finished && len(e.arrived) == 0, s.History), nil
+	return e.nextPollDelay(plan, e.Now().Sub(began)), e.finished(plan.Finished && len(e.arrivals.toStop) == 0, s.History), nil
 }
 
 // finished reports whether the evacuation is over. Once done is true, meaning that nothing remains to be done, Nova has
@@ -438,7 +312,7 @@ func (e *Engine) finished(done bool, h history.History) bool {
 	case e.closeUntil.IsZero():
 		e.closeUntil = e.Now().Add(finalizeTimeout)
 	}
-	return h.UnfinalizedCount+e.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
+	return h.UnfinalizedCount+e.arrivals.stopUnknown == 0 || !e.Now().Before(e.closeUntil)
 }
 
 // report builds the Progress for a plan and emits it.
@@ -455,13 +329,13 @@ func (e *Engine) report(plan Plan, s Situation) {
 		NoCapacity:  countNoCapacity(plan, s.History),
 		Unconfirmed: plan.Count(record.InstanceUnconfirmed),
 	}
-	if len(e.orphaned) > 0 {
-		p.Messages = append(p.Messages, orphans(e.orphaned))
+	if len(e.arrivals.orphaned) > 0 {
+		p.Messages = append(p.Messages, orphans(e.arrivals.orphaned))
 	}
 	if n := s.History.UnfinalizedCount; n > 0 && plan.Finished {
 		p.Messages = append(p.Messages, finalizingMessage(n))
 	}
-	if n := len(e.arrived); n > 0 {
+	if n := len(e.arrivals.toStop); n > 0 {
 		p.Messages = append(p.Messages, stoppingMessage(n))
 	}
 	retried, alertAt := failing(plan, s)
@@ -479,7 +353,7 @@ func (e *Engine) emit(p Progress) {
 		}
 	}
 	e.last = p
-	e.OnProgress(p)
+	e.Owner.OnProgress(p)
 }
 
 // reportError reports a failed poll as progress, and logs each distinct error once. A nil err logs the recovery.
@@ -491,8 +365,8 @@ func (e *Engine) reportError(err error) {
 		text = record.Join(p.Messages...).String()
 		e.emit(p)
 	}
-	if text != e.lastError {
-		e.lastError = text
+	if text != e.logged.pollError {
+		e.logged.pollError = text
 		if err != nil {
 			e.Log.Warn(text)
 		} else {
@@ -504,7 +378,7 @@ func (e *Engine) reportError(err error) {
 // nextPollDelay returns how long to wait before the next poll. It is at least as long as the last poll took, so that a
 // large host does not keep nova-api busy with lists.
 func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
-	delay := max(e.PollInterval(), took)
+	delay := max(e.Owner.PollInterval(), took)
 	if !plan.Finished && e.Ledger.pending == 0 && plan.Count(record.InstanceSent, record.InstanceRebuilding) == 0 &&
 		len(plan.Send) == 0 && !plan.Paused {
 		delay = max(delay, idlePollInterval)
@@ -517,7 +391,7 @@ func (e *Engine) nextPollDelay(plan Plan, took time.Duration) time.Duration {
 		}
 	}
 	if !plan.ChangesAt.IsZero() {
-		delay = min(delay, max(plan.ChangesAt.Sub(e.Now()), e.PollInterval()))
+		delay = min(delay, max(plan.ChangesAt.Sub(e.Now()), e.Owner.PollInterval()))
 	}
 	return delay
 }
@@ -542,9 +416,9 @@ func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 			e.answered(response)
 		case <-timer.C:
 			return ctx.Err() == nil
-		case <-e.lookNews():
+		case <-e.reader.lookNews():
 			return ctx.Err() == nil
-		case <-e.sightingNews():
+		case <-e.reader.sightingNews():
 			return ctx.Err() == nil
 		case <-ctx.Done():
 			return false
@@ -555,7 +429,7 @@ func (e *Engine) wait(ctx context.Context, delay time.Duration) bool {
 // answered records and logs the response to a request.
 func (e *Engine) answered(response reply) {
 	e.Ledger.answered(response, e.Policy, e.Now())
-	log := e.logAbout(response.id)
+	log := e.log.about(response.id)
 	if response.request != "" {
 		log = log.WithField("request_id", response.request)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
+	"github.com/nova-evac/nova-evac/test/support/soleowner"
 )
 
 // dead is the host that every test evacuates; d1 to d3 are what is left.
@@ -45,6 +46,7 @@ type world struct {
 	mu          sync.Mutex
 	quorumErr   error // why nothing may be sent
 	engine      *evacuate.Engine
+	owner       *soleowner.Hooks
 }
 
 // simulate brings a cloud up with n instances on a host that has just lost its power.
@@ -80,22 +82,30 @@ func simulateCloud(t *testing.T, cfg novasim.Config, test func(w *world)) {
 		logger.SetOutput(io.Discard)
 		policy := settings.DefaultPolicy
 		policy.MaxInFlight = 4
-		w.engine = &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"},
-			Nova: w.nova, Policy: policy, PollInterval: func() time.Duration { return time.Second }, Now: time.Now,
-			CheckQuorum: func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.quorumErr }, Log: logrus.NewEntry(logger),
-			OnProgress: func(p evacuate.Progress) {
-				w.mu.Lock()
-				defer w.mu.Unlock()
-				w.lastReport, w.peakInFlight = p, max(w.peakInFlight, p.InFlight)
-			}}
+		w.newOwner(record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, policy)
+		w.engine.Log = logrus.NewEntry(logger)
+		w.owner.CheckQuorum = func() error { w.mu.Lock(); defer w.mu.Unlock(); return w.quorumErr }
+		w.owner.OnProgress = func(p evacuate.Progress) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			w.lastReport, w.peakInFlight = p, max(w.peakInFlight, p.InFlight)
+		}
 		test(w)
 	})
 }
 
+// newOwner replaces the engine and its owner.
+func (w *world) newOwner(claim record.NovaMarker, policy settings.Policy) {
+	roomy := policy
+	roomy.MaxInFlight = settings.DefaultPolicy.MaxInFlight // a test may raise the limit later
+	w.engine, w.owner = soleowner.New(dead, claim, w.nova, roomy)
+	w.engine.Policy = policy
+}
+
 // captureReport returns the last report that had the text in it.
 func (w *world) captureReport(text string) *string {
-	seen, report := new(string), w.engine.OnProgress
-	w.engine.OnProgress = func(p evacuate.Progress) {
+	seen, report := new(string), w.owner.OnProgress
+	w.owner.OnProgress = func(p evacuate.Progress) {
 		if says := statusText(p); strings.Contains(says, text) {
 			*seen = says
 		}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 )
 
@@ -49,7 +51,7 @@ const (
 	forecastInterval = 5 * time.Minute
 )
 
-// forecastQuery is a call of Engine.Forecast.
+// forecastQuery is a call of Owner.Forecast.
 type forecastQuery struct {
 	// done is closed when the other fields are set.
 	done     chan struct{}
@@ -57,42 +59,53 @@ type forecastQuery struct {
 	ended    time.Time
 }
 
-// addForecast adds the latest forecast to s. It has a new one made in the background if a request may name a host.
-func (e *Engine) addForecast(ctx context.Context, s *Situation) {
-	isFirst := e.forecasting == nil
-	if e.Forecast != nil && (isFirst || e.takeForecast()) && s.mayNameHosts() {
-		q := &forecastQuery{done: make(chan struct{})}
-		e.forecasting = q
-		go func() {
-			defer close(q.done)
-			var err error
-			if q.forecast, err = e.Forecast(ctx, e.Host); err != nil && ctx.Err() == nil {
-				e.Log.Warnf("destinations are chosen without regard to their room and to server groups: %v", err)
-			}
-			q.ended = e.Now()
-		}()
-		if isFirst {
-			select {
-			case <-q.done:
-				e.takeForecast()
-			case <-time.After(forecastWait):
-			}
-		}
-	}
-	s.Forecast = e.forecast
+// forecaster keeps the latest forecast of an evacuation.
+type forecaster struct {
+	latest Forecast
+	query  *forecastQuery // the latest; nil before the first
 }
 
-// takeForecast takes the result of the last query, if it has one, and reports whether the next is due.
-func (e *Engine) takeForecast() (isDue bool) {
+// latestFor returns the latest forecast. It has predict make a new one in the background if a request may name a host.
+func (f *forecaster) latestFor(
+	ctx context.Context, s Situation, predict func(context.Context) (Forecast, error), now func() time.Time,
+	log *logrus.Entry,
+) Forecast {
+	isFirst := f.query == nil
+	isDue := isFirst || f.takeResult() && now().Sub(f.query.ended) >= forecastInterval
+	if !isDue || !s.mayNameHosts() {
+		return f.latest
+	}
+	q := &forecastQuery{done: make(chan struct{})}
+	f.query = q
+	go func() {
+		defer close(q.done)
+		var err error
+		if q.forecast, err = predict(ctx); err != nil && ctx.Err() == nil {
+			log.Warnf("destinations are chosen without regard to their room and to server groups: %v", err)
+		}
+		q.ended = now()
+	}()
+	if isFirst {
+		select {
+		case <-q.done:
+			f.takeResult()
+		case <-time.After(forecastWait):
+		}
+	}
+	return f.latest
+}
+
+// takeResult takes the result of the last query, and reports whether that has ended.
+func (f *forecaster) takeResult() (hasEnded bool) {
 	select {
-	case <-e.forecasting.done:
+	case <-f.query.done:
 	default:
 		return false
 	}
-	if e.forecasting.forecast != nil {
-		e.forecast = e.forecasting.forecast
+	if f.query.forecast != nil {
+		f.latest = f.query.forecast
 	}
-	return e.Now().Sub(e.forecasting.ended) >= forecastInterval
+	return true
 }
 
 // mayNameHosts reports whether the next request for some instance may have to choose among hosts.

@@ -47,7 +47,7 @@ func TestNamedDestinationsFollowTheForecast(t *testing.T) {
 				if c.full != "" {
 					w.changeHost(c.full, novasim.HostChange{Capacity: new(20)})
 				}
-				w.engine.Forecast = func(ctx context.Context, _ string) (evacuate.Forecast, error) {
+				w.owner.Forecast = func(ctx context.Context, _ string) (evacuate.Forecast, error) {
 					select {
 					case <-time.After(c.takes):
 					case <-ctx.Done():

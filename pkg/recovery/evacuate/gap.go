@@ -5,20 +5,12 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 )
 
 // Nothing is submitted while a history.Gap is open. Nova then has healthy hosts as down, so that is no reason to give an
 // instance up, or to ask an operator to fence its destination.
-
-func (e *Engine) gap(services []nova.Service) history.Gap {
-	if e.Gap == nil {
-		return history.Gap{}
-	}
-	return e.Gap(services)
-}
 
 // isAwaited reports whether a host's heartbeats have yet to resume after the recent loss of a controller.
 func (s Situation) isAwaited(host string) bool {

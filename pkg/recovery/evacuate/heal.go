@@ -13,41 +13,47 @@ import (
 
 // This file gathers the input of removals.go, and executes its part of a plan.
 
-// Guests lets an evacuation have the monitors remove leftover guests. With the zero value, none is removed.
-type Guests struct {
-	// Vetoes returns those of a host, by its name in Nova, as they were last seen. It must not block.
-	Vetoes func(host string) permit.Vetoes
-	// ReadVetoes reads them afresh, just before a removal.
-	ReadVetoes func(ctx context.Context, host string) (permit.Vetoes, error)
-	// OnRemoval is called once for each removal that a monitor has accepted. It must not block.
-	OnRemoval func(Removal)
+// leftoverFacts is what a reader keeps of leftover guests.
+type leftoverFacts struct {
+	// sighter is nil unless leftover guests are removed. sighting is the context of its requests.
+	sighter  *sighter
+	sighting context.Context
+	proofs   Proofs
+	// interrupted says whether each has a volume, by instance; see Verdict.IsInterrupted.
+	interrupted map[string]bool
 }
 
 // beginSightings prepares the requests of one run or one observation. Calling end abandons those that are open.
-func (e *Engine) beginSightings(ctx context.Context, patience time.Duration) (end func()) {
-	if e.Monitors == nil || e.Guests.Vetoes == nil {
+func (r *reader) beginSightings(ctx context.Context, patience time.Duration) (end func()) {
+	r.sighter = newSighter(r.monitors, r.now, patience)
+	var cancel context.CancelFunc
+	r.sighting, cancel = context.WithCancel(ctx)
+	return func() {
+		cancel()
+		r.sighter.workers.Wait()
+	}
+}
+
+// beginHealing is beginSightings for an owner, who also has guests removed.
+func (e *Engine) beginHealing(ctx context.Context) (end func()) {
+	if e.Monitors == nil || !e.RemovesGuests {
 		return func() {}
 	}
-	e.sighter = newSighter(e.Monitors, e.Now, patience)
-	e.sighter.onRemoval = e.Guests.OnRemoval
-	e.sighter.confirm = func(ctx context.Context, host string, removals []Removal) bool {
+	end = e.reader.beginSightings(ctx, maxSilence)
+	e.reader.sighter.onRemoval = e.Owner.OnRemoval
+	e.reader.sighter.confirm = func(ctx context.Context, host string, removals []Removal) bool {
 		err := e.confirmRemovals(ctx, host, removals)
 		if err != nil {
 			e.Log.Warnf("no leftover guest on %s is removed now: %v", host, err)
 		}
 		return err == nil
 	}
-	var cancel context.CancelFunc
-	e.sighting, cancel = context.WithCancel(ctx)
-	return func() {
-		cancel()
-		e.sighter.workers.Wait()
-	}
+	return end
 }
 
 // addLeftovers adds the sightings so far to a situation that has the results of its queries.
-func (e *Engine) addLeftovers(s *Situation) {
-	if e.sighter == nil {
+func (r *reader) addLeftovers(s *Situation) {
+	if r.sighter == nil {
 		return
 	}
 	hosts, vetoes := map[string]string{}, map[string]permit.Vetoes{}
@@ -55,45 +61,46 @@ func (e *Engine) addLeftovers(s *Situation) {
 		if host := s.leftoverHost(inst); host != "" {
 			hosts[inst.Server.ID] = host
 			if _, isKnown := vetoes[host]; !isKnown {
-				vetoes[host] = e.Guests.Vetoes(host)
+				vetoes[host] = r.cluster.Vetoes(host)
 			}
 		}
 	}
-	for id, hasVolume := range e.interrupted {
+	for id, hasVolume := range r.interrupted {
 		if !s.History.HasInstance(id) && s.History.HasRecordsOf(id) { // a deleted instance has none
-			e.proofs.Rebuilt = s.Now
+			r.proofs.Rebuilt = s.Now
 			if hasVolume {
-				e.proofs.RebuiltWithVolume = s.Now
+				r.proofs.RebuiltWithVolume = s.Now
 			}
 		}
 	}
-	s.Leftovers = Leftovers{Sightings: e.sighter.track(hosts), Vetoes: vetoes, Proofs: e.proofs}
+	s.Leftovers = Leftovers{Sightings: r.sighter.track(hosts), Vetoes: vetoes, Proofs: r.proofs}
 }
 
 // observeLeftovers is addLeftovers for an observer, which asks the monitors once, and waits for them.
-func (e *Engine) observeLeftovers(ctx context.Context, s *Situation) {
-	defer e.beginSightings(ctx, 0)()
-	if e.addLeftovers(s); len(s.Leftovers.Sightings) > 0 {
-		e.sighter.askOnce(ctx)
-		e.addLeftovers(s)
+func (r *reader) observeLeftovers(ctx context.Context, s *Situation) {
+	defer r.beginSightings(ctx, 0)()
+	if r.addLeftovers(s); len(s.Leftovers.Sightings) > 0 {
+		r.sighter.askOnce(ctx)
+		r.addLeftovers(s)
 	}
 }
 
 // heal executes a plan's removals, and has the guests sighted again. It reports whether it has shortened a backoff.
 func (e *Engine) heal(plan Plan, s Situation) (isHastened bool) {
-	if e.sighter == nil {
+	r := e.reader
+	if r.sighter == nil {
 		return false
 	}
-	e.interrupted = map[string]bool{}
+	r.interrupted = map[string]bool{}
 	for n, i := range plan.Instances {
 		if i.IsInterrupted {
-			e.interrupted[i.ID] = len(s.History.Instances[n].Server.Volumes) > 0
+			r.interrupted[i.ID] = len(s.History.Instances[n].Server.Volumes) > 0
 		}
 	}
 	if !e.maySubmit() {
 		plan.Remove = nil
 	}
-	e.sighter.ask(e.sighting, plan.Remove)
+	r.sighter.ask(r.sighting, plan.Remove)
 	for _, id := range plan.Postpone {
 		if a := e.Ledger.attempts[id]; a.Finished {
 			a.NotBefore = timing.Later(a.NotBefore, s.Now.Add(proofLifetime))
@@ -111,11 +118,11 @@ func (e *Engine) heal(plan Plan, s Situation) (isHastened bool) {
 }
 
 // sightingNews returns the channel of sighter.news, which is nil if nobody is asked.
-func (e *Engine) sightingNews() <-chan struct{} {
-	if e.sighter == nil {
+func (r *reader) sightingNews() <-chan struct{} {
+	if r.sighter == nil {
 		return nil
 	}
-	return e.sighter.news
+	return r.sighter.news
 }
 
 // confirmRemovals repeats, right before their request, the checks of removals whose inputs may have changed.
@@ -135,7 +142,7 @@ func (e *Engine) confirmRemovals(ctx context.Context, host string, removals []Re
 			return errors.New("its monitor no longer finds all of their disks")
 		}
 	}
-	vetoes, err := e.Guests.ReadVetoes(ctx, host)
+	vetoes, err := e.Owner.ReadVetoes(ctx, host)
 	if err != nil {
 		return fmt.Errorf("read its vetoes: %w", err)
 	}

@@ -19,6 +19,10 @@ func (lostForceDownNova) ForceDown(context.Context, nova.Service, string) error 
 	return &nova.Error{Op: "force d1 down", Kind: nova.ErrUnknownOutcome}
 }
 
+type withQuorum struct{ Owner }
+
+func (withQuorum) CheckQuorum() error { return nil }
+
 // A request whose answer was lost may take effect a minute later, and moves updated_at as a heartbeat does.
 func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 	began := time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -32,26 +36,26 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 	} {
 		now := began
 		e := Engine{Host: "d1", Nova: lostForceDownNova{}, Policy: settings.DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
-			Now: func() time.Time { return now }, CheckQuorum: func() error { return nil }, heartbeats: history.Heartbeats{}, forceDownSent: true}
+			Now: func() time.Time { return now }, Owner: withQuorum{}, liveness: &liveness{}}
 		e.Log.Logger.SetLevel(logrus.ErrorLevel)
 		if c.lost && e.act(t.Context(), Plan{ForceDown: true}) == nil {
 			t.Fatal("the answer was not lost")
 		}
 		look := func() {
-			e.noteHeartbeats(nova.Service{Host: "d1", ForcedDown: true, Updated: now})
+			e.liveness.observe(nova.Service{Host: "d1", ForcedDown: true, Updated: now}, time.Time{}, false, now)
 			now = now.Add(10 * time.Second)
 		}
 		for now.Before(began.Add(time.Minute)) {
 			look()
 		}
-		if e.heartbeat != c.want {
-			t.Errorf("%s: %v, expected %v", c.name, e.heartbeat, c.want)
+		if e.liveness.current() != c.want {
+			t.Errorf("%s: %v, expected %v", c.name, e.liveness.current(), c.want)
 		}
 		for range 6 { // it is alive if they go on after that
 			look()
 		}
-		if e.heartbeat != history.Alive {
-			t.Errorf("%s, and the heartbeats go on: %v", c.name, e.heartbeat)
+		if e.liveness.current() != history.Alive {
+			t.Errorf("%s, and the heartbeats go on: %v", c.name, e.liveness.current())
 		}
 	}
 }

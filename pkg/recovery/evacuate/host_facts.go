@@ -2,8 +2,8 @@ package evacuate
 
 import (
 	"context"
-	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -12,78 +12,67 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
-// This file gathers the facts that Decide needs besides Nova's lists. The owner, an Observation and Predict all get
-// them here: a shared decision still gives different answers if each caller assembles its input.
+// This file gathers the facts that Decide needs besides Nova's lists.
 
-// FencedHosts is what the cluster knows about fenced and unhealthy hosts, and Nova does not.
-type FencedHosts struct {
-	// These are as in history.Snapshot, and Unhealthy is as in Situation.
-	PoweredOn, MaybeRunning, KeptOff, QueuePurgeable map[string]bool
-	GuestReports                                     history.GuestReports
-	Unhealthy                                        []string
-	// Controllers is history.Snapshot.FencedControllers, without their conductors.
-	Controllers []history.ControllerFencing
+// hostFacts is what a reader keeps of them.
+type hostFacts struct {
+	cloud               rules.CloudFacts
+	aggregatesFetchedAt time.Time // zero until the aggregates are fetched
+	hypervisor          nova.Hypervisor
+	unhealthy           []string // see Situation
+	hasRefusal          bool     // a destination has refused a disk
 }
 
 // addClusterFacts adds to a snapshot what the cluster and its records show.
-func (e *Engine) addClusterFacts(snapshot *history.Snapshot) {
-	if e.OnPoll != nil {
-		hosts := e.OnPoll(snapshot.Services)
-		snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
-		e.unhealthy, snapshot.FencedControllers = hosts.Unhealthy, hosts.Controllers
-		snapshot.GuestReports = hosts.GuestReports
-		e.noteDropped()
-		snapshot.QueuePurgeable, snapshot.Dropped = hosts.QueuePurgeable, maps.Clone(e.dropped)
-		snapshot.PoweredOnSince = e.notePoweredOn(snapshot.PoweredOn)
-	}
-	snapshot.Gap, snapshot.Answered = e.gap(snapshot.Services), e.Ledger.leftAPI
-	if e.AbandonedUpTo != nil {
-		snapshot.AbandonedUpTo = e.AbandonedUpTo()
-	}
+func (r *reader) addClusterFacts(snapshot *history.Snapshot) {
+	hosts := r.cluster.OnPoll(snapshot.Services)
+	snapshot.PoweredOn, snapshot.MaybeRunning, snapshot.KeptOff = hosts.PoweredOn, hosts.MaybeRunning, hosts.KeptOff
+	r.unhealthy, snapshot.FencedControllers = hosts.Unhealthy, hosts.Controllers
+	snapshot.GuestReports, snapshot.QueuePurgeable = hosts.GuestReports, hosts.QueuePurgeable
+	snapshot.PoweredOnSince, snapshot.Gap = r.notePoweredOn(hosts.PoweredOn), r.cluster.Gap(snapshot.Services)
 }
 
 // fetchHostFacts fetches the facts about the host and its instances, but only those that affect an instance: the
 // aggregates periodically, and the hypervisor, each image and each root disk once.
-func (e *Engine) fetchHostFacts(ctx context.Context, services []nova.Service, servers []nova.Server) (err error) {
-	if e.cloud.CanEvacuateStopped, err = e.Nova.CanEvacuateStopped(ctx); err != nil {
+func (r *reader) fetchHostFacts(ctx context.Context, services []nova.Service, servers []nova.Server) (err error) {
+	if r.cloud.CanEvacuateStopped, err = r.nova.CanEvacuateStopped(ctx); err != nil {
 		return err
 	}
-	if e.cloud.Images == nil {
-		e.cloud.Images, e.cloud.RootOnVolume = map[string]nova.Image{}, map[string]bool{}
+	if r.cloud.Images == nil {
+		r.cloud.Images, r.cloud.RootOnVolume = map[string]nova.Image{}, map[string]bool{}
 		// The client has it cached since it listed the instances. Without an answer, the evacuation is attempted.
-		e.hypervisor, _ = e.Nova.Hypervisor(ctx, e.Host)
+		r.hypervisor, _ = r.nova.Hypervisor(ctx, r.host)
 	}
-	service, _ := history.ServiceOf(services, e.Host)
+	service, _ := history.ServiceOf(services, r.host)
 	for range 2 { // an image may decide whether a rule about aggregates counts
-		e.fetchAggregates(ctx, servers, e.cloud.WithoutAggregates().Of(service))
-		if !e.fetchImages(ctx, servers, e.cloud.Of(service)) {
+		r.fetchAggregates(ctx, servers, r.cloud.WithoutAggregates().Of(service))
+		if !r.fetchImages(ctx, servers, r.cloud.Of(service)) {
 			break
 		}
 	}
-	e.fetchRootDisks(ctx, servers, e.cloud.Of(service))
+	r.fetchRootDisks(ctx, servers, r.cloud.Of(service))
 	return nil
 }
 
 // addHostFacts adds the facts about the host and its instances to the situation of a snapshot.
-func (e *Engine) addHostFacts(snapshot history.Snapshot, s *Situation) {
-	s.Facts, s.Unhealthy, s.Gap = e.cloud.Of(s.History.Service), e.unhealthy, snapshot.Gap
-	if !e.hypervisor.SupportsEvacuation() {
-		s.UnsupportedHypervisor = e.hypervisor.Type
+func (r *reader) addHostFacts(snapshot history.Snapshot, s *Situation) {
+	s.Facts, s.Unhealthy, s.Gap = r.cloud.Of(s.History.Service), r.unhealthy, snapshot.Gap
+	if !r.hypervisor.SupportsEvacuation() {
+		s.UnsupportedHypervisor = r.hypervisor.Type
 	}
-	s.NeverOff, s.AdmitRequested = snapshot.MaybeRunning[e.Host], e.AdmitRequested
-	s.CanReturn = e.CanReturn != nil && e.CanReturn()
+	s.NeverOff = snapshot.MaybeRunning[r.host]
 }
 
 // fetchImages fetches each image on which a rule's decision depends, once. It reports whether any was missing.
-func (e *Engine) fetchImages(ctx context.Context, servers []nova.Server, facts rules.HostFacts) (missing bool) {
+func (r *reader) fetchImages(ctx context.Context, servers []nova.Server, facts rules.HostFacts) (missing bool) {
 	var unreachable error
 	for _, s := range servers {
-		if e.Policy.Rules.Of(s, facts).Missing == rules.Image {
+		if r.policy.Rules.Of(s, facts).Missing == rules.Image {
 			missing = true
-			e.runQuery(query{imageKey(s.Image), queryImage}, &unreachable, func() error {
-				image, err := e.Nova.Image(ctx, s.Image)
+			r.runQuery(query{imageKey(s.Image), queryImage}, &unreachable, func() error {
+				image, err := r.nova.Image(ctx, s.Image)
 				if err == nil {
-					e.cloud.Images[s.Image] = image
+					r.cloud.Images[s.Image] = image
 				}
 				return err
 			})
@@ -97,20 +86,20 @@ func imageKey(id string) string { return "image " + id }
 
 // fetchAggregates refreshes the aggregates if a decision depends on them. facts must lack them. They are unknown while
 // the query fails.
-func (e *Engine) fetchAggregates(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
+func (r *reader) fetchAggregates(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
 	undecided := func(s nova.Server) bool {
 		_, missing := facts.SharesDiskOf(s)
-		return missing == rules.Aggregates || e.Policy.Rules.Of(s, facts).Missing == rules.Aggregates
+		return missing == rules.Aggregates || r.policy.Rules.Of(s, facts).Missing == rules.Aggregates
 	}
-	if e.Now().Sub(e.aggregatesFetchedAt) <= queryRetryInterval || !slices.ContainsFunc(servers, undecided) {
+	if r.now().Sub(r.aggregatesFetchedAt) <= queryRetryInterval || !slices.ContainsFunc(servers, undecided) {
 		return
 	}
-	e.cloud = e.cloud.WithoutAggregates()
+	r.cloud = r.cloud.WithoutAggregates()
 	var unreachable error
-	e.runQuery(query{"", queryAggregates}, &unreachable, func() error {
-		all, err := e.Nova.Aggregates(ctx)
+	r.runQuery(query{"", queryAggregates}, &unreachable, func() error {
+		all, err := r.nova.Aggregates(ctx)
 		if err == nil {
-			e.cloud, e.aggregatesFetchedAt = e.cloud.WithAggregates(all), e.Now()
+			r.cloud, r.aggregatesFetchedAt = r.cloud.WithAggregates(all), r.now()
 		}
 		return err
 	})
@@ -120,13 +109,13 @@ func (e *Engine) fetchAggregates(ctx context.Context, servers []nova.Server, fac
 const rootDiskConcurrency = 8
 
 // fetchRootDisks queries whether root disks are volumes, for the instances whose decision depends on it.
-func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
+func (r *reader) fetchRootDisks(ctx context.Context, servers []nova.Server, facts rules.HostFacts) {
 	var needed []nova.Server
 	for _, s := range servers {
 		_, ifChecked := facts.HasDiskOf(s)
-		mayKeepDisk := e.hasRefusal || e.looker != nil || mayConfirm(s, e.Policy)
-		isMissing := e.Policy.Rules.Missing(s, facts) == rules.RootDisk || mayKeepDisk && ifChecked == rules.RootDisk
-		if isMissing && e.due(query{rootDiskKey(s.ID), queryRootDisk}) {
+		mayKeepDisk := r.hasRefusal || r.looker != nil || mayConfirm(s, r.policy)
+		isMissing := r.policy.Rules.Missing(s, facts) == rules.RootDisk || mayKeepDisk && ifChecked == rules.RootDisk
+		if isMissing && r.due(query{rootDiskKey(s.ID), queryRootDisk}) {
 			needed = append(needed, s)
 		}
 	}
@@ -135,7 +124,7 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 	group.SetLimit(rootDiskConcurrency)
 	for n, s := range needed {
 		group.Go(func() error {
-			if onVolume[n], errs[n] = e.Nova.RootOnVolume(ctx, s); nova.IsUnreachable(errs[n]) {
+			if onVolume[n], errs[n] = r.nova.RootOnVolume(ctx, s); nova.IsUnreachable(errs[n]) {
 				return errs[n] // the others would wait as long
 			}
 			return nil
@@ -143,8 +132,8 @@ func (e *Engine) fetchRootDisks(ctx context.Context, servers []nova.Server, fact
 	}
 	_ = group.Wait() // errs has the errors
 	for n, s := range needed {
-		if e.recordResult(query{rootDiskKey(s.ID), queryRootDisk}, errs[n]); errs[n] == nil {
-			e.cloud.RootOnVolume[s.ID] = onVolume[n]
+		if r.recordResult(query{rootDiskKey(s.ID), queryRootDisk}, errs[n]); errs[n] == nil {
+			r.cloud.RootOnVolume[s.ID] = onVolume[n]
 		}
 	}
 }

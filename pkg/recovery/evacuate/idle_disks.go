@@ -46,23 +46,23 @@ type fetchedPower struct {
 }
 
 // addPowers sets Situation.Powers. It fetches an instance's actions again only after the instance has changed.
-func (e *Engine) addPowers(ctx context.Context, s *Situation) {
-	previous := e.powers
-	e.powers, s.Powers = map[string]fetchedPower{}, map[string]history.Power{}
+func (r *reader) addPowers(ctx context.Context, s *Situation) {
+	previous := r.powers
+	r.powers, s.Powers = map[string]fetchedPower{}, map[string]history.Power{}
 	var unreachable error
 	for _, inst := range s.History.Instances {
-		keeps := e.Policy.Rules.Of(inst.Server, s.Facts).Skip == rules.LocalDisk
+		keeps := r.policy.Rules.Of(inst.Server, s.Facts).Skip == rules.LocalDisk
 		if !keeps || !mayHaveBeenOff(inst) || !inst.MayBeStoppedByCrash() {
 			continue
 		}
 		id := inst.Server.ID
 		fetched, isKnown := previous[id]
 		if !isKnown || !fetched.updated.Equal(inst.Server.Updated) {
-			fetched.power, isKnown = e.power(ctx, id, true, &unreachable)
+			fetched.power, isKnown = r.power(ctx, id, true, &unreachable)
 			fetched.updated = inst.Server.Updated
 		}
 		if isKnown {
-			e.powers[id], s.Powers[id] = fetched, fetched.power
+			r.powers[id], s.Powers[id] = fetched, fetched.power
 		}
 	}
 }

@@ -198,13 +198,13 @@ func isSettled(plan Plan, s Situation) bool {
 // that is about to be rebuilt. An operator who followed that advice would destroy the new guest.
 func (e *Engine) withdrawAdvice(ctx context.Context, plan Plan, s Situation) {
 	for n, i := range plan.Instances {
-		if e.StoreProgress == nil || i.State == record.InstanceFailed || !s.History.Instances[n].Guest.Exists {
+		if i.State == record.InstanceFailed || !s.History.Instances[n].Guest.Exists {
 			continue
 		}
 		wasFailed := func(before Verdict) bool { return before.ID == i.ID && before.State == record.InstanceFailed }
 		if e.last.Instances == nil || slices.ContainsFunc(e.last.Instances, wasFailed) { // or the last owner gave it
 			e.report(plan, s)
-			e.StoreProgress(ctx)
+			e.Owner.StoreProgress(ctx)
 			return
 		}
 	}

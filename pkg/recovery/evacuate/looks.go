@@ -18,27 +18,23 @@ import (
 // This file asks the other hosts' monitors for the disks of the host. It does so in the background, so that a silent
 // monitor delays no instance that has only volumes.
 
-// Disks is what an evacuation's caller knows and keeps of the host's storage. Each function may be nil.
-type Disks struct {
-	// LastMark returns the fields of rules.Looks with those names. It is called at every poll, and must not block.
-	LastMark func() (lastMark time.Time, hasMarked bool)
-	// Note is called when a destination shows a mark of the host while hasMarked is false. It must store that in the
-	// record, from which hasMarked is then true, so that every later owner waits for the proof of each arrival. No disk is
-	// moved until it returns nil.
-	Note func(ctx context.Context, kind instancemonitor.StorageKind) error
-	// KnownGroup returns the field of rules.Looks with that name, for Nova's name of the host. It is called if a disk
-	// has nowhere to go, also if nobody is asked. No disk is then moved until it has succeeded once.
-	KnownGroup func(ctx context.Context, host string) ([]string, error)
-	// Mute returns the field of rules.Looks with that name, for Nova's name of the host and the hosts that are asked. It
-	// is called at every poll, and must not block.
-	Mute func(host string, asked []string) map[string]bool
-	// IsFullMember reports whether the host is a full member of the cluster. It is called like Mute.
-	IsFullMember func() bool
-	// AwaitMark returns when the state SourceUnread of a host may have ended, or ctx has. It is called once at most.
-	AwaitMark func(ctx context.Context, host string)
-	// HasHadYes is true if an earlier owner had a yes. WasSilent is true if that owner has called an operator for a
-	// silence.
+// DiskHistory is what the owners of a record have learned about the host's disks.
+type DiskHistory struct {
+	// HasHadYes is true once a host has said yes. WasSilent is true while a silence goes on for which an earlier owner
+	// has called an operator.
 	HasHadYes, WasSilent bool
+}
+
+// diskFacts is what a reader keeps of the host's storage.
+type diskFacts struct {
+	DiskHistory
+	// looker is nil unless the monitors are asked. looking is the context of its questions.
+	looker  *looker
+	looking context.Context
+	known   knownGroup
+	// silences is Situation.Silences. Unless timesSilences, each counts as having lasted for long.
+	silences      map[string]time.Time
+	timesSilences bool
 }
 
 const (
@@ -279,142 +275,119 @@ func (l *looker) sight(looking, waiting context.Context, id, host string) disks.
 }
 
 // beginLooks prepares the questions of one run or one observation. Calling end abandons those that are open.
-func (e *Engine) beginLooks(ctx context.Context) (end func()) {
-	if e.Monitors == nil {
+func (r *reader) beginLooks(ctx context.Context) (end func()) {
+	if r.monitors == nil {
 		return func() {}
 	}
-	e.looker = newLooker(e.Host, e.Monitors, e.Now)
-	e.looking, end = context.WithCancel(ctx)
+	r.looker = newLooker(r.host, r.monitors, r.now)
+	r.looking, end = context.WithCancel(ctx)
 	return end
 }
 
 // renewLooks has all hosts that are up asked for the disks. A disabled one may be enabled at any moment.
-func (e *Engine) renewLooks(services []nova.Service, servers []nova.Server) {
-	if e.looker == nil {
+func (r *reader) renewLooks(services []nova.Service, servers []nova.Server) {
+	if r.looker == nil {
 		return
 	}
 	var hosts, ids []string
 	for _, s := range services {
-		if s.Host != e.Host && s.Up && !s.ForcedDown {
+		if s.Host != r.host && s.Up && !s.ForcedDown {
 			hosts = append(hosts, s.Host)
 		}
 	}
 	for _, s := range servers {
-		if e.mayHaveDisk(s) {
+		if r.mayHaveDisk(s) {
 			ids = append(ids, s.ID)
 		}
 	}
 	var mute map[string]bool
-	if e.Disks.Mute != nil && len(ids) > 0 {
-		mute = e.Disks.Mute(e.Host, hosts)
+	if len(ids) > 0 {
+		mute = r.cluster.MuteHosts(r.host, hosts)
 	}
-	e.looker.renew(e.looking, hosts, ids, mute)
+	r.looker.renew(r.looking, hosts, ids, mute)
 }
 
-func (e *Engine) mayHaveDisk(s nova.Server) bool {
-	has, _ := rules.HostFacts{RootOnVolume: e.cloud.RootOnVolume}.HasDiskOf(s)
+func (r *reader) mayHaveDisk(s nova.Server) bool {
+	has, _ := rules.HostFacts{RootOnVolume: r.cloud.RootOnVolume}.HasDiskOf(s)
 	return has
 }
 
-// awaitFirstLooks waits briefly for the first answers, if all instances need them, and for the first reading of the
-// host's mark, which was requested long before. That saves a poll.
-func (e *Engine) awaitFirstLooks(ctx context.Context, servers []nova.Server) {
-	ctx, cancel := context.WithTimeout(ctx, firstLookWait)
-	defer cancel()
-	if e.looker != nil && !slices.ContainsFunc(servers, func(s nova.Server) bool { return !e.mayHaveDisk(s) }) {
-		e.looker.await(ctx)
-	}
-	if e.Disks.AwaitMark != nil && e.source() == SourceUnread {
-		e.Disks.AwaitMark(ctx, e.Host)
-		e.Disks.AwaitMark = nil // a storage that hangs must not slow down each poll
+// awaitFirstLooks waits for the first answers until ctx ends, if all instances need them.
+func (r *reader) awaitFirstLooks(ctx context.Context, servers []nova.Server) {
+	if r.looker != nil && !slices.ContainsFunc(servers, func(s nova.Server) bool { return !r.mayHaveDisk(s) }) {
+		r.looker.await(ctx)
 	}
 }
 
-// addLooks adds what was known before, and the answers so far, to a situation that has its facts.
-func (e *Engine) addLooks(ctx context.Context, s *Situation) {
-	if e.looker != nil {
-		e.addAnswers(ctx, s)
+// addLooks adds what was known before, and the answers so far, to a situation that has its facts. noteMark is called if
+// an answer shows the first mark of the host, and reports whether disks may move.
+func (r *reader) addLooks(ctx context.Context, s *Situation, noteMark func(instancemonitor.StorageKind) bool) {
+	if r.looker != nil {
+		r.addAnswers(s, noteMark)
 	}
-	if e.Disks.KnownGroup != nil { // a prediction has brought its own
-		e.addKnownGroup(ctx, s)
-	}
-	e.addSilences(s)
+	r.addKnownGroup(ctx, s)
+	r.addSilences(s)
 }
 
-func (e *Engine) addKnownGroup(ctx context.Context, s *Situation) {
+func (r *reader) addKnownGroup(ctx context.Context, s *Situation) {
 	hasNowhereToGo := func(i history.Instance) bool {
 		isShared, _ := s.Facts.SharesDiskOf(i.Server)
-		return e.mayHaveDisk(i.Server) && (!isShared || len(s.reach(i.Server).Destinations()) == 0)
+		return r.mayHaveDisk(i.Server) && (!isShared || len(s.reach(i.Server).Destinations()) == 0)
 	}
 	// While the hosts answer as they should, no request waits for this query.
-	if !s.AwaitsLooks && !e.known.isRead && slices.ContainsFunc(s.History.Instances, hasNowhereToGo) {
-		e.readKnownGroup(ctx)
-		s.AwaitsLooks = !e.known.isRead
+	if !s.AwaitsLooks && !r.known.isRead && slices.ContainsFunc(s.History.Instances, hasNowhereToGo) {
+		r.readKnownGroup(ctx)
+		s.AwaitsLooks = !r.known.isRead
 	}
-	s.Facts.Looks.KnownGroup = e.known.group
+	s.Facts.Looks.KnownGroup = r.known.group
 }
 
-// knownGroup is the result of Disks.KnownGroup.
+// knownGroup is the result of Cluster.KnownGroup.
 type knownGroup struct {
 	group     []string
 	isRead    bool
 	hasFailed bool
 }
 
-func (e *Engine) readKnownGroup(ctx context.Context) {
-	group, err := e.Disks.KnownGroup(ctx, e.Host)
-	if err != nil && !e.known.hasFailed {
-		e.Log.Warnf("no disk is moved yet: %v; retrying", err)
+func (r *reader) readKnownGroup(ctx context.Context) {
+	group, err := r.cluster.KnownGroup(ctx, r.host)
+	if err != nil && !r.known.hasFailed {
+		r.log.Warnf("no disk is moved yet: %v; retrying", err)
 	}
-	e.known = knownGroup{group: group, isRead: err == nil, hasFailed: err != nil}
+	r.known = knownGroup{group: group, isRead: err == nil, hasFailed: err != nil}
 }
 
-func (e *Engine) addAnswers(ctx context.Context, s *Situation) {
-	looks, isComplete := e.looker.looks()
-	if e.Disks.LastMark != nil {
-		looks.LastMark, looks.HasMarked = e.Disks.LastMark()
-	}
+func (r *reader) addAnswers(s *Situation, noteMark func(instancemonitor.StorageKind) bool) {
+	looks, isComplete := r.looker.looks()
+	looks.LastMark, looks.HasMarked = r.cluster.LastMark()
 	isNoted := true
 	for _, host := range slices.Sorted(maps.Keys(looks.By)) {
 		if look := looks.By[host]; !looks.HasMarked && !look.Mark.IsZero() {
-			looks.HasMarked, isNoted = true, e.noteMark(ctx, look.Kind)
+			looks.HasMarked, isNoted = true, noteMark(look.Kind)
 		}
 	}
 	s.Facts.Looks, s.AwaitsLooks = looks, !isComplete || !isNoted
 	hasYes := func(i history.Instance) bool { return len(s.reach(i.Server).Hosts[disks.Yes]) > 0 }
-	e.Disks.HasHadYes = e.Disks.HasHadYes || slices.ContainsFunc(s.History.Instances, hasYes)
-	s.Facts.Looks.HasHadYes = e.Disks.HasHadYes
-	e.looker.setFacts(s.Facts)
-}
-
-// noteMark calls Disks.Note, and reports whether disks may move.
-func (e *Engine) noteMark(ctx context.Context, kind instancemonitor.StorageKind) bool {
-	if e.Disks.Note == nil {
-		return true
-	}
-	err := e.Disks.Note(ctx, kind)
-	if err != nil && !e.hasNoteFailed {
-		e.Log.Warnf("no disk is moved until the record has the host's mark: %v", err)
-	}
-	e.hasNoteFailed = err != nil
-	return err == nil
+	r.HasHadYes = r.HasHadYes || slices.ContainsFunc(s.History.Instances, hasYes)
+	s.Facts.Looks.HasHadYes = r.HasHadYes
+	r.looker.setFacts(s.Facts)
 }
 
 // lookNews returns the channel of looker.news, which is nil if nobody is asked.
-func (e *Engine) lookNews() <-chan struct{} {
-	if e.looker == nil {
+func (r *reader) lookNews() <-chan struct{} {
+	if r.looker == nil {
 		return nil
 	}
-	return e.looker.news
+	return r.looker.news
 }
 
 // confirmDisk returns an error if the host that a request names no longer has the disk. The request may have waited long
 // for a slot.
-func (e *Engine) confirmDisk(ctx context.Context, send Send) error {
-	if e.looker == nil || !send.KeepsDisk || send.Dest == "" {
+func (r *reader) confirmDisk(ctx context.Context, send Send) error {
+	if r.looker == nil || !send.KeepsDisk || send.Dest == "" {
 		return nil
 	}
-	sight := e.looker.sight(e.looking, ctx, send.ID, send.Dest)
+	sight := r.looker.sight(r.looking, ctx, send.ID, send.Dest)
 	if sight == disks.No || sight != disks.Yes && !send.IsBound {
 		return fmt.Errorf("%s no longer says that it has the disk", send.Dest)
 	}

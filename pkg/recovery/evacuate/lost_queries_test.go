@@ -19,17 +19,15 @@ func (w *world) takeOverAfter(after time.Duration) {
 	if err := w.engine.Run(ctx); err == nil {
 		w.Fatal("the first owner has done all")
 	}
-	w.engine = w.nextOwner()
+	w.takeOver()
 }
 
-// nextOwner returns the evacuation of an owner that continues for the present one.
-func (w *world) nextOwner() *evacuate.Engine {
-	before := w.engine
-	return &evacuate.Engine{Host: dead,
-		Marker:     record.NovaMarker{Gen: 1, Since: before.Marker.Since, Claim: "next/1"},
-		PriorClaim: before.Marker.Claim, Unconfirmed: true,
-		Nova: w.nova, Policy: before.Policy, PollInterval: before.PollInterval, Now: time.Now, CheckQuorum: before.CheckQuorum, Log: before.Log, OnProgress: before.OnProgress,
-		MarkUnconfirmed: func(context.Context) error { return nil }}
+// takeOver gives the host to an owner that continues for the present one.
+func (w *world) takeOver() {
+	before, hooks := w.engine, w.owner
+	w.newOwner(record.NovaMarker{Gen: 1, Since: before.Marker.Since, Claim: "next/1"}, before.Policy)
+	w.engine.PriorClaim, w.engine.Unconfirmed, w.engine.Log = before.Marker.Claim, true, before.Log
+	w.owner.PollInterval, w.owner.CheckQuorum, w.owner.OnProgress = hooks.PollInterval, hooks.CheckQuorum, hooks.OnProgress
 }
 
 // In each second of an evacuation, Nova's database loses a query: for one list, or for all that is asked.
@@ -74,7 +72,7 @@ func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testi
 		restore := w.cloud.Backup()
 		w.run(nil)
 		restore()
-		w.engine = w.nextOwner()
+		w.takeOver()
 		seen := w.captureReport("remove the leftover guest")
 		w.run(func() {
 			time.Sleep(10 * time.Minute)

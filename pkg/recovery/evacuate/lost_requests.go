@@ -36,12 +36,12 @@ func retryOf(inst history.Instance) *Retry {
 
 // withConductors returns the fencings with the hosts of their conductors. A controller whose names match none, or
 // several, gets none, and so does each while the conductors cannot be listed.
-func (e *Engine) withConductors(ctx context.Context, fencings []history.ControllerFencing) []history.ControllerFencing {
-	conductors, err := e.Nova.Conductors(ctx)
+func (r *reader) withConductors(ctx context.Context, fencings []history.ControllerFencing) []history.ControllerFencing {
+	conductors, err := r.nova.Conductors(ctx)
 	if err != nil {
 		return fencings
 	}
-	directory := hostname.NewDirectory(conductors, "", e.clock())
+	directory := hostname.NewDirectory(conductors, "", r.clock())
 	fencings = slices.Clone(fencings)
 	for n, f := range fencings {
 		for _, name := range f.Names {

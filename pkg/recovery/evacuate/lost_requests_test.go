@@ -33,11 +33,11 @@ func simulateLossOn(t *testing.T, cfg novasim.Config, fate novasim.Fate, delay t
 			w.cloud.BeginGap(gap)
 		}
 		began, fenced := time.Now(), time.Now().Add(15*time.Second)
-		w.engine.OnPoll = func([]nova.Service) evacuate.FencedHosts {
+		w.owner.OnPoll = func([]nova.Service) evacuate.FencedHosts {
 			return evacuate.FencedHosts{Controllers: []history.ControllerFencing{
 				{Names: []string{"CONTROLLER.example.org"}, At: fenced, SeenAt: fenced}}}
 		}
-		w.engine.Gap = func([]nova.Service) history.Gap {
+		w.owner.Gap = func([]nova.Service) history.Gap {
 			steady := time.Since(began) - retryAt + time.Minute
 			return history.Gap{Age: time.Since(fenced), Steady: map[string]time.Duration{"d1": steady},
 				ResumedAt: history.Stamp(time.Now().Add(-steady))}
@@ -62,7 +62,8 @@ func (w *world) expectAfter(limit time.Duration, requests int, alert string) {
 	if guests := w.cloud.State().Instances[0].GuestsOn; len(guests) > 1 {
 		w.Errorf("it has guests on %v", guests)
 	}
-	overdue, err := evacuate.Observation{Host: dead, Record: record.Record{Since: w.engine.Marker.Since}}.
+	died := w.engine.Marker.Since
+	overdue, err := evacuate.Observation{Host: dead, Record: record.Record{Since: died}, Cluster: evacuate.NoCluster{Died: died}}.
 		Overdue(w.Context(), w.nova, time.Now, nil)
 	if err != nil || (len(overdue) == 1) != strings.Contains(status.String(), "nova-evac retry") {
 		w.Errorf("retry accepts %+v, %v, and the status is: %v", overdue, err, status)
@@ -109,8 +110,8 @@ func TestAfterSteadyHeartbeatsOnlyAnUndeliveredRequestIsRetried(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			simulateLoss(t, c.fate, 15*time.Minute, func(w *world) {
-				gap, resumed := w.engine.Gap, history.Stamp(time.Now().Add(-time.Minute))
-				w.engine.Gap = func(services []nova.Service) history.Gap {
+				gap, resumed := w.owner.Gap, history.Stamp(time.Now().Add(-time.Minute))
+				w.owner.Gap = func(services []nova.Service) history.Gap {
 					g := gap(services)
 					g.ResumedAt = resumed
 					return g
@@ -157,7 +158,7 @@ func TestALostRequestWaitsForPlacement(t *testing.T) {
 func TestNothingIsSentIntoAGap(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		lost, said := time.Now(), w.captureReport("lost a controller")
-		w.engine.Gap = func([]nova.Service) history.Gap {
+		w.owner.Gap = func([]nova.Service) history.Gap {
 			return history.Gap{Age: time.Since(lost), Unheard: []string{"d1", "d2"}, Steady: map[string]time.Duration{"d3": 0}}
 		}
 		w.expectAfter(4*time.Minute, 1, "")
@@ -170,8 +171,8 @@ func TestNothingIsSentIntoAGap(t *testing.T) {
 func TestTheAlertForAGuestThatProbablyRunsOutlastsTheRetries(t *testing.T) {
 	simulate(t, 1, func(w *world) {
 		w.changeHost("d1", novasim.HostChange{CutOff: new(true)})
-		report, alerted := w.engine.OnProgress, false
-		w.engine.OnProgress = func(p evacuate.Progress) {
+		report, alerted := w.owner.OnProgress, false
+		w.owner.OnProgress = func(p evacuate.Progress) {
 			status := record.Join(p.Messages...)
 			if alerted && !status.Pages() {
 				t.Errorf("the alert has ended: %v", status)
@@ -186,8 +187,8 @@ func TestTheAlertForAGuestThatProbablyRunsOutlastsTheRetries(t *testing.T) {
 // failTwice has the first rebuild fail after its guest has started. A copy of its request then fails on another host.
 func (w *world) failTwice() {
 	w.changeHost("d1", novasim.HostChange{CutOff: new(true)})
-	report, isCopySent := w.engine.OnProgress, false
-	w.engine.OnProgress = func(p evacuate.Progress) {
+	report, isCopySent := w.owner.OnProgress, false
+	w.owner.OnProgress = func(p evacuate.Progress) {
 		report(p)
 		if len(p.Instances) > 0 && p.Instances[0].State == record.InstanceFailed && !isCopySent {
 			isCopySent = true

@@ -9,7 +9,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
-	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 )
@@ -18,20 +17,16 @@ import (
 // controller gets the same answer, whether or not it owns the host.
 type Observation struct {
 	// Host is Nova's name of the host, and Record its record.
-	Host   string
-	Record record.Record
-	// Fenced and Gap are as in Engine, FencedHosts as the result of its OnPoll, and CanReturn as in Situation.
-	Fenced      func(history.Clock, record.NovaMarker) history.FencingTime
-	FencedHosts func([]nova.Service) FencedHosts
-	Gap         func([]nova.Service) history.Gap
-	CanReturn   bool
-	// Monitors and Disks are as in Engine. Disks.Note is not called.
-	Monitors instancemonitor.Monitors
-	Disks    Disks
+	Host    string
+	Record  record.Record
+	Cluster Cluster
+	// CanReturn is true if the host can be powered on after its evacuation.
+	CanReturn bool
+	// Monitors is nil if they are not asked. RemovesGuests is true if an owner has them remove leftover guests.
+	Monitors      instancemonitor.Monitors
+	RemovesGuests bool
 	// IsPatient lets the monitors look for as long as they may. Otherwise they get answerWait.
 	IsPatient bool
-	// Guests is as in Engine. Only its Vetoes is called.
-	Guests Guests
 }
 
 // Run lists the instances. It changes nothing.
@@ -121,29 +116,28 @@ func (o Observation) Stranded(ctx context.Context, n Nova, p settings.Policy, no
 
 // wholeSituation is situation for all instances, with their obstacles.
 func (o Observation) wholeSituation(ctx context.Context, n Nova, p settings.Policy, now func() time.Time) (Situation, error) {
-	s, err := o.situation(ctx, n, p, now, func(*history.Snapshot) {})
-	if err == nil {
-		e := observer(n, o.Host, o.Record.NovaMarker(), p, now)
-		e.addObstacles(ctx, &s, nil)
-		if o.Record.Unfinished() && !o.Record.IsPausedByOperator() { // otherwise no owner removes a guest
-			e.Monitors, e.Guests = o.Monitors, o.Guests
-			e.observeLeftovers(ctx, &s)
-		}
+	r := o.newReader(n, p, now)
+	s, err := o.situation(ctx, r, func(*history.Snapshot) {})
+	if err != nil {
+		return s, err
 	}
-	return s, err
+	r.addObstacles(ctx, &s, nil)
+	hasOwnerToHeal := o.Record.Unfinished() && !o.Record.IsPausedByOperator()
+	if hasOwnerToHeal && o.Monitors != nil && o.RemovesGuests {
+		r.observeLeftovers(ctx, &s)
+	}
+	return s, nil
+}
+
+func (o Observation) newReader(n Nova, p settings.Policy, now func() time.Time) *reader {
+	return newObserver(subject{host: o.Host, nova: n, cluster: o.Cluster, monitors: o.Monitors, policy: p, now: now},
+		DiskHistory{HasHadYes: o.Record.Storage.IsShared})
 }
 
 // situation polls Nova, and adds what the record says. narrow may drop instances before the follow-up queries run.
-func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, now func() time.Time,
-	narrow func(*history.Snapshot)) (Situation, error) {
+func (o Observation) situation(ctx context.Context, from *reader, narrow func(*history.Snapshot)) (Situation, error) {
 	r := o.Record
-	e := observer(n, o.Host, r.NovaMarker(), p, now)
-	e.Fenced, e.OnPoll, e.AdmitRequested = o.Fenced, o.FencedHosts, r.Request == record.RequestAdmit
-	e.Gap, e.Monitors, e.Disks = o.Gap, o.Monitors, o.Disks
-	e.Disks.Note, e.Disks.HasHadYes = nil, r.Storage.IsShared
-	e.AbandonedUpTo = func() int { return r.AbandonedUpTo }
-	e.CanReturn = func() bool { return o.CanReturn }
-	snapshot, err := e.poll(ctx)
+	snapshot, err := from.poll(ctx)
 	if err != nil {
 		return Situation{}, err
 	}
@@ -152,7 +146,9 @@ func (o Observation) situation(ctx context.Context, n Nova, p settings.Policy, n
 	if o.IsPatient {
 		patience = instancemonitor.AskTimeout + instancemonitor.QuestionTimeout
 	}
-	s, err := e.observed(ctx, snapshot, patience)
+	snapshot.AbandonedUpTo = r.AbandonedUpTo
+	recorded := Situation{AdmitRequested: r.Request == record.RequestAdmit, CanReturn: o.CanReturn}
+	s, err := from.observe(ctx, snapshot, recorded, patience)
 	if err != nil {
 		return Situation{}, err
 	}

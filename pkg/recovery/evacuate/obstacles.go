@@ -88,18 +88,25 @@ func suspects(inst history.Instance) []nova.Dependency {
 // volumeQuery returns the statuses of volumes, by their IDs.
 type volumeQuery func() (map[string]nova.VolumeStatus, error)
 
+// obstacleFacts is what a reader keeps of its checks.
+type obstacleFacts struct {
+	obstacles         map[string]Obstacle // by instance; nil before the first check
+	nextObstacleCheck time.Time
+	placementFailedAt time.Time
+}
+
 // queryVolumes returns the statuses of volumes, within the time that a check has for that.
-func (e *Engine) queryVolumes(ctx context.Context, volumes []string) (map[string]nova.VolumeStatus, error) {
+func (r *reader) queryVolumes(ctx context.Context, volumes []string) (map[string]nova.VolumeStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, obstacleQueryTimeout)
 	defer cancel()
-	return e.Nova.VolumeStatuses(ctx, volumes)
+	return r.nova.VolumeStatuses(ctx, volumes)
 }
 
 // prefetchVolumes begins the query of the first check, which covers all instances. result is nil if there is none to
 // make. stop is as in prefetch.Start.
-func (e *Engine) prefetchVolumes(ctx context.Context, servers []nova.Server) (result volumeQuery, stop func()) {
+func (r *reader) prefetchVolumes(ctx context.Context, servers []nova.Server) (result volumeQuery, stop func()) {
 	var volumes []string
-	if e.obstacles == nil {
+	if r.obstacles == nil {
 		for _, s := range servers {
 			volumes = append(volumes, s.Volumes...)
 		}
@@ -108,34 +115,34 @@ func (e *Engine) prefetchVolumes(ctx context.Context, servers []nova.Server) (re
 		return nil, func() {}
 	}
 	return prefetch.Start(ctx, func(ctx context.Context) (map[string]nova.VolumeStatus, error) {
-		return e.queryVolumes(ctx, volumes)
+		return r.queryVolumes(ctx, volumes)
 	})
 }
 
 // addObstacles checks for obstacles if that is due, and adds them to s. An instance whose obstacle is gone is retried
 // without waiting for its backoff. prefetched is the result of prefetchVolumes, or nil.
-func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volumeQuery) {
-	defer func() { s.Obstacles, s.PlacementFailedAt = e.obstacles, e.placementFailedAt }()
-	began, first := e.Now(), e.obstacles == nil
-	if began.Before(e.nextObstacleCheck) {
+func (r *reader) addObstacles(ctx context.Context, s *Situation, prefetched volumeQuery) {
+	defer func() { s.Obstacles, s.PlacementFailedAt = r.obstacles, r.placementFailedAt }()
+	began, first := r.now(), r.obstacles == nil
+	if began.Before(r.nextObstacleCheck) {
 		return
 	}
 	var instances []history.Instance
 	for _, inst := range s.History.Instances {
-		obstructed := e.obstacles[inst.Server.ID].isFound()
+		obstructed := r.obstacles[inst.Server.ID].isFound()
 		// A rebuild that an earlier owner has requested makes its own volumes busy.
 		if obstructed || inst.Failed || first && !inst.InProgress {
 			instances = append(instances, inst)
 		}
 	}
-	check := e.checkObstacles(ctx, instances, prefetched)
+	check := r.checkObstacles(ctx, instances, prefetched)
 	if check.errs[nova.Placement] != nil {
-		e.placementFailedAt = e.Now()
+		r.placementFailedAt = r.now()
 	}
 	found := map[string]Obstacle{}
 	for _, inst := range instances {
 		id := inst.Server.ID
-		before := e.obstacles[id]
+		before := r.obstacles[id]
 		had := before.isFound()
 		o, has := check.obstacleOf(inst)
 		switch a, tried := s.Attempts[id]; {
@@ -146,19 +153,19 @@ func (e *Engine) addObstacles(ctx context.Context, s *Situation, prefetched volu
 			found[id] = before
 		case had && tried && a.Finished:
 			a.NotBefore, a.Cleared = time.Time{}, began
-			s.Attempts[id], e.Ledger.attempts[id] = a, a
+			s.Attempts[id] = a
 		}
 	}
-	hasAsked := e.explainByCinder(ctx, s.History, found) || len(check.errs) > 0
-	e.obstacles = found
+	hasAsked := r.explainByCinder(ctx, s.History, found) || len(check.errs) > 0
+	r.obstacles = found
 	if hasAsked && !first {
-		e.nextObstacleCheck = e.Now().Add(max(obstacleCheckInterval, obstacleBackoffFactor*e.Now().Sub(began)))
+		r.nextObstacleCheck = r.now().Add(max(obstacleCheckInterval, obstacleBackoffFactor*r.now().Sub(began)))
 	}
 }
 
 // checkObstacles queries the statuses of the instances' volumes, and each service that is a suspect for one of them.
 // prefetched is as in addObstacles.
-func (e *Engine) checkObstacles(
+func (r *reader) checkObstacles(
 	ctx context.Context, instances []history.Instance, prefetched volumeQuery,
 ) obstacleCheck {
 	check := obstacleCheck{errs: map[nova.Dependency]error{}}
@@ -177,13 +184,13 @@ func (e *Engine) checkObstacles(
 			check.errs[service] = query(ctx)
 		}
 	}
-	ask(nova.Placement, e.Nova.CheckPlacement)
+	ask(nova.Placement, r.nova.CheckPlacement)
 	// A Neutron that binds no port, or a Cinder without cinder-volume, still responds. Only a retry shows their recovery.
-	ask(nova.Neutron, e.Nova.CheckNeutron)
+	ask(nova.Neutron, r.nova.CheckNeutron)
 	if prefetched != nil {
 		check.volumes, check.errs[nova.Cinder] = prefetched()
 	} else if len(volumes) > 0 {
-		check.volumes, check.errs[nova.Cinder] = e.queryVolumes(ctx, volumes)
+		check.volumes, check.errs[nova.Cinder] = r.queryVolumes(ctx, volumes)
 	}
 	return check
 }

@@ -42,40 +42,40 @@ type domainAsker struct {
 type domainKey struct{ instance, host string }
 
 // beginDomainQuestions prepares the questions of one run or one observation. Calling end abandons those that are open.
-func (e *Engine) beginDomainQuestions(ctx context.Context) (end func()) {
-	if e.Monitors == nil {
+func (r *reader) beginDomainQuestions(ctx context.Context) (end func()) {
+	if r.monitors == nil {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	e.domainAsker = &domainAsker{monitors: e.Monitors, lifetime: ctx, isAsked: map[string]bool{},
+	r.domainAsker = &domainAsker{monitors: r.monitors, lifetime: ctx, isAsked: map[string]bool{},
 		domains: map[string]map[string]instancemonitor.Guest{}, wasAsked: map[domainKey]bool{}}
 	return func() {
 		cancel()
-		e.domainAsker.workers.Wait()
+		r.domainAsker.workers.Wait()
 	}
 }
 
 // addDomains asks for the domains that may be old, and adds the answers so far to a snapshot and to its situation.
-func (e *Engine) addDomains(snapshot *history.Snapshot, s *Situation) {
-	if e.domainAsker == nil {
+func (r *reader) addDomains(snapshot *history.Snapshot, s *Situation) {
+	if r.domainAsker == nil {
 		return
 	}
-	e.domainAsker.ask(s.wantedDomains())
-	snapshot.Domains = e.domainAsker.answers()
+	r.domainAsker.ask(s.wantedDomains())
+	snapshot.Domains = r.domainAsker.answers()
 	if len(snapshot.Domains) > 0 {
 		s.History = history.Read(*snapshot)
 	}
 }
 
 // hasNewDomains reports whether a situation has a domain that may be old, and for which nobody has been asked.
-func (e *Engine) hasNewDomains(s Situation) bool {
-	if e.domainAsker == nil {
+func (r *reader) hasNewDomains(s Situation) bool {
+	if r.domainAsker == nil {
 		return false
 	}
-	e.domainAsker.mu.Lock()
-	defer e.domainAsker.mu.Unlock()
+	r.domainAsker.mu.Lock()
+	defer r.domainAsker.mu.Unlock()
 	for host, ids := range s.wantedDomains() {
-		if e.domainAsker.hasNew(host, ids) {
+		if r.domainAsker.hasNew(host, ids) {
 			return true
 		}
 	}

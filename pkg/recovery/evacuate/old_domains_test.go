@@ -40,8 +40,8 @@ func TestAnInstanceAvoidsTheHostsOfItsOldDomains(t *testing.T) {
 		}
 		// Nothing else keeps the fourth request from them.
 		w.changeHost("d1", novasim.HostChange{Fail: new("No space left on device"), FailCount: 3})
-		report := w.engine.OnProgress
-		w.engine.OnProgress = func(p evacuate.Progress) {
+		report := w.owner.OnProgress
+		w.owner.OnProgress = func(p evacuate.Progress) {
 			report(p)
 			if status := record.Join(p.Messages...); status.Pages() {
 				w.Errorf("it raises an alert: %s", status)

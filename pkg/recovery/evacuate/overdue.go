@@ -22,23 +22,28 @@ func (o Observation) Overdue(ctx context.Context, n Nova, now func() time.Time, 
 		return overdue, err
 	}
 	// The owner waits for a rebuild that looks dead from here, so it doubts that the destination is off.
-	known := o.FencedHosts
-	o.FencedHosts = func(services []nova.Service) (hosts FencedHosts) {
-		if known != nil {
-			hosts = known(services)
-		}
-		hosts.MaybeRunning = map[string]bool{}
-		for _, service := range services {
-			hosts.MaybeRunning[service.Host] = service.Host != o.Host
-		}
-		return hosts
-	}
+	o.Cluster = doubtingCluster{o.Cluster, o.Host}
 	return o.overdue(ctx, n, now, ids)
+}
+
+// doubtingCluster takes each host but the source for one that may be running.
+type doubtingCluster struct {
+	Cluster
+	source string
+}
+
+func (c doubtingCluster) OnPoll(services []nova.Service) FencedHosts {
+	hosts := c.Cluster.OnPoll(services)
+	hosts.MaybeRunning = map[string]bool{}
+	for _, service := range services {
+		hosts.MaybeRunning[service.Host] = service.Host != c.source
+	}
+	return hosts
 }
 
 func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, ids []string) ([]Verdict, error) {
 	// Each failed attempt of an instance costs two requests, and Nova is often slow when rebuilds are overdue.
-	s, err := o.situation(ctx, n, settings.DefaultPolicy, now, func(s *history.Snapshot) {
+	s, err := o.situation(ctx, o.newReader(n, settings.DefaultPolicy, now), func(s *history.Snapshot) {
 		records := map[string][]nova.Migration{}
 		for _, m := range s.Evacuations {
 			records[m.Instance] = append(records[m.Instance], m)

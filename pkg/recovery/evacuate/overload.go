@@ -89,10 +89,10 @@ func (e *Engine) addWidth(s *Situation) {
 	s.Width = e.Throttle.observe(e.Host, d, e.tally.take(*s), limit, s.Now)
 	isNarrowed := s.Width > 0
 	switch {
-	case isNarrowed && !e.isNarrowed:
+	case isNarrowed && !e.logged.isNarrowed:
 		e.Log.Warnf("rebuilds have failed, so a service may be overloaded: evacuating %d at a time", s.Width)
-	case !isNarrowed && e.isNarrowed:
+	case !isNarrowed && e.logged.isNarrowed:
 		e.Log.Info("failed rebuilds no longer limit the evacuation")
 	}
-	e.isNarrowed = isNarrowed
+	e.logged.isNarrowed = isNarrowed
 }

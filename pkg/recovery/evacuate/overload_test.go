@@ -23,7 +23,7 @@ func simulateLargeHost(t *testing.T, like novasim.Batch, slow novasim.SlowServic
 		w.engine.Policy, w.maxInFlight = settings.DefaultPolicy, 60
 		w.engine.Policy.Rules.LocalDisks = rules.Leave
 		if slow.Wiring > 0 { // such an evacuation takes up to half an hour, and its polls cost real time
-			w.engine.PollInterval = func() time.Duration { return 10 * time.Second }
+			w.owner.PollInterval = func() time.Duration { return 10 * time.Second }
 		}
 		test(w)
 	})
@@ -89,7 +89,7 @@ func TestANewOwnerDoesNotRepeatTheWaveThatHasFailed(t *testing.T) {
 	simulateLargeHost(t, novasim.Batch{}, novasim.SlowServices{Wiring: 8 * time.Second}, func(w *world) {
 		w.runFor(time.Minute)
 		time.Sleep(5 * time.Minute)
-		w.engine.Ledger, w.engine.Throttle = nil, nil
+		w.engine.Ledger, w.engine.Throttle = evacuate.NewLedger(w.engine.Policy), new(evacuate.Throttle)
 		w.run(nil)
 		w.requireAllEvacuated(60, 2)
 	})

@@ -18,7 +18,7 @@ func TestFullPollFollowsAnEmptySlotPollImmediately(t *testing.T) {
 		const interval = 10 * time.Second
 		var emptyAt time.Time
 		followed := 0
-		w.engine.PollInterval = func() time.Duration { return interval }
+		w.owner.PollInterval = func() time.Duration { return interval }
 		w.engine.Nova = timedPolls{w.nova, func() { emptyAt = time.Now() }, func() {
 			if gap := time.Since(emptyAt); !emptyAt.IsZero() && gap > interval/2 {
 				w.Errorf("the slots stayed empty for %v", gap)

@@ -3,18 +3,13 @@ package evacuate
 import (
 	"context"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
-	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // Prediction is what would be done with one instance if its host died now.
@@ -40,15 +35,26 @@ type Destinations struct {
 	Looks rules.Looks
 }
 
+// predictedCluster is the Cluster of a host that has not died yet.
+type predictedCluster struct {
+	NoCluster
+	unhealthy []string
+}
+
+func (c predictedCluster) OnPoll([]nova.Service) FencedHosts {
+	return FencedHosts{Unhealthy: c.unhealthy}
+}
+
 // Predict returns what would be done with each instance of a host if the host died now. host is its name in Nova.
 // Predict polls Nova, marks the host as down in the snapshot, and calls Decide. It changes nothing.
 func Predict(
 	ctx context.Context, n Nova, host string, p settings.Policy, now func() time.Time, others Destinations,
 ) ([]Prediction, error) {
-	e := observer(n, host, record.NovaMarker{Since: now()}, p, now)
-	e.unhealthy, e.forecast = others.Unhealthy, others.Forecast
-	e.cloud.Looks = map[string]rules.Looks{host: others.Looks}
-	snapshot, err := e.poll(ctx)
+	cluster := predictedCluster{NoCluster{Died: now()}, others.Unhealthy}
+	r := newObserver(subject{host: host, nova: n, cluster: cluster, policy: p, now: now}, DiskHistory{})
+	r.cloud.Looks = map[string]rules.Looks{host: others.Looks}
+	r.known = knownGroup{group: others.Looks.KnownGroup, isRead: true}
+	snapshot, err := r.poll(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +68,7 @@ func Predict(
 			s.Up, s.ForcedDown = false, true
 		}
 	}
-	s, err := e.observed(ctx, snapshot, answerWait)
+	s, err := r.observe(ctx, snapshot, Situation{Forecast: others.Forecast}, answerWait)
 	if err != nil {
 		return nil, err
 	}
@@ -72,36 +78,6 @@ func Predict(
 	plan.Tier, plan.TierBegins, plan.Send = math.MaxInt, time.Time{}, nil
 	send(&plan, s, p, p.MaxInFlight)
 	return predictions(plan, s), nil
-}
-
-// observer returns an Engine for read-only use.
-func observer(n Nova, host string, fencing record.NovaMarker, p settings.Policy, now func() time.Time) *Engine {
-	discard := logrus.New()
-	discard.SetOutput(io.Discard)
-	return &Engine{Host: host, Nova: n, Policy: p, Now: now, Marker: fencing,
-		Ledger: NewLedger(p), Log: logrus.NewEntry(discard), queryFailures: map[query]queryFailure{}}
-}
-
-// observed returns the situation for a snapshot, as seen by a process that has submitted nothing. patience is how
-// long the monitors may look.
-func (e *Engine) observed(ctx context.Context, snapshot history.Snapshot, patience time.Duration) (Situation, error) {
-	e.addClusterFacts(&snapshot)
-	looking, cancel := context.WithTimeoutCause(ctx, patience, errLate)
-	defer cancel()
-	defer e.beginLooks(looking)()
-	defer e.beginDomainQuestions(ctx)()
-	e.renewLooks(snapshot.Services, snapshot.Servers)
-	snapshot.Now, snapshot.Clock = e.Now(), e.clock()
-	if err := e.fetchDetails(ctx, &snapshot); err != nil {
-		return Situation{}, err
-	}
-	s := Situation{Now: snapshot.Now, ForcedDownConfirmed: true, History: history.Read(snapshot), Forecast: e.forecast}
-	e.addHostFacts(snapshot, &s)
-	if e.looker != nil {
-		e.looker.awaitAll(ctx)
-	}
-	e.addLooks(ctx, &s)
-	return e.runQueries(ctx, snapshot, s)
 }
 
 // predictions converts a plan: first the instances to be submitted, in order, and then the others.

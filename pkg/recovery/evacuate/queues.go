@@ -13,13 +13,6 @@ import (
 // elsewhere. No request waits for a purge: a later poll finds it confirmed, or the rules without broker access apply
 // (see history/queued_requests.go).
 
-// Queues purges the RPC queues of fenced hosts.
-type Queues interface {
-	// Purge purges the queues of a host, given its name in Nova. It returns nil only if the purge is confirmed, and the
-	// host's nova-compute has not run since its fencing. It is called concurrently for different hosts.
-	Purge(ctx context.Context, host string) error
-}
-
 // purgeRetryInterval is the interval between the end of an unconfirmed purge and its retry.
 const purgeRetryInterval = 5 * time.Second
 
@@ -44,57 +37,72 @@ func (p *purge) isDone() bool {
 
 func (p *purge) isConfirmed() bool { return p.isDone() && p.err == nil }
 
-// beginPurges prepares a run for purges. The function that it returns cancels those in progress, and awaits them.
-func (e *Engine) beginPurges(ctx context.Context) (end func()) {
-	var cancel context.CancelFunc
-	e.purging, cancel = context.WithCancel(ctx)
-	e.purges, e.dropped = map[string]*purge{}, map[history.QueuedRebuild]bool{}
-	return func() {
-		cancel()
-		for _, p := range e.purges {
-			<-p.done
-		}
+// purger has the purges of one run.
+type purger struct {
+	purgeHost func(ctx context.Context, host string) error
+	now       func() time.Time
+	// lifetime is the context of the purges, which cancel ends.
+	lifetime context.Context
+	cancel   context.CancelFunc
+	// last has the last purge of each host.
+	last    map[string]*purge
+	dropped map[history.QueuedRebuild]bool
+}
+
+// newPurger returns a purger whose purges end with ctx. purgeHost is Owner.PurgeQueues.
+func newPurger(ctx context.Context, purgeHost func(context.Context, string) error, now func() time.Time) *purger {
+	p := &purger{purgeHost: purgeHost, now: now, last: map[string]*purge{}, dropped: map[history.QueuedRebuild]bool{}}
+	p.lifetime, p.cancel = context.WithCancel(ctx)
+	return p
+}
+
+// end cancels the purges in progress, and awaits them.
+func (p *purger) end() {
+	p.cancel()
+	for _, last := range p.last {
+		<-last.done
 	}
 }
 
-// noteDropped adds the requests that confirmed purges have dropped to e.dropped.
-func (e *Engine) noteDropped() {
-	for _, p := range e.purges {
-		if p.isConfirmed() {
-			for _, request := range p.drops {
-				e.dropped[request] = true
+// droppedSoFar returns the requests that confirmed purges have dropped.
+func (p *purger) droppedSoFar() map[history.QueuedRebuild]bool {
+	for _, last := range p.last {
+		if last.isConfirmed() {
+			for _, request := range last.drops {
+				p.dropped[request] = true
 			}
 		}
 	}
+	return maps.Clone(p.dropped)
 }
 
-// purgeQueues starts the purges that a plan needs. A queue is kept while nothing may be submitted: its host may yet
-// return, and carry the rebuild out.
-func (e *Engine) purgeQueues(plan Plan, h history.History) {
-	if e.Queues == nil || !plan.MaySend || plan.Slots == 0 {
+// purge starts the purges that a plan needs. A queue is kept while nothing may be submitted: its host may yet return, and
+// carry the rebuild out.
+func (p *purger) purge(plan Plan, h history.History) {
+	if !plan.MaySend || plan.Slots == 0 {
 		return
 	}
-	e.noteDropped() // an attempt may have ended since the poll
+	dropped := p.droppedSoFar() // an attempt may have ended since the poll
 	hosts := map[string][]history.QueuedRebuild{}
 	for _, request := range h.DroppableRebuilds() {
-		if !e.dropped[request] {
+		if !dropped[request] {
 			hosts[request.Host] = append(hosts[request.Host], request)
 		}
 	}
 	for _, host := range slices.Sorted(maps.Keys(hosts)) {
-		last := e.purges[host]
-		if last == nil || last.isDone() && e.Now().Sub(last.ended) >= purgeRetryInterval {
-			e.startPurge(host, hosts[host])
+		last := p.last[host]
+		if last == nil || last.isDone() && p.now().Sub(last.ended) >= purgeRetryInterval {
+			p.start(host, hosts[host])
 		}
 	}
 }
 
-func (e *Engine) startPurge(host string, drops []history.QueuedRebuild) {
-	p := &purge{drops: drops, done: make(chan struct{})}
-	e.purges[host] = p
+func (p *purger) start(host string, drops []history.QueuedRebuild) {
+	attempt := &purge{drops: drops, done: make(chan struct{})}
+	p.last[host] = attempt
 	go func() {
-		defer close(p.done)
-		p.err = e.Queues.Purge(e.purging, host)
-		p.ended = e.Now()
+		defer close(attempt.done)
+		attempt.err = p.purgeHost(p.lifetime, host)
+		attempt.ended = p.now()
 	}()
 }

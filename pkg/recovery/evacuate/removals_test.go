@@ -45,11 +45,11 @@ func simulateLostResults(t *testing.T, batches []novasim.Batch, test func(h *hea
 		w.changeHosts(novasim.HostChange{Storage: "nfs"}, dead, "d1", "d2", "d3")
 		w.askMonitors()
 		w.engine.Policy.MaxInFlight, w.maxInFlight = 16, 16
-		ids, began, report := w.ids(), time.Now(), w.engine.OnProgress
+		ids, began, report := w.ids(), time.Now(), w.owner.OnProgress
 		for _, id := range ids {
 			w.must(w.cloud.FailWrites(id, lostResult))
 		}
-		w.engine.OnProgress = func(p evacuate.Progress) {
+		w.owner.OnProgress = func(p evacuate.Progress) {
 			report(p)
 			h.mu.Lock()
 			defer h.mu.Unlock()
@@ -67,16 +67,15 @@ func simulateLostResults(t *testing.T, batches []novasim.Batch, test func(h *hea
 			time.Sleep(20 * time.Millisecond)
 			return w.cloud.AskGuests(r)
 		}
-		w.engine.Guests = evacuate.Guests{
-			Vetoes: func(string) permit.Vetoes { return permit.Vetoes(h.vetoes.Load()) },
-			ReadVetoes: func(context.Context, string) (permit.Vetoes, error) {
-				return permit.Vetoes(h.freshVetoes.Load()), nil
-			},
-			OnRemoval: func(r evacuate.Removal) {
-				h.mu.Lock()
-				defer h.mu.Unlock()
-				h.announced = append(h.announced, r)
-			},
+		w.engine.RemovesGuests = true
+		w.owner.Vetoes = func(string) permit.Vetoes { return permit.Vetoes(h.vetoes.Load()) }
+		w.owner.ReadVetoes = func(context.Context, string) (permit.Vetoes, error) {
+			return permit.Vetoes(h.freshVetoes.Load()), nil
+		}
+		w.owner.OnRemoval = func(r evacuate.Removal) {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			h.announced = append(h.announced, r)
 		}
 		test(h)
 		time.Sleep(monitor.RemovalTimeout) // a removal outlasts its client
@@ -184,7 +183,7 @@ func TestNoMoreGuestsAreRemovedThanCanBeRetriedAtOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			simulateLostResults(t, volumes(36), func(h *healing) {
 				h.engine.Policy.MaxInFlight, h.engine.Policy.PerDestination, h.maxInFlight = c.slots, c.perDestination, c.slots
-				h.engine.Forecast = func(context.Context, string) (evacuate.Forecast, error) {
+				h.owner.Forecast = func(context.Context, string) (evacuate.Forecast, error) {
 					if c.room == 0 {
 						return nil, errors.New("placement refuses")
 					}
@@ -202,9 +201,9 @@ func TestNoMoreGuestsAreRemovedThanCanBeRetriedAtOnce(t *testing.T) {
 
 func TestRemovalsStopWhileARetryFails(t *testing.T) {
 	simulateLostResults(t, volumes(6), func(h *healing) {
-		announce, fault := h.engine.Guests.OnRemoval, "Binding failed for port p"
+		announce, fault := h.owner.OnRemoval, "Binding failed for port p"
 		var once sync.Once
-		h.engine.Guests.OnRemoval = func(r evacuate.Removal) {
+		h.owner.OnRemoval = func(r evacuate.Removal) {
 			announce(r)
 			once.Do(func() { h.changeHosts(novasim.HostChange{Fail: &fault}, "d1", "d2", "d3") })
 		}
@@ -268,8 +267,8 @@ func TestAUsersStopOfALeftoverGuestsInstanceDelaysNoRemoval(t *testing.T) {
 
 func TestRemovalsStopOnceTwoRetriesHaveFailed(t *testing.T) {
 	simulateLostResults(t, volumes(3), func(h *healing) {
-		announce := h.engine.Guests.OnRemoval
-		h.engine.Guests.OnRemoval = func(r evacuate.Removal) {
+		announce := h.owner.OnRemoval
+		h.owner.OnRemoval = func(r evacuate.Removal) {
 			if announce(r); len(h.announced) > 1 { // the first retry succeeds, so the two others go together
 				h.must(h.cloud.FailWrites(r.ID, lostResult))
 			}
@@ -439,10 +438,10 @@ func TestANewOwnerAwaitsTheRetryAfterItsPredecessorsRemoval(t *testing.T) {
 		for _, id := range h.ids() {
 			h.must(h.cloud.SetShutdownTime(id, novasim.IgnoresPowerButton))
 		}
-		before := h.engine
+		before := h.owner
 		h.takeOverAfter(40 * time.Second)
-		h.engine.Unconfirmed, h.engine.Guests, h.engine.Disks = false, before.Guests, before.Disks
-		h.engine.Monitors = before.Monitors
+		h.engine.Unconfirmed, h.engine.Monitors, h.engine.RemovesGuests = false, h.monitors, true
+		*h.owner = *before
 		if n := len(h.cloud.Removals()); n != 1 {
 			t.Fatalf("the first owner has begun %d removals, want 1", n)
 		}
@@ -462,7 +461,8 @@ func TestAnObserverSeesWhetherALeftoverGuestHeals(t *testing.T) {
 			"": record.CauseHealing, record.HeldByOperator: record.CauseLeftoverGuest,
 		} {
 			r.Hold = hold
-			observation := evacuate.Observation{Host: dead, Record: r, Monitors: h.monitors, Guests: h.engine.Guests}
+			observation := evacuate.Observation{Host: dead, Record: r, Cluster: evacuate.NoCluster{Died: r.Since},
+				Monitors: h.monitors, RemovesGuests: true}
 			listing, err := observation.Run(h.Context(), h.nova, h.engine.Policy, time.Now)
 			h.must(err)
 			for _, i := range listing.Instances {
@@ -479,7 +479,7 @@ func TestStuckRebuildsAreToldApartAndNotRetried(t *testing.T) {
 		ids := w.ids()
 		w.must(w.cloud.FailWrites(ids[0], novasim.WriteFault{At: novasim.BeforeSpawn, Loses: novasim.AllWrites}))
 		w.must(w.cloud.FailWrites(ids[1], novasim.WriteFault{At: novasim.AfterSpawn, Loses: novasim.AllWrites}))
-		w.engine.OnPoll = func([]nova.Service) (hosts evacuate.FencedHosts) {
+		w.owner.OnPoll = func([]nova.Service) (hosts evacuate.FencedHosts) {
 			for _, host := range []string{"d1", "d2", "d3"} {
 				report, err := w.cloud.Monitor(host)
 				w.must(err)

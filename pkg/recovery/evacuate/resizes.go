@@ -135,25 +135,25 @@ type fetchedResize struct {
 }
 
 // addResizes sets s.Resizes. Each is fetched anew after queryRetryInterval.
-func (e *Engine) addResizes(ctx context.Context, s *Situation) {
-	previous := e.resizes
-	e.resizes, s.Resizes = map[string]fetchedResize{}, map[string]nova.Resize{}
+func (r *reader) addResizes(ctx context.Context, s *Situation) {
+	previous := r.resizes
+	r.resizes, s.Resizes = map[string]fetchedResize{}, map[string]nova.Resize{}
 	var unreachable error
 	for _, inst := range s.History.Instances {
-		if !mayConfirm(inst.Server, e.Policy) {
+		if !mayConfirm(inst.Server, r.policy) {
 			continue
 		}
 		id, known := inst.Server.ID, previous[inst.Server.ID]
-		if now := e.Now(); now.Sub(known.at) > queryRetryInterval {
-			e.runQuery(query{id, queryResize}, &unreachable, func() error {
-				resize, err := e.Nova.LastResize(ctx, id)
+		if now := r.now(); now.Sub(known.at) > queryRetryInterval {
+			r.runQuery(query{id, queryResize}, &unreachable, func() error {
+				resize, err := r.nova.LastResize(ctx, id)
 				if err == nil {
 					known = fetchedResize{resize, now}
 				}
 				return err
 			})
 		}
-		e.resizes[id], s.Resizes[id] = known, known.Resize
+		r.resizes[id], s.Resizes[id] = known, known.Resize
 	}
 }
 

@@ -66,7 +66,7 @@ func simulateResize(t *testing.T, fromImage, isShared bool, test func(w resizeWo
 		faults := &resizingNova{Nova: w.engine.Nova}
 		w.engine.Nova, w.engine.Marker.Since = faults, time.Now()
 		w.engine.Policy.ResetStates = []string{"resized"}
-		w.engine.CanReturn = func() bool { return true }
+		w.owner.CanReturn = func() bool { return true }
 		test(resizeWorld{w, ids[0], faults})
 	})
 }

@@ -2,7 +2,6 @@ package evacuate_test
 
 import (
 	"context"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -12,7 +11,6 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/sirupsen/logrus"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
@@ -20,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
+	"github.com/nova-evac/nova-evac/test/support/soleowner"
 )
 
 // tierRecorder is a Nova that notes which instances are sent.
@@ -172,11 +171,7 @@ func sendByRules(t *testing.T, r *rand.Rand, seed uint64) (left, later int) {
 	if err := cloud.ChangeHost(dead, novasim.HostChange{Power: "off"}); err != nil {
 		t.Fatal(err)
 	}
-	silent := logrus.New()
-	silent.SetOutput(io.Discard)
-	e := &evacuate.Engine{Host: dead, Marker: record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, Nova: nova,
-		Policy: policy, Now: time.Now, Log: logrus.NewEntry(silent),
-		PollInterval: func() time.Duration { return time.Second }, CheckQuorum: func() error { return nil }, OnProgress: func(evacuate.Progress) {}}
+	e, _ := soleowner.New(dead, record.NovaMarker{Gen: 1, Since: time.Now(), Claim: "me/1"}, nova, policy)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	if err := e.Run(ctx); err != nil {

@@ -16,18 +16,18 @@ import (
 // act executes a plan: it sets forced_down, or submits the evacuation requests.
 func (e *Engine) act(ctx context.Context, plan Plan) error {
 	if plan.ForceDown {
-		if err := e.CheckQuorum(); err != nil {
+		if err := e.Owner.CheckQuorum(); err != nil {
 			return err
 		}
 		e.Log.Infof("forcing %s down in Nova", plan.Service.Host)
 		err := e.Nova.ForceDown(ctx, plan.Service, plan.Disable)
 		if errors.Is(err, nova.ErrUnknownOutcome) {
-			e.lateUntil = e.Now().Add(e.Policy.APITimeout)
+			e.liveness.lateUntil = e.Now().Add(e.Policy.APITimeout)
 		}
 		return err
 	}
 	for _, id := range plan.MarkError {
-		if err := e.CheckQuorum(); err != nil {
+		if err := e.Owner.CheckQuorum(); err != nil {
 			return err
 		}
 		if err := e.Nova.Reset(ctx, id, "error"); err != nil && !errors.Is(err, nova.ErrNotFound) {
@@ -37,13 +37,13 @@ func (e *Engine) act(ctx context.Context, plan Plan) error {
 	var unreachable error
 	for _, send := range plan.Send {
 		if send.CheckCrashStop || send.CheckStopped && !send.Stop && !send.Stopped {
-			power, known := e.power(ctx, send.ID, true, &unreachable)
+			power, known := e.reader.power(ctx, send.ID, true, &unreachable)
 			if !known {
 				continue // whether it was stopped is not known yet
 			}
 			send = send.withPower(power)
 		}
-		if err := e.CheckQuorum(); err != nil {
+		if err := e.Owner.CheckQuorum(); err != nil {
 			return err
 		}
 		if !e.maySubmit() {
@@ -62,7 +62,7 @@ func (e *Engine) send(send Send) {
 		return
 	}
 	e.Ledger.send(send, e.Now())
-	answers, log := e.Ledger.answers, e.logAbout(send.ID)
+	answers, log := e.Ledger.answers, e.log.about(send.ID)
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITimeout)
 		defer cancel()
@@ -111,7 +111,7 @@ func (e *Engine) post(ctx context.Context, send Send, request *string, log *logr
 	if err := e.Nova.Ready(ctx); err != nil {
 		return err
 	}
-	if err := e.confirmDisk(ctx, send); err != nil {
+	if err := e.reader.confirmDisk(ctx, send); err != nil {
 		return notSent(send.ID, err)
 	}
 	if send.Retry != nil {
@@ -143,7 +143,7 @@ func (e *Engine) post(ctx context.Context, send Send, request *string, log *logr
 // recheck returns an error if a request for an instance is no longer allowed: its time is up, quorum is lost, or a guest
 // may be running on the host.
 func (e *Engine) recheck(ctx context.Context) error {
-	err := cmp.Or(ctx.Err(), e.CheckQuorum())
+	err := cmp.Or(ctx.Err(), e.Owner.CheckQuorum())
 	if err == nil && !e.source().Safe() {
 		err = errors.New("its host may be on again")
 	}
@@ -172,7 +172,7 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 	if !e.Ledger.more() {
 		return delay
 	}
-	interval := max(min(e.Ledger.typicalDuration/12, delay*5), minSlotPollInterval, e.PollInterval()/2)
+	interval := max(min(e.Ledger.typicalDuration/12, delay*5), minSlotPollInterval, e.Owner.PollInterval()/2)
 	earliest, due := e.Now().Add(delay), e.Now().Add(max(delay, slotPollsPerSnapshot*interval))
 	for sleep := interval; e.Ledger.more(); {
 		if e.Ledger.awaitsProgress() {
@@ -201,7 +201,7 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 			if !found {
 				break
 			}
-			if e.CheckQuorum() != nil || !e.maySubmit() {
+			if e.Owner.CheckQuorum() != nil || !e.maySubmit() {
 				return 0 // the full poll reports why
 			}
 			e.send(send)
@@ -217,12 +217,6 @@ func (e *Engine) fillSlots(ctx context.Context, delay time.Duration) time.Durati
 
 // maySubmit repeats, right before a request, the checks of a plan whose inputs change between two polls.
 func (e *Engine) maySubmit() bool {
-	return e.source().Safe() && len(e.lostHosts()) == 0 && !e.gap(e.services).IsOpen()
-}
-
-func (e *Engine) lostHosts() []string {
-	if e.LostHosts == nil {
-		return nil
-	}
-	return e.LostHosts(e.services)
+	services := e.capacity.services
+	return e.source().Safe() && len(e.Owner.LostHosts(services)) == 0 && !e.Owner.Gap(services).IsOpen()
 }

@@ -130,7 +130,7 @@ func TestSharedDiskWhoseLastPeerDiesNamesThatPeer(t *testing.T) {
 	simulateSharedDisks(t, []novasim.Batch{{Host: dead, Name: "disk", FromImage: true}}, func(w *world) {
 		w.cloud.SetAggregate(nova.Aggregate{Name: "nfs", Hosts: []string{dead, "d1"}, Metadata: map[string]string{rules.SharedDisks: "true"}})
 		w.changeHost("d2", novasim.HostChange{Mounted: new(false)})
-		w.engine.CanReturn = func() bool { return true }
+		w.owner.CanReturn = func() bool { return true }
 		w.run(func() {
 			time.Sleep(3 * time.Second)
 			w.changeHost("d1", novasim.HostChange{Power: "off"})

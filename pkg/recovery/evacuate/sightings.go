@@ -47,7 +47,7 @@ const (
 // overtakes a newer one. It is safe for concurrent use.
 type sighter struct {
 	monitors instancemonitor.Monitors
-	// confirm reports whether removals on a host are still allowed. onRemoval is as in Guests.
+	// confirm reports whether removals on a host are still allowed. onRemoval is Owner.OnRemoval.
 	confirm   func(ctx context.Context, host string, removals []Removal) bool
 	onRemoval func(Removal)
 	now       func() time.Time

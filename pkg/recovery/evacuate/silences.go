@@ -34,22 +34,22 @@ func (s Situation) isInSilence(inst history.Instance) bool {
 }
 
 // addSilences sets Situation.Silences, and the facts that time them, in a situation that has its looks.
-func (e *Engine) addSilences(s *Situation) {
-	before := e.silences
-	e.silences = map[string]time.Time{}
+func (r *reader) addSilences(s *Situation) {
+	before := r.silences
+	r.silences = map[string]time.Time{}
 	for _, inst := range s.History.Instances {
 		if !s.isInSilence(inst) {
 			continue
 		}
 		since, goesOn := before[inst.Server.ID]
-		if !goesOn && e.timesSilences {
+		if !goesOn && r.timesSilences {
 			since = s.Now
 		}
-		e.silences[inst.Server.ID] = since
+		r.silences[inst.Server.ID] = since
 	}
-	e.Disks.WasSilent = e.Disks.WasSilent && (len(e.silences) > 0 || s.AwaitsLooks)
-	s.Silences, s.WasSilent = e.silences, e.Disks.WasSilent
-	s.IsFullMember = e.Disks.IsFullMember != nil && e.Disks.IsFullMember()
+	r.WasSilent = r.WasSilent && (len(r.silences) > 0 || s.AwaitsLooks)
+	s.Silences, s.WasSilent = r.silences, r.WasSilent
+	s.IsFullMember = r.cluster.IsFullMember()
 }
 
 // hasMonitors reports whether a silence is a fault. At a site without monitors, no host ever says yes or no.

@@ -37,7 +37,7 @@ type Situation struct {
 	// if no other host takes it.
 	Unhealthy []string
 	// SlotsLent is how many of the host's slots are currently assigned to other hosts, and BurstLent how much of Burst
-	// (see Engine.Share).
+	// (see Owner.Share).
 	SlotsLent, BurstLent int
 	// Width is how many of the host's evacuations may be under way because rebuilds have failed, or 0 for no such limit
 	// (see Throttle).

@@ -42,7 +42,6 @@ func TestLostClaim(t *testing.T) {
 				w.must(w.nova.ForceDown(w.Context(), w.deadService(), disable))
 
 				w.engine.Marker.Gen, w.engine.Marker.Claim = c.gen, "next/1"
-				w.engine.MarkUnconfirmed = func(context.Context) error { return nil }
 				id := w.cloud.Servers(dead)[0].ID
 				w.run(func() {
 					time.Sleep(4 * time.Second)

@@ -3,7 +3,6 @@ package forecast_test
 import (
 	"cmp"
 	"context"
-	"io"
 	"maps"
 	"math/rand/v2"
 	"net/http"
@@ -13,8 +12,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
@@ -22,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
+	"github.com/nova-evac/nova-evac/test/support/soleowner"
 )
 
 // The first letter of a host's name is its zone. If the cloud has the host unshared, which lacks the disks of failed,
@@ -188,16 +186,12 @@ func engineFor(t *testing.T, cloud *novasim.Cloud, w way) *evacuate.Engine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, died := logrus.New(), time.Now()
-	log.SetOutput(io.Discard)
-	engine := &evacuate.Engine{Host: failed, Marker: record.NovaMarker{Gen: 1, Since: died, Claim: "me/1"},
-		Nova: client, Policy: settings.DefaultPolicy, PollInterval: func() time.Duration { return time.Second },
-		Now: time.Now, CheckQuorum: func() error { return nil }, Log: logrus.NewEntry(log),
-		OnProgress: func(evacuate.Progress) {}}
-	engine.Disks.LastMark = func() (time.Time, bool) { return died, true }
+	died := time.Now()
+	engine, owner := soleowner.New(failed, record.NovaMarker{Gen: 1, Since: died, Claim: "me/1"}, client, settings.DefaultPolicy)
+	owner.LastMark = func() (time.Time, bool) { return died, true }
 	engine.Monitors = cloud.Monitors()
 	if w.hasForecast {
-		engine.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: engine.Policy}).Of
+		owner.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: engine.Policy}).Of
 	}
 	return engine
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
@@ -89,7 +90,7 @@ func (o Commands) disksAtStake(
 	}
 	// An observer revises the verdicts on a finished record, and the question is what a new owner would do.
 	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating),
-		Monitors: o.Monitors, Disks: o.disksOf(r)}
+		Monitors: o.Monitors, Cluster: o.clusterOf(r)}
 	listing, err := observation.Run(ctx, o.Nova, policy.For(r), o.Now)
 	if err != nil {
 		return nil, err
@@ -109,17 +110,26 @@ func (o Commands) disksAtStake(
 	return atStake, nil
 }
 
-// disksOf returns what is known of the disks of r's host. Until a claim has stored a better time, the fencing
+// recordedCluster is the evacuate.Cluster of a command, which has only the store.
+type recordedCluster struct {
+	evacuate.NoCluster
+	record  record.Record
+	sharing store.Sharings
+}
+
+func (o Commands) clusterOf(r record.Record) recordedCluster {
+	return recordedCluster{evacuate.NoCluster{Died: r.NovaMarker().Since}, r, o.Records}
+}
+
+// LastMark returns what is known of the disks of r's host. Until a claim has stored a better time, the fencing
 // counts.
-func (o Commands) disksOf(r record.Record) evacuate.Disks {
-	lastMark := cmp.Or(r.Storage.LastMark, r.Since)
-	return evacuate.Disks{
-		LastMark: func() (time.Time, bool) { return lastMark, r.Storage.HasMarked() },
-		KnownGroup: func(ctx context.Context, host string) ([]string, error) {
-			known, err := disks.Load(ctx, o.Records)
-			return known.Of(host), err
-		},
-	}
+func (c recordedCluster) LastMark() (time.Time, bool) {
+	return cmp.Or(c.record.Storage.LastMark, c.record.Since), c.record.Storage.HasMarked()
+}
+
+func (c recordedCluster) KnownGroup(ctx context.Context, host string) ([]string, error) {
+	known, err := disks.Load(ctx, c.sharing)
+	return known.Of(host), err
 }
 
 // WithOldDisks returns the verifications of those hosts whose admission deletes old disks: their nova-compute has yet

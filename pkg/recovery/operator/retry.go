@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -41,13 +42,9 @@ func (o Commands) findOverdue(ctx context.Context, host string, ids []string) ([
 	case r.Err != nil || !r.Unfinished() || service.Host == "":
 		return nil, fmt.Errorf("host %s: it is not being evacuated", host)
 	}
-	fenced := func(c history.Clock, marker record.NovaMarker) history.FencingTime {
-		return c.RecordedFencing(r.Record, marker, "", history.FirstSeen{Before: o.Now()})
-	}
-	hosts := evacuate.FencedHosts{Controllers: o.fencedControllers(ctx)}
-	overdue, err := evacuate.Observation{Host: service.Host, Record: r.Record, Fenced: fenced,
-		Monitors: o.Monitors, Disks: o.disksOf(r.Record),
-		FencedHosts: func([]nova.Service) evacuate.FencedHosts { return hosts }}.Overdue(ctx, o.Nova, o.Now, ids)
+	cluster := retryCluster{o.clusterOf(r.Record), o.fencedControllers(ctx), o.Now}
+	observation := evacuate.Observation{Host: service.Host, Record: r.Record, Cluster: cluster, Monitors: o.Monitors}
+	overdue, err := observation.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -143,4 +140,19 @@ func (o Commands) checkOtherCollisions(ctx context.Context, host string, chosen 
 		}
 	}
 	return nil
+}
+
+// retryCluster adds what decides whether a rebuild is overdue.
+type retryCluster struct {
+	recordedCluster
+	controllers []history.ControllerFencing
+	now         func() time.Time
+}
+
+func (c retryCluster) FencingTime(clock history.Clock, marker record.NovaMarker) history.FencingTime {
+	return clock.RecordedFencing(c.record, marker, "", history.FirstSeen{Before: c.now()})
+}
+
+func (c retryCluster) OnPoll([]nova.Service) evacuate.FencedHosts {
+	return evacuate.FencedHosts{Controllers: c.controllers}
 }
