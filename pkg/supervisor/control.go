@@ -23,7 +23,7 @@ func (s *Supervisor) Handle(ctx context.Context, request control.Request) contro
 		}
 		return control.Response{OK: true, Node: s.Owner, Degraded: s.Degraded()}
 	case control.OpStatus:
-		census := s.currentCensus(ctx)
+		census := s.findings.Census(ctx)
 		hosts := s.status(ctx, request)
 		return control.Response{OK: true, Node: s.Owner, Hosts: hosts, Census: census, Degraded: s.Degraded()}
 	}
@@ -69,11 +69,15 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 		hosts = append(hosts, h)
 	}
 	if request.Instances {
-		s.listInstances(ctx, hosts, records, request.Names)
+		s.lister.AddInstances(ctx, hosts, records, request.Names)
 	}
-	hosts = s.withNetworkFindings(s.account().AddTo(hosts, request.Instances))
-	hosts = s.withGuestFindings(status.WithVerifications(hosts, *s.verifications.Load()))
-	hosts = append(hosts, s.bmcs.Findings().Entries...) // they stay apart: see status.Build
+	hosts = s.findings.Account().AddTo(hosts, request.Instances)
+	if s.networks != nil {
+		hosts = s.networks.AddTo(hosts)
+	}
+	verifications, _ := s.findings.Verifications()
+	hosts = s.findings.OfGuests().AddTo(status.WithVerifications(hosts, verifications))
+	hosts = append(hosts, s.findings.BMCs.Findings().Entries...) // they stay apart: see status.Build
 	if !request.Instances {
 		for n := range hosts {
 			hosts[n].Guests = nil

@@ -5,8 +5,8 @@
 //	watch -> lifecycle.Decide -> claim         powers it on, releases it, returns it to service
 //
 // A claim is the right to act on one record. The packages of this folder get what they need, and never a Supervisor:
-// facts has what the controller knows, guard holds new evacuations, and queues and inbound keep a host from starting
-// too early.
+// facts has what the controller knows, and findings what its loops have found. guard holds new evacuations, and vetoes
+// has the operators' objections. queues, inbound and proofs keep a host from starting too early.
 //
 // # The loops
 //
@@ -14,16 +14,15 @@
 //	evacuator       one for each claim                               runs the engine, and probes the host's power
 //	watch           every 5 s                                        carries out each later step
 //	quorum lease    every second under a claim
-//	destinations    every second under a claim                       tracks the hosts that are lost, off or gated
 //	heartbeats      every 2.5 s after a controller's loss            finds the end of the gap in Nova's messaging
 //	markers         every 30 s                                       restores lost records, removes outlived markers
 //	releases        every 2 minutes for a released host              shows the release in the marker, for a gate
 //
-// The others are described in their packages: gates, queues, reserve, hostmonitor, parking, guests, sharing, lifesign,
-// detection, bmcproof, verifier and hostnetwork. Supervisor.wire chooses them. A shell, a records file, a survey and a
-// rehearsal each name the Duties that they leave out. The main loop never queries Nova, so that a hanging API delays no
-// takeover. In the watch, the first supervisor by name acts, and each other one has its turn half a minute after its
-// predecessor.
+// The others are described in their packages: destinations, gates, queues, reserve, hostmonitor, parking, guests, hangs,
+// sharing, lifesign, detection, bmcproof, verifier and hostnetwork. Supervisor.wire chooses them. A shell, a records
+// file, a survey and a rehearsal each name the Duties that they leave out. The main loop never queries Nova, so that a
+// hanging API delays no takeover. In the watch, the first supervisor by name acts, and each other one has its turn half
+// a minute after its predecessor.
 //
 // A loop polls, decides and acts; a notification only wakes it. Three things notify: Pacemaker's alerts, the hook on
 // this controller, and the CIB's file, which Pacemaker replaces after each change. Alerts about a connection or a fence

@@ -26,32 +26,32 @@ func (h recordedHost) FencingTime(clock history.Clock, marker record.NovaMarker)
 }
 
 func (h recordedHost) OnPoll(services []nova.Service) evacuate.FencedHosts {
-	return h.s.fencedHosts(h.s.facts.Directory(services))
+	return h.s.destinations.Fenced(h.s.facts.Directory(services))
 }
 
 func (h recordedHost) Gap(services []nova.Service) history.Gap { return h.s.facts.Gap(services) }
 
 func (h recordedHost) LastMark() (time.Time, bool) {
-	known := h.s.storageOf(h.record())
+	known := h.s.findings.StorageOf(h.record())
 	return known.LastMark, known.HasMarked()
 }
 
 func (h recordedHost) KnownGroup(ctx context.Context, host string) ([]string, error) {
-	return h.s.knownGroup(ctx, host)
+	return h.s.sharing.GroupOf(ctx, host)
 }
 
 func (h recordedHost) MuteHosts(host string, asked []string) map[string]bool {
-	return h.s.muteHosts(host, asked)
+	return h.s.findings.MuteHosts(host, asked)
 }
 
-func (h recordedHost) IsFullMember() bool { return h.s.isFullMember(h.record()) }
+func (h recordedHost) IsFullMember() bool { return h.s.findings.IsFullMember(h.record()) }
 
-func (h recordedHost) Vetoes(host string) permit.Vetoes { return h.s.hostState(host).Vetoes }
+func (h recordedHost) Vetoes(host string) permit.Vetoes { return h.s.findings.HostState(host).Vetoes }
 
 // observation returns the means to judge a recorded host's instances as its owner does. host is its name in Nova.
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
-		Host: host, Record: r, Cluster: recordedHost{s, func() record.Record { return r }}, CanReturn: s.canReturn(r),
+		Host: host, Record: r, Cluster: recordedHost{s, func() record.Record { return r }}, CanReturn: s.vetoes.CanReturn(r),
 		Monitors: s.monitors, RemovesGuests: s.does(RemovingGuests),
 	}
 }
@@ -100,7 +100,7 @@ func (o *engineOwner) OnPoll(services []nova.Service) evacuate.FencedHosts {
 	o.hasPolled = true
 	directory := o.s.facts.Directory(services)
 	o.e.mergeDuplicates(directory, host)
-	hosts := o.s.fencedHosts(directory)
+	hosts := o.s.destinations.Fenced(directory)
 	hosts.MaybeRunning[host] = o.e.neverOff()
 	return hosts
 }
@@ -108,7 +108,7 @@ func (o *engineOwner) OnPoll(services []nova.Service) evacuate.FencedHosts {
 // LastMark goes by the record for hasMarked, so that the engine has a mark noted there.
 func (o *engineOwner) LastMark() (lastMark time.Time, hasMarked bool) {
 	r := o.record()
-	return o.s.storageOf(r).LastMark, r.Storage.HasMarked()
+	return o.s.findings.StorageOf(r).LastMark, r.Storage.HasMarked()
 }
 
 func (o *engineOwner) Share(destinations int) (slots, burst int) {
@@ -147,7 +147,7 @@ func (o *engineOwner) PurgeQueues(ctx context.Context, host string) error {
 }
 
 func (o *engineOwner) ReadVetoes(ctx context.Context, host string) (permit.Vetoes, error) {
-	return o.s.readVetoesOf(ctx, host)
+	return o.s.vetoes.ReadOfHost(ctx, host)
 }
 
 func (o *engineOwner) NoteMark(_ context.Context, kind instancemonitor.StorageKind) error {
@@ -159,13 +159,17 @@ func (o *engineOwner) MarkUnconfirmed(context.Context) error {
 }
 
 func (o *engineOwner) Source(l history.Liveness) evacuate.SourceState { return o.e.source(l) }
-func (o *engineOwner) LostHosts(services []nova.Service) []string     { return o.s.lostHosts(services) }
-func (o *engineOwner) CheckQuorum() error                             { return o.s.facts.CheckQuorum() }
-func (o *engineOwner) MachineOff() bool                               { return o.e.machineOff() }
-func (o *engineOwner) CanReturn() bool                                { return o.s.canReturn(o.record()) }
-func (o *engineOwner) AbandonedUpTo() int                             { return o.record().AbandonedUpTo }
-func (o *engineOwner) PollInterval() time.Duration                    { return o.s.claims.novaPoll() }
-func (o *engineOwner) BeforeFirstPoll()                               { o.beforeFirstPoll() }
-func (o *engineOwner) AwaitMark(ctx context.Context)                  { o.s.marks.AwaitReading(ctx, o.engine.Host) }
-func (o *engineOwner) OnProgress(p evacuate.Progress)                 { o.e.report(p) }
-func (o *engineOwner) StoreProgress(ctx context.Context)              { o.e.storeProgress(ctx) }
+func (o *engineOwner) LostHosts(services []nova.Service) []string {
+	return o.s.destinations.Lost(services)
+}
+func (o *engineOwner) CheckQuorum() error          { return o.s.facts.CheckQuorum() }
+func (o *engineOwner) MachineOff() bool            { return o.e.machineOff() }
+func (o *engineOwner) CanReturn() bool             { return o.s.vetoes.CanReturn(o.record()) }
+func (o *engineOwner) AbandonedUpTo() int          { return o.record().AbandonedUpTo }
+func (o *engineOwner) PollInterval() time.Duration { return o.s.claims.novaPoll() }
+func (o *engineOwner) BeforeFirstPoll()            { o.beforeFirstPoll() }
+func (o *engineOwner) AwaitMark(ctx context.Context) {
+	o.s.findings.Marks.AwaitReading(ctx, o.engine.Host)
+}
+func (o *engineOwner) OnProgress(p evacuate.Progress)    { o.e.report(p) }
+func (o *engineOwner) StoreProgress(ctx context.Context) { o.e.storeProgress(ctx) }

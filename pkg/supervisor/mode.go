@@ -67,7 +67,7 @@ func (s daemon) tidyUp(ctx context.Context, w *watch) ([]record.Stored, error) {
 	if err := w.repairWindows(ctx, recorded); err != nil {
 		return nil, err
 	}
-	w.storageErrors.Observe(s.completeStorages(ctx, recorded), s.Log, "record the marks of fenced hosts")
+	w.storageErrors.Observe(w.completeStorages(ctx, recorded), s.Log, "record the marks of fenced hosts")
 	if s.backend.hasPower() && len(recorded)+len(w.configuration.banned) > 0 {
 		// A failure for one host must not keep the others from returning to service.
 		if err := w.reconnect(ctx, recorded); ctx.Err() == nil {
@@ -109,7 +109,7 @@ type backend interface {
 type inCluster struct{ *Supervisor }
 
 func (inCluster) hasPower() bool  { return true }
-func (s inCluster) tasks() []task { return []task{s.watchDestinations, s.facts.WatchHeartbeats} }
+func (s inCluster) tasks() []task { return []task{s.destinations.Run, s.facts.WatchHeartbeats} }
 
 func (s inCluster) bannedRemotes(ctx context.Context) ([]string, error) {
 	return s.Cluster.BannedRemotes(ctx)

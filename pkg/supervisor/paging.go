@@ -19,7 +19,7 @@ func (e *evacuator) statusOf(p evacuate.Progress) record.Status {
 	dangerous := source.On() && !gateDue
 	failedForLong := !p.AlertAt.IsZero() && !now.Before(p.AlertAt)
 	// An outage that has preceded the host's failure has had its time, or a part of it.
-	novaFailedAt := e.s.account().NovaFailedAt
+	novaFailedAt := e.s.findings.Account().NovaFailedAt
 	outageLasts := !novaFailedAt.IsZero() && now.Sub(novaFailedAt) >= record.Patience
 	if dangerous || failedForLong || outageLasts {
 		return record.Join(p.Messages...)

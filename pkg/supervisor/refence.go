@@ -37,7 +37,7 @@ func (e *evacuator) mayRefence() bool {
 		progress = evacuate.Progress{Held: 1, Unconfirmed: 1, Source: e.power.source(r, true)}
 	}
 	return e.s.Refence && e.power.shouldRefence(r, progress, e.s.facts.Probes.JustOff(r, now), quick) &&
-		e.s.vetoesOf(r).Allow(refenceAction(r, progress))
+		e.s.vetoes.Of(r).Allow(refenceAction(r, progress))
 }
 
 // refenceAction returns the row of the table of vetoes that applies to fencing r's host again. now does not count the

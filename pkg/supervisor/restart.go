@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/inspection"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -22,19 +23,12 @@ const (
 	downPoll                 = time.Minute
 )
 
-// inspect returns an inspection of r's host, whose nova-compute runs. host is its name in Nova.
-func (s *Supervisor) inspect(r record.Record, host string, fencing history.FencingTime, first bool) remedy.Inspection {
-	return remedy.Inspection{Nova: s.Nova, Host: host, Fencing: fencing, First: first, Now: s.facts.NovaNow,
-		AllGuests: r.StartsAllGuests(), Rules: s.Policy.Rules.Instances, Settled: map[string]bool{},
-		GuestReports: s.guestReports}
-}
-
 // restart starts the guests that are off on a returned host, and waits until they run. It returns the instances that are
 // still down then. An instance gets another request only after Nova has put it in error: a second reboot could hit a
 // guest that is booting.
 func (c *claim) restart(host string, fencing history.FencingTime) (down []remedy.Instance, err error) {
-	c.s.awaitMonitors(c.ctx)
-	in := c.s.inspect(c.stored().Record, host, fencing, c.stored().Failed == 0)
+	c.s.findings.AwaitMonitors(c.ctx)
+	in := c.s.inspector.Of(c.stored().Record, host, fencing, c.stored().Failed == 0)
 	healthy, results := map[string]bool{}, map[string]error{}
 	in.StartsFirst = true // the sweep takes two requests for each instance that has left
 	order, end := newStartOrder(c.s.facts, c.s.Policy, c.stored().Record), c.s.Now().Add(restartWait)
@@ -76,7 +70,7 @@ func (c *claim) restart(host string, fencing history.FencingTime) (down []remedy
 					healthy[i.ID] = true
 				case nova.IsUnreachable(err):
 					return nil, err
-				case errors.Is(err, errChanged): // the next poll decides
+				case errors.Is(err, inspection.ErrChanged): // the next poll decides
 				case err == nil, nova.IsRefusal(err) && !nova.IsConflict(err):
 					// After any other error the next poll decides.
 					results[i.ID] = err
@@ -101,18 +95,6 @@ func isHeldByMonitors(i remedy.Instance) bool { return i.IsHeldByMonitors }
 // errGuestRuns means that an instance in error needs no start.
 var errGuestRuns = errors.New("its guest runs")
 
-// errChanged means that an instance is no longer as it was inspected.
-var errChanged = errors.New("it has changed")
-
-// checkUnchanged reads an instance anew. A sweep takes a while, and Nova has no reset that depends on the current state.
-func (s *Supervisor) checkUnchanged(ctx context.Context, i remedy.Instance) error {
-	now, err := s.Nova.Server(ctx, i.ID)
-	if err == nil && !now.IsUnchangedSince(i.Server) {
-		return errChanged
-	}
-	return err
-}
-
 // apply carries out an automatic remedy. It first resets a task that would never end, because Nova does not reboot an
 // instance that is being rebuilt. A hard reboot also starts a stopped instance and, unlike a start, records a fault if
 // it fails.
@@ -129,7 +111,7 @@ func (c *claim) apply(i remedy.Instance) error {
 	}
 	log := c.logAbout(i.Server)
 	if i.Swept {
-		if err := c.s.checkUnchanged(ctx, i); err != nil {
+		if err := c.s.inspector.CheckUnchanged(ctx, i); err != nil {
 			return err
 		}
 		log.Warn(i.Why.Problem + " " + i.Why.Next)
@@ -163,16 +145,6 @@ func (c *claim) apply(i remedy.Instance) error {
 	return err
 }
 
-// stillDown returns the instances that are down on a host which is in service again. It changes nothing. settled is as
-// in remedy.Inspection.
-func (s *Supervisor) stillDown(
-	ctx context.Context, r record.Record, service nova.Service, settled map[string]bool,
-) ([]remedy.Instance, error) {
-	in := s.inspect(r, service.Host, s.facts.FencingTime(r, service), false)
-	in.Settled = settled
-	return in.Down(ctx, map[string]bool{})
-}
-
 // downInstances runs QueryDownInstances, and caches the result for downPoll. Its OK is true if a supervisor can start
 // an instance now, for example after an operator has bound its ports, and this supervisor has not already tried the
 // same instances. After a failed start all instances wait a moment, since they probably share its cause.
@@ -184,7 +156,7 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	if m.settled == nil || !m.settledAsOf.Equal(h.Updated) { // a claim may have found more
 		m.settled, m.settledAsOf = map[string]bool{}, h.Updated
 	}
-	down, err := w.s.stillDown(ctx, h.Record, h.Match.Service, m.settled)
+	down, err := w.s.inspector.StillDown(ctx, h.Record, h.Match.Service, m.settled)
 	if err != nil {
 		return lifecycle.Result{}, err
 	}
@@ -208,4 +180,11 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 	}
 	m.startableKey, m.downCheckedAt = startable, w.s.Now()
 	return m.down, nil
+}
+
+// verifyStart has a guest verified that this supervisor has started without an evacuation. host is the name in Nova.
+func (s *Supervisor) verifyStart(host, instance string) {
+	if s.verifier != nil {
+		s.verifier.OnStart(host, instance)
+	}
 }

@@ -103,7 +103,7 @@ func (t *takeover) toClaim(ctx context.Context) []freeRecord {
 	all := slices.SortedFunc(maps.Values(t.free), func(a, b freeRecord) int {
 		return cmp.Compare(a.record.Host, b.record.Host)
 	})
-	if t.s.betterSupervisor() != "" {
+	if t.s.findings.BetterSupervisor() != "" {
 		return slices.DeleteFunc(all, func(f freeRecord) bool { return t.s.Now().Sub(f.since) < monitorsHeadStart })
 	}
 	if len(all) == 1 || !t.s.role.takesTurns() {
@@ -155,7 +155,7 @@ func (t *takeover) claim(ctx context.Context, f freeRecord) error {
 	r, s := f.record, t.s
 	read, _ := s.facts.Cache.LastRead()
 	probes := s.facts.StartProbes(ctx, f.step.Next)
-	f.step.Next.Storage = s.storageOf(f.step.Next)
+	f.step.Next.Storage = s.findings.StorageOf(f.step.Next)
 	c, err := s.claim(ctx, r, f.step.Next)
 	if c == nil {
 		return err

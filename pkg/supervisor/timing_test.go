@@ -13,8 +13,6 @@ import (
 func TestTiming(t *testing.T) {
 	inequality.Less(t, probeInterval+disconnectTime+refenceMin, timing.MinBoot,
 		"a host that is powered on early would start its guests before it can be fenced again")
-	inequality.Less(t, 2*destinationPollInterval, facts.GateEvidenceMaxAge,
-		"a closed gate would count as open between two polls")
 	inequality.Less(t, 2*tools.Timeout, stuckAfter,
 		"Pacemaker would restart a supervisor that only waits for its tools")
 	inequality.Less(t, beatTick, stuckAfter,

@@ -1,6 +1,7 @@
 package guests
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,6 +72,27 @@ func (f *Findings) Answer(text string) string {
 		}
 		return fmt.Sprintf("The instance monitor of %s reports a guest of it, which is %s.", host, d)
 	})
+}
+
+// AddTo adds what the instance monitors show to the entries of status. The entries that page stay apart,
+// since only the reader has all others: see status.Build.
+func (f *Findings) AddTo(hosts []status.Host) []status.Host {
+	for n, h := range hosts {
+		hosts[n].WaitingFor, hosts[n].Instances = f.Answer(h.WaitingFor), slices.Clone(h.Instances)
+		if h.Phase == record.Evacuating {
+			hosts[n].GuestsRunning = f.Leftovers[cmp.Or(h.Node, h.Host)]
+		}
+		for k, i := range h.Instances {
+			hosts[n].Instances[k].Why = f.Answer(i.Why)
+		}
+	}
+	hosts = status.WithUnprotected(hosts, f.Entries)
+	for _, e := range f.Entries {
+		if e.Phase == status.Guests {
+			hosts = append(hosts, e)
+		}
+	}
+	return hosts
 }
 
 // page is one reason to page for a host.

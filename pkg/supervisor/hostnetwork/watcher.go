@@ -88,6 +88,21 @@ func New(o Options) *Watcher {
 // Entries returns the entries of status for the hosts without a network. The caller must not modify them.
 func (w *Watcher) Entries() []status.Host { return *w.entries.Load() }
 
+// AddTo adds the hosts without a network to the entries of status. One that has kept its record, because
+// guests are down, has both texts.
+func (w *Watcher) AddTo(hosts []status.Host) []status.Host {
+	entries := w.Entries()
+	for n, h := range hosts {
+		if h.Phase != record.Returning || h.WaitingFor == "" {
+			continue
+		}
+		for _, e := range status.Named(entries, h.Host) {
+			hosts[n].WaitingFor = record.Steps(h.WaitingFor, e.WaitingFor)
+		}
+	}
+	return status.WithUnprotected(hosts, entries)
+}
+
 // IsSettled is false after the start while Entries may lack a host that has long been without its network.
 func (w *Watcher) IsSettled() bool { return w.isSettled.Load() }
 

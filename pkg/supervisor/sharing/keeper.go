@@ -93,6 +93,12 @@ func (k *Keeper) Known(ctx context.Context) (disks.Known, error) {
 	return k.withUnsaved(now.known), err
 }
 
+// GroupOf implements KnownGroup of evacuate.Cluster.
+func (k *Keeper) GroupOf(ctx context.Context, host string) ([]string, error) {
+	known, err := k.Read(ctx)
+	return known.Of(host), err
+}
+
 func (k *Keeper) withUnsaved(stored disks.Known) disks.Known {
 	k.mu.Lock()
 	defer k.mu.Unlock()

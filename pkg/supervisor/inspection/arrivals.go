@@ -1,4 +1,4 @@
-package supervisor
+package inspection
 
 import (
 	"context"
@@ -16,14 +16,17 @@ import (
 // package remedy decides, as it does at that host's return. It needs no claim: the reset touches no guest, rests only
 // on what Nova shows, and does nothing if two supervisors send it.
 
-// resetArrival implements verify.Tracker.Reset. host is the name of the old host's record.
-func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.ResetState {
-	r, isRecorded := s.cachedRecord(host)
+// errHeld means that an operator holds the host.
+var errHeld = errors.New("the host is held")
+
+// ResetArrival implements verify.Tracker.Reset. host is the name of the old host's record.
+func (in *Inspector) ResetArrival(ctx context.Context, host, id string) verify.ResetState {
+	r, isRecorded := in.cachedRecord(host)
 	if !isRecorded { // the host was inspected at its return, or an operator has had it forgotten
 		return verify.ResetRuledOut
 	}
-	log := s.Log.WithField("host", host).WithField("instance", id)
-	i, err := s.inspectArrival(ctx, r, id)
+	log := in.Log.WithField("host", host).WithField("instance", id)
+	i, err := in.inspectArrival(ctx, r, id)
 	switch {
 	case err != nil:
 		log.Debugf("inspect the instance, which is in error: %v", err)
@@ -34,7 +37,7 @@ func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.R
 		return verify.ResetRuledOut
 	}
 	log = log.WithField("project", i.Project)
-	switch err := s.endError(ctx, host, i); {
+	switch err := in.endError(ctx, host, i); {
 	case errors.Is(err, errHeld):
 		return verify.ResetHeld
 	case err != nil:
@@ -45,40 +48,40 @@ func (s *Supervisor) resetArrival(ctx context.Context, host, id string) verify.R
 	return verify.ResetDone
 }
 
-func (s *Supervisor) inspectArrival(ctx context.Context, r record.Record, id string) (remedy.Instance, error) {
-	service, err := s.facts.ServiceOf(ctx, r)
+func (in *Inspector) inspectArrival(ctx context.Context, r record.Record, id string) (remedy.Instance, error) {
+	service, err := in.Facts.ServiceOf(ctx, r)
 	if err != nil {
 		return remedy.Instance{}, err
 	}
-	s.awaitMonitors(ctx)
-	return s.inspect(r, service.Host, s.facts.FencingTime(r, service), false).Arrival(ctx, id)
+	in.Findings.AwaitMonitors(ctx)
+	return in.Of(r, service.Host, in.Facts.FencingTime(r, service), false).Arrival(ctx, id)
 }
 
 // endError resets or stops an instance that has arrived from a recorded host. As with the other steps of an evacuation
 // that has begun, only a hold prevents that. It returns errHeld then, and if the record is gone.
-func (s *Supervisor) endError(ctx context.Context, host string, i remedy.Instance) error {
-	if err := s.facts.EnsureQuorum(ctx); err != nil {
+func (in *Inspector) endError(ctx context.Context, host string, i remedy.Instance) error {
+	if err := in.Facts.EnsureQuorum(ctx); err != nil {
 		return err
 	}
-	r, isRecorded := s.cachedRecord(host) // the inspection may have taken a while
-	if !isRecorded || lifecycle.VetoesOf(r, s.Settings, permit.None).Has(permit.Held) {
+	r, isRecorded := in.cachedRecord(host) // the inspection may have taken a while
+	if !isRecorded || lifecycle.VetoesOf(r, in.Settings, permit.None).Has(permit.Held) {
 		return errHeld
 	}
-	if err := s.checkUnchanged(ctx, i); err != nil {
+	if err := in.CheckUnchanged(ctx, i); err != nil {
 		return err
 	}
-	if err := s.facts.CheckQuorum(); err != nil {
+	if err := in.Facts.CheckQuorum(); err != nil {
 		return err
 	}
 	if i.Remedy == remedy.ByStop {
-		return s.Nova.Stop(ctx, i.ID)
+		return in.Nova.Stop(ctx, i.ID)
 	}
-	return s.Nova.Reset(ctx, i.ID, "active")
+	return in.Nova.Reset(ctx, i.ID, "active")
 }
 
 // cachedRecord returns the record of a host as it was last read, and whether there is a valid one.
-func (s *Supervisor) cachedRecord(host string) (record.Record, bool) {
-	all := s.facts.CachedRecords()
+func (in *Inspector) cachedRecord(host string) (record.Record, bool) {
+	all := in.Facts.CachedRecords()
 	n := slices.IndexFunc(all, func(r record.Stored) bool { return r.Err == nil && r.Host == host })
 	if n < 0 {
 		return record.Record{}, false

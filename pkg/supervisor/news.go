@@ -1,0 +1,47 @@
+package supervisor
+
+import "github.com/nova-evac/nova-evac/pkg/openstack/nova"
+
+// This file passes news on to the loops.
+
+// onServices passes each list of Nova's services to the other loops, so that they need no poll of their own.
+func (s *Supervisor) onServices(services []nova.Service, err error) {
+	s.findings.OnServices(services, err)
+	if err == nil {
+		s.windows.OnServices(services)
+	}
+	if s.findings.Monitor != nil {
+		s.findings.Monitor.OnServices(services, err)
+	}
+	if s.Observer != nil && err == nil {
+		s.Observer.OnServices(services)
+	}
+	if s.disabler != nil && err == nil {
+		s.disabler.OnServices(services)
+	}
+	if s.networks != nil && err == nil {
+		s.networks.OnServices(services)
+	}
+}
+
+// OnFencingEnded handles an alert that a fencing has ended. The supervisor then queries the cluster for the outcome.
+func (s *Supervisor) OnFencingEnded() {
+	if s.findings.Monitor != nil {
+		s.findings.Monitor.OnFencingEnded()
+	}
+}
+
+// changed signals that the cluster's configuration or membership may have changed.
+func (s *Supervisor) changed() {
+	s.changes.Add(1)
+	if s.findings.Monitor != nil {
+		s.findings.Monitor.OnChange()
+	}
+	if s.keeper != nil {
+		s.keeper.OnChange()
+	}
+}
+
+// Changes returns how often the cluster's configuration or membership may have changed. A restart of the cluster counts:
+// it sends alerts, and writes the CIB.
+func (s *Supervisor) Changes() uint64 { return s.changes.Load() }
