@@ -100,13 +100,13 @@ type Account struct {
 
 // AddTo adds the named hosts to the recorded ones. It lists their instances only if instances is true.
 func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
-	unfenced := slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Phase != status.Unfenced })
-	for n := range unfenced {
+	lost := slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Phase != status.Unfenced })
+	for n := range lost {
 		if !instances {
-			unfenced[n].Instances = nil
+			lost[n].Instances = nil
 		}
 	}
-	return status.WithUnprotected(status.WithUnfenced(recorded, unfenced), a.Named)
+	return status.WithUnprotected(status.WithUnfenced(recorded, lost), a.Named)
 }
 
 // Classify accounts for every compute host of the cluster.

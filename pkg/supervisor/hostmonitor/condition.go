@@ -132,73 +132,95 @@ const (
 	conditionCount
 )
 
-// naming is how status shows a condition.
-type naming struct {
-	cause status.Cause
-	// pages is true if instances may be down.
-	pages bool
+// row is all that belongs to a condition.
+type row struct {
+	// name is in logs and in the JSON of status, so it must not change.
+	name string
+	// The other fields are zero unless a host in this condition is named.
+	cause   status.Cause
+	urgency urgency
+	message messenger
 }
 
-// namings has a row for each condition in which a host is named.
-var namings = map[condition]naming{
-	unconfirmed:              {status.FencingFailed, true},
-	unconfirmedReachable:     {status.FencingFailed, true},
-	unconfirmedReset:         {status.FencingFailed, true},
-	confirmedReachable:       {status.FencingFailed, true},
-	confirmedWrites:          {status.FencingFailed, true},
-	confirmedHeartbeat:       {status.FencingFailed, true},
-	confirmedUnprobeable:     {status.FencingFailed, true},
-	confirmedNovaUnavailable: {status.FencingFailed, true},
-	confirmedEarly:           {status.FencingFailed, true},
-	confirmedOff:             {status.FencingFailed, true},
-	lostWithoutFencing:       {status.FencingOff, true},
-	lostWithoutQuorum:        {status.NoQuorum, true},
-	notRecorded:              {status.NoHook, true},
-	resetAlive:               {status.Watchdog, true},
-	resetUnproven:            {status.Watchdog, true},
-	resetOff:                 {status.Watchdog, true},
-	shutDown:                 {status.ShutDown, true},
-	notBack:                  {status.ShutDown, true},
-	lost:                     {status.Lost, true},
-	silent:                   {status.Silent, true},
-	onlyHeard:                {status.NotMonitored, true},
-	neverReached:             {status.Lost, true},
-	rebooted:                 {status.Rebooted, true},
-	computeDownAfterBoot:     {status.ComputeDown, true},
-	awaitsBootRecord:         {status.ComputeDown, true},
-	guestsMayBeOff:           {status.Unknown, true},
-	unexplained:              {status.Unknown, true},
-	unhealthy:                {status.Unhealthy, true},
-	noHook:                   {status.NoHook, false},
-	notMonitored:             {status.NotMonitored, false},
-	parked:                   {status.Parked, false},
-	booting:                  {status.Unknown, false},
-	withoutQuorum:            {status.NoQuorum, false},
-	computeDown:              {status.ComputeDown, false},
-	emptyAndDown:             {status.Lost, false},
-	unknownToNova:            {status.UnknownHost, false},
-	cellDown:                 {status.NovaUnavailable, false},
-	uninspected:              {status.Unknown, false},
-	unhealthyAndIdle:         {status.Unhealthy, false},
-	unfenceable:              {status.Unfenceable, false},
-	noLibvirt:                {status.NoLibvirt, false},
-	disksNotChosen:           {status.LocalDisksNotChosen, false},
-	disksUnreachable:         {status.DisksUnreachable, false},
-	disksNotShared:           {status.DisksNotShared, false},
-	storageLost:              {status.StorageLost, false},
-	cannotLook:               {status.NoMonitor, false},
+// urgency is critical if instances may be down.
+type urgency bool
+
+const critical, warning urgency = true, false
+
+var conditions [conditionCount]row
+
+// The messages ask about conditions in turn, which Go forbids in a variable's initializer.
+func init() {
+	conditions = [conditionCount]row{
+		pending:                  {name: "pending"},
+		protected:                {name: "protected"},
+		recovering:               {name: "recovering"},
+		leftToOperator:           {name: "in_maintenance"},
+		unused:                   {name: "unused"},
+		sharesCause:              {name: "shares_cause"},
+		noFencingProblem:         {name: "no_fencing_problem"},
+		awaited:                  {name: "awaited"},
+		unconfirmed:              {"unconfirmed", status.FencingFailed, critical, fencingMessage(unfenced.unconfirmed)},
+		unconfirmedReachable:     {"unconfirmed_reachable", status.FencingFailed, critical, fencingMessage(unfenced.unconfirmedReachable)},
+		unconfirmedReset:         {"unconfirmed_reset", status.FencingFailed, critical, fencingMessage(unfenced.unconfirmedReset)},
+		confirmedReachable:       {"confirmed_reachable", status.FencingFailed, critical, fencingMessage(unfenced.confirmedReachable)},
+		confirmedWrites:          {"confirmed_writes", status.FencingFailed, critical, fencingMessage(unfenced.confirmedWrites)},
+		confirmedHeartbeat:       {"confirmed_heartbeat", status.FencingFailed, critical, fencingMessage(unfenced.confirmedHeartbeat)},
+		confirmedUnprobeable:     {"confirmed_unprobeable", status.FencingFailed, critical, fencingMessage(unfenced.confirmedUnprobeable)},
+		confirmedNovaUnavailable: {"confirmed_nova_unavailable", status.FencingFailed, critical, fencingMessage(unfenced.confirmedNovaUnavailable)},
+		confirmedEarly:           {"confirmed_early", status.FencingFailed, critical, fencingMessage(unfenced.confirmedEarly)},
+		confirmedOff:             {"confirmed_off", status.FencingFailed, critical, fencingMessage(unfenced.confirmedEarly)},
+		lostWithoutFencing:       {"lost_without_fencing", status.FencingOff, critical, fencingMessage(unfenced.lostWithoutFencing)},
+		lostWithoutQuorum:        {"lost_without_quorum", status.NoQuorum, critical, fencingMessage(unfenced.lostWithoutQuorum)},
+		notRecorded:              {"not_recorded", status.NoHook, critical, fencingMessage(unfenced.notRecorded)},
+		resetAlive:               {"reset_alive", status.Watchdog, critical, fencingMessage(unfenced.resetAlive)},
+		resetUnproven:            {"reset_unproven", status.Watchdog, critical, fencingMessage(unfenced.resetUnproven)},
+		resetOff:                 {"reset_off", status.Watchdog, critical, fencingMessage(unfenced.resetUnproven)},
+		shutDown:                 {"shut_down", status.ShutDown, critical, subjectMessage(subject.shutDownMessage)},
+		notBack:                  {"not_back", status.ShutDown, critical, subjectMessage(subject.notBackMessage)},
+		lost:                     {"lost", status.Lost, critical, subjectMessage(subject.lostMessage)},
+		silent:                   {"silent", status.Silent, critical, hostMessage(host.silenceMessage)},
+		onlyHeard:                {"only_heard", status.NotMonitored, critical, subjectMessage(subject.areOnlyHeard)},
+		neverReached:             {"never_reached", status.Lost, critical, subjectMessage(subject.wereNeverReached)},
+		rebooted:                 {"rebooted", status.Rebooted, critical, subjectMessage(subject.guestsAreOff)},
+		computeDownAfterBoot:     {"compute_down_after_boot", status.ComputeDown, critical, subjectMessage(subject.computeDownAfterBootMessage)},
+		awaitsBootRecord:         {"awaits_boot_record", status.ComputeDown, critical, subjectMessage(subject.awaitsBootRecordMessage)},
+		guestsMayBeOff:           {"guests_may_be_off", status.Unknown, critical, subjectMessage(subject.guestsMayBeOffMessage)},
+		unexplained:              {"unexplained", status.Unknown, critical, subjectMessage(subject.unexplainedMessage)},
+		unhealthy:                {"unhealthy", status.Unhealthy, critical, hostMessage(host.ownHealthMessage)},
+		noHook:                   {"no_hook", status.NoHook, warning, subjectMessage(subject.levelHasNoHook)},
+		notMonitored:             {"not_monitored", status.NotMonitored, warning, subjectMessage(subject.notMonitoredMessage)},
+		parked:                   {"parked", status.Parked, warning, subjectMessage(subject.isParked)},
+		booting:                  {"booting", status.Unknown, warning, subjectMessage(subject.areBooting)},
+		withoutQuorum:            {"without_quorum", status.NoQuorum, warning, subjectMessage(subject.withoutQuorumMessage)},
+		computeDown:              {"compute_down", status.ComputeDown, warning, subjectMessage(subject.computeDownMessage)},
+		emptyAndDown:             {"empty_and_down", status.Lost, warning, subjectMessage(subject.emptyAndDownMessage)},
+		unknownToNova:            {"unknown_to_nova", status.UnknownHost, warning, subjectMessage(subject.unknownToNovaMessage)},
+		cellDown:                 {"cell_down", status.NovaUnavailable, warning, subjectMessage(subject.cellDownMessage)},
+		uninspected:              {"uninspected", status.Unknown, warning, subjectMessage(subject.uninspectedMessage)},
+		unhealthyAndIdle:         {"unhealthy_and_idle", status.Unhealthy, warning, hostMessage(host.ownHealthMessage)},
+		noLibvirt:                {"no_libvirt", status.NoLibvirt, warning, subjectMessage(subject.libvirtIsLost)},
+		unfenceable:              {"unfenceable", status.Unfenceable, warning, subjectMessage(subject.cannotBeFenced)},
+		disksNotChosen:           {"local_disks_not_chosen", status.LocalDisksNotChosen, warning, hostMessage(host.diskMessage)},
+		disksUnreachable:         {"disks_unreachable", status.DisksUnreachable, warning, hostMessage(host.diskMessage)},
+		disksNotShared:           {"disks_not_shared", status.DisksNotShared, warning, hostMessage(host.diskMessage)},
+		storageLost:              {"storage_lost", status.StorageLost, warning, hostMessage(host.diskMessage)},
+		cannotLook:               {"monitor_cannot_look", status.NoMonitor, warning, hostMessage(host.diskMessage)},
+	}
 }
 
-func (c condition) isNamed() bool { return namings[c].cause != "" }
+func (c condition) String() string { return conditions[c].name }
+
+func (c condition) isNamed() bool { return conditions[c].cause != "" }
 
 // pages reports whether instances may be down.
-func (c condition) pages() bool { return namings[c].pages }
+func (c condition) pages() bool { return conditions[c].urgency == critical }
 
 // isFailedFencing reports whether the host's fencing has failed.
-func (c condition) isFailedFencing() bool { return namings[c].cause == status.FencingFailed }
+func (c condition) isFailedFencing() bool { return conditions[c].cause == status.FencingFailed }
 
 // isUnhealthy reports whether the host is named for a health attribute.
-func (c condition) isUnhealthy() bool { return namings[c].cause == status.Unhealthy }
+func (c condition) isUnhealthy() bool { return conditions[c].cause == status.Unhealthy }
 
 // isUnrecorded reports whether the cluster has lost or fenced the host without a record, and no fencing has failed.
 func (c condition) isUnrecorded() bool {

@@ -266,3 +266,10 @@ func TestASparingIsNoAttemptToPowerOff(t *testing.T) {
 		}
 	}
 }
+
+func (c condition) fencingMessage(node, name string, instances int, whyNotOff string) record.Message {
+	if !c.isNamed() {
+		return record.Message{}
+	}
+	return conditions[c].message.(fencingMessage)(unfenced{node, name, instances, whyNotOff})
+}

@@ -15,7 +15,7 @@ import (
 
 func TestConditionsHaveDistinctNames(t *testing.T) {
 	for c := range conditionCount {
-		if first := slices.Index(conditionNames[:], c.String()); c.String() == "" || first != int(c) {
+		if first := slices.IndexFunc(conditions[:], func(r row) bool { return r.name == c.String() }); c.String() == "" || first != int(c) {
 			t.Errorf("condition %d has the name %q, which is empty or taken", c, c)
 		}
 	}

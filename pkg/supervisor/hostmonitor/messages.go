@@ -19,12 +19,46 @@ import (
 // manyHosts is the number of hosts with one cause from which they share one message.
 const manyHosts = 3
 
+// messenger words the message of a condition.
+type messenger interface {
+	// about returns the message for h, which is one of the hosts in the condition c.
+	about(c condition, h host, alike []host) record.Message
+}
+
+// subjectMessage is a message that many hosts share.
+type subjectMessage func(subject) record.Message
+
+func (m subjectMessage) about(_ condition, h host, alike []host) record.Message {
+	return m(subjectOf(alike, h))
+}
+
+// hostMessage is a message that chooses its subject itself.
+type hostMessage func(h host, alike []host) record.Message
+
+func (m hostMessage) about(_ condition, h host, alike []host) record.Message { return m(h, alike) }
+
+// silenceMessage is about all silent hosts, even if they are only two.
+func (host) silenceMessage(alike []host) record.Message { return subject(alike).areSilent() }
+
+func (h host) ownHealthMessage([]host) record.Message { return h.healthMessage() }
+
+// fencingMessage is a message about one host that the cluster has lost.
+type fencingMessage func(unfenced) record.Message
+
+func (m fencingMessage) about(c condition, h host, _ []host) record.Message {
+	message := h.withFencingOffer(c, m(unfenced{h.name, h.novaName(), h.instances(), h.whyNotOff()}))
+	if c == unconfirmed && h.stillWrites() {
+		message.Action = record.Steps("Repair its network.", "Or evacuate it. "+message.Action)
+	}
+	return message
+}
+
 // entries returns the entries of status for hosts that are all in the condition c.
 func (c condition) entries(hosts []host) []status.Host {
 	var all []status.Host
 	for _, h := range hosts {
 		entry := status.Host{
-			Host: h.novaName(), Phase: status.Unprotected, Cause: namings[c].cause, Condition: c.String(),
+			Host: h.novaName(), Phase: status.Unprotected, Cause: conditions[c].cause, Condition: c.String(),
 			Since: h.now, Updated: h.now,
 		}
 		if h.name != entry.Host {
@@ -36,7 +70,7 @@ func (c condition) entries(hosts []host) []status.Host {
 		if c.pages() {
 			entry.Phase, entry.Total = status.Unfenced, h.count.total
 		}
-		message := c.message(subjectOf(hosts, h))
+		message := conditions[c].message.about(c, h, hosts)
 		switch {
 		case c == lostWithoutQuorum && h.clusterStarts:
 			message = clusterIsStarting()
@@ -46,16 +80,6 @@ func (c condition) entries(hosts []host) []status.Host {
 			if len(h.fencings) > 0 {
 				entry.Updated = h.fencings[0].Completed
 			}
-			message = h.withFencingOffer(c, c.fencingMessage(h.name, entry.Host, h.instances(), h.whyNotOff()))
-			if c == unconfirmed && h.stillWrites() {
-				message.Action = record.Steps("Repair its network.", "Or evacuate it. "+message.Action)
-			}
-		case c == silent: // two hosts share one message too
-			message = c.message(hosts)
-		case c.isUnhealthy():
-			message = h.healthMessage()
-		case c.isAboutDisks():
-			message = h.diskMessage(hosts)
 		case h.isExplainedByMount(c):
 			message = h.mountMessage(message)
 		case c == rebooted:
@@ -136,85 +160,88 @@ func argumentsOr(placeholder string, names []string) string {
 	return placeholder
 }
 
-// message returns the message for a condition of judgeEvidence, or noHook.
-func (c condition) message(s subject) record.Message {
-	down := record.Message{Reason: record.ReasonNotRecorded}
-	warning := record.Message{Reason: record.ReasonUnprotected}
-	with := func(m record.Message, problem, next, action string) record.Message {
-		m.Problem, m.Next, m.Action = fmt.Sprintf(problem, s), next, action
-		return m
+// message returns a message whose problem is a format, in which %s names the hosts.
+func (s subject) message(reason record.Reason, problem, next, action string) record.Message {
+	return record.Message{Reason: reason, Problem: fmt.Sprintf(problem, s), Next: next, Action: action}
+}
+
+const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
+
+func (s subject) shutDownMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
+}
+
+func (s subject) notBackMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Announced a reboot, and not back: %s.", s.outlook(),
+		record.Steps("Check its console.", s.waitOrEvacuate(false)))
+}
+
+func (s subject) lostMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
+}
+
+func (s subject) computeDownAfterBootMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "nova-compute is down after a possible reboot of %s.",
+		"Guests may be off. nova-evac inspects them when nova-compute runs.", checkCompute)
+}
+
+func (s subject) awaitsBootRecordMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Booted, and the gate holds nova-compute until that is recorded: %s.", fmt.Sprintf(
+		"A supervisor records it once Nova answers, and then starts the guests. The gate waits %d minutes at most.",
+		int(timing.BootRecordWait.Minutes())), "To see what fails: nova-evac check")
+}
+
+func (s subject) guestsMayBeOffMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Up again after a possible reboot: %s.",
+		"Guests may be off. nova-evac inspects them as soon as Nova answers.",
+		"If this lasts, check the logs of the supervisor and of nova-compute.")
+}
+
+func (s subject) unexplainedMessage() record.Message {
+	return s.message(record.ReasonNotRecorded, "Down in Nova for an unknown reason: %s.",
+		"The machine cannot be probed, and Pacemaker shows no failure.",
+		"Check its console. If it has failed: nova-evac host --fence "+s.arguments())
+}
+
+func (s subject) notMonitoredMessage() record.Message {
+	return s.message(record.ReasonUnprotected, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.",
+		s.howToMonitor())
+}
+
+func (s subject) withoutQuorumMessage() record.Message {
+	return s.message(record.ReasonUnprotected, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
+		"Start the controllers that are down. To list them: crm_mon -1")
+}
+
+func (s subject) computeDownMessage() record.Message {
+	if s[0].nova.Service.ForcedDown {
+		return s.message(record.ReasonUnprotected, "Forced down in Nova, although the machine is on: %s.",
+			"nova-evac has no record, and changes nothing.",
+			"To return it to service: nova-evac admit "+s.arguments())
 	}
-	const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
-	switch c {
-	case shutDown:
-		return with(down, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
-	case notBack:
-		return with(down, "Announced a reboot, and not back: %s.", s.outlook(),
-			record.Steps("Check its console.", s.waitOrEvacuate(false)))
-	case lost:
-		return with(down, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
-	case silent:
-		return s.areSilent()
-	case onlyHeard:
-		return s.areOnlyHeard()
-	case booting:
-		return s.areBooting()
-	case neverReached:
-		return s.wereNeverReached()
-	case rebooted:
-		return s.guestsAreOff()
-	case computeDownAfterBoot:
-		return with(down, "nova-compute is down after a possible reboot of %s.",
-			"Guests may be off. nova-evac inspects them when nova-compute runs.", checkCompute)
-	case awaitsBootRecord:
-		return with(down, "Booted, and the gate holds nova-compute until that is recorded: %s.", fmt.Sprintf(
-			"A supervisor records it once Nova answers, and then starts the guests. The gate waits %d minutes at most.",
-			int(timing.BootRecordWait.Minutes())), "To see what fails: nova-evac check")
-	case guestsMayBeOff:
-		return with(down, "Up again after a possible reboot: %s.",
-			"Guests may be off. nova-evac inspects them as soon as Nova answers.",
-			"If this lasts, check the logs of the supervisor and of nova-compute.")
-	case unexplained:
-		return with(down, "Down in Nova for an unknown reason: %s.",
-			"The machine cannot be probed, and Pacemaker shows no failure.",
-			"Check its console. If it has failed: nova-evac host --fence "+s.arguments())
-	case noHook:
-		return s.levelHasNoHook()
-	case notMonitored:
-		return with(warning, "Not monitored by Pacemaker: %s.", "A failure would not be detected in time.",
-			s.howToMonitor())
-	case parked:
-		return s.isParked()
-	case withoutQuorum:
-		return with(warning, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
-			"Start the controllers that are down. To list them: crm_mon -1")
-	case computeDown:
-		if s[0].nova.Service.ForcedDown {
-			return with(warning, "Forced down in Nova, although the machine is on: %s.",
-				"nova-evac has no record, and changes nothing.",
-				"To return it to service: nova-evac admit "+s.arguments())
-		}
-		return with(warning, "nova-compute is down on %s.",
-			"The machine is on, and no instance is known to be down.", checkCompute)
-	case emptyAndDown:
-		return with(warning, "Down, without running instances: %s.", "There is nothing to evacuate.", record.Steps(
-			s.howToPowerOn(),
-			"If it is meant to be down: openstack compute service set --disable "+s[:1].arguments()+" nova-compute"))
-	case unknownToNova:
-		return with(warning, "No single host in Nova matches %s.", "If it fails, it is not evacuated.",
-			"To see what is missing: nova-evac check")
-	case cellDown:
-		return with(record.Message{Reason: record.ReasonNovaUnavailable}, "Nova does not reach the cell of %s.",
-			"It is unknown whether instances are down.", "Check the cell's database and message queue.")
-	case noLibvirt:
-		return s.libvirtIsLost()
-	case unfenceable:
-		return s.cannotBeFenced()
-	case uninspected:
-		return with(warning, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
-			"Check the logs of the supervisor and of nova-compute.")
-	}
-	return record.Message{}
+	return s.message(record.ReasonUnprotected, "nova-compute is down on %s.",
+		"The machine is on, and no instance is known to be down.", checkCompute)
+}
+
+func (s subject) emptyAndDownMessage() record.Message {
+	return s.message(record.ReasonUnprotected, "Down, without running instances: %s.", "There is nothing to evacuate.", record.Steps(
+		s.howToPowerOn(),
+		"If it is meant to be down: openstack compute service set --disable "+s[:1].arguments()+" nova-compute"))
+}
+
+func (s subject) unknownToNovaMessage() record.Message {
+	return s.message(record.ReasonUnprotected, "No single host in Nova matches %s.", "If it fails, it is not evacuated.",
+		"To see what is missing: nova-evac check")
+}
+
+func (s subject) cellDownMessage() record.Message {
+	return s.message(record.ReasonNovaUnavailable, "Nova does not reach the cell of %s.",
+		"It is unknown whether instances are down.", "Check the cell's database and message queue.")
+}
+
+func (s subject) uninspectedMessage() record.Message {
+	return s.message(record.ReasonUnprotected, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
+		"Check the logs of the supervisor and of nova-compute.")
 }
 
 // outlook says whether nova-evac will fence hosts that are gone.

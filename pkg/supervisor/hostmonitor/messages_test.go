@@ -17,12 +17,15 @@ func TestEachNamedConditionHasAMessage(t *testing.T) {
 		name := fmt.Sprintf("compute-%d.example.org", n)
 		hosts = append(hosts, host{Memory: &Memory{}, name: name, cover: cluster.Cover{Plug: name}})
 	}
-	for c := range namings {
-		if c.isFailedFencing() || c.isUnrecorded() || c.isUnhealthy() || c.isAboutDisks() {
+	for c := range conditionCount {
+		if hasMessage := conditions[c].message != nil; hasMessage != c.isNamed() {
+			t.Errorf("%s: got a message: %v, want %v", c, hasMessage, c.isNamed())
+		}
+		if !c.isNamed() || c.isFailedFencing() || c.isUnrecorded() || c.isUnhealthy() || c.isAboutDisks() {
 			continue
 		}
 		for _, n := range []int{1, manyHosts, len(hosts)} {
-			m := c.message(hosts[:n])
+			m := conditions[c].message.about(c, hosts[0], hosts[:n])
 			wording.CheckMessage(t, m)
 			if !strings.Contains(m.Problem, hosts[0].name) {
 				t.Errorf("it names no host: %s", m)
@@ -40,7 +43,7 @@ func TestAnEmptyHostThatIsParkedAndOffCanBePoweredOn(t *testing.T) {
 		if isParked {
 			h.cover.Connection.Parked = cluster.Left
 		}
-		if m := emptyAndDown.message(subject{h}); strings.Contains(m.Action, "nova-evac admit c1") != isParked {
+		if m := (subject{h}).emptyAndDownMessage(); strings.Contains(m.Action, "nova-evac admit c1") != isParked {
 			t.Errorf("parked: %v: got %q", isParked, m.Action)
 		}
 	}

@@ -1,12 +1,10 @@
 package hostmonitor
 
 import (
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
-	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
 // This file classifies hosts that have no record although no fencing has failed. failed_fencing.go has the other cases.
@@ -91,53 +89,4 @@ func (h host) judgeReset(f cluster.Fencing) condition {
 		return awaited
 	}
 	return state
-}
-
-// unrecordedMessage implements fencingMessage for the conditions of this file. count is a sentence that gives the
-// number of instances on the host.
-func (c condition) unrecordedMessage(node, name, count string) record.Message {
-	manualAction := "Verify that it is off: " +
-		"an instance still running there would run on two hosts and can corrupt its disk. " +
-		"Then run: nova-evac host --i-have-powered-it-off " + name
-	const nothing = "nova-evac does not evacuate it automatically."
-	assumed := "The cluster assumes that the watchdog has reset " + node
-	switch c {
-	case lostWithoutFencing:
-		return record.Message{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster has lost " + node + " while fencing was disabled. " + count + ".",
-			Next:    nothing, Action: manualAction}
-	case lostWithoutQuorum:
-		return record.Message{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster has lost " + node + ", and cannot fence it without quorum. " + count + ".",
-			Next:    "It is fenced and evacuated when quorum is restored.",
-			Action:  "Start the controllers that are down. To list them: crm_mon -1"}
-	case notRecorded:
-		return record.Message{Reason: record.ReasonNotRecorded,
-			Problem: "The cluster considers " + node + " fenced, but no hook has recorded it. " + count + ".",
-			Next:    nothing, Action: manualAction}
-	case resetAlive:
-		return record.Message{Reason: record.ReasonNotRecorded,
-			Problem: assumed + ", but the host has shown signs of life since. " + count + ".",
-			Next:    "It has already booted, or was never reset. " + nothing, Action: manualAction}
-	case resetUnproven, resetOff:
-		return record.Message{Reason: record.ReasonNotRecorded,
-			Problem: assumed + ". " + count + ".",
-			Next: "nova-evac evacuates it when it is unreachable, " +
-				"and Nova receives heartbeats from other hosts but not from this one.",
-			Action: manualAction}
-	}
-	return record.Message{}
-}
-
-// withFencingOffer puts 'host --fence' before a message's advice to declare the host off, if that command can work. It
-// is the safe one, since it does not rest on the operator's word. After a failed fencing or a watchdog's, the host's
-// fence devices have just proved useless.
-func (h host) withFencingOffer(c condition, m record.Message) record.Message {
-	noDeviceHasFailed := c == lostWithoutFencing || c == notRecorded
-	canBeFenced := h.cover.CutsPower && h.quorum && !h.fencingOff
-	if noDeviceHasFailed && canBeFenced {
-		m.Action = record.Steps("To power it off and evacuate it: nova-evac host --fence "+h.novaName(),
-			"If that fails, "+strings.ToLower(m.Action[:1])+m.Action[1:])
-	}
-	return m
 }
