@@ -15,14 +15,9 @@ import (
 // This file has a host fenced again that is powered on before its instances have moved. Its nova-compute would start a
 // second guest of each.
 
-const (
-	// refenceMin and refenceMax limit the exponential backoff between attempts to fence a host again. The first
-	// attempts are urgent, because the host may still be booting.
-	refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
-	// disconnectTime is the timeout for the cluster to close its connection to a host before the host is fenced again.
-	// That takes a second or two, or longer if a resource on the host is slow to stop.
-	disconnectTime, disconnectPollInterval = 15 * time.Second, 500 * time.Millisecond
-)
+// refenceMin and refenceMax limit the exponential backoff between attempts to fence a host again. The first
+// attempts are urgent, because the host may still be booting.
+const refenceMin, refenceMax = 5 * time.Second, 30 * time.Second
 
 // mayRefence reports whether this supervisor should have the host fenced again.
 func (e *evacuator) mayRefence() bool {
@@ -99,27 +94,4 @@ func (e *evacuator) refence(ctx context.Context) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.power.refenceErr = err
-}
-
-// Fence has a node fenced, and returns when the node is off and recorded. disconnected is false if the cluster did not
-// close its connection to the node in time; the node is fenced regardless.
-//
-// The node is banned first, because a broken connection counts as a failure of the host. The cluster would then fence
-// the host once more, and with stonith-action=reboot power it on (seen on Pacemaker 2.1.5).
-func Fence(ctx context.Context, power Power, view func(context.Context) (cluster.View, error),
-	node string) (disconnected bool, err error) {
-	waiting, cancel := context.WithTimeout(ctx, disconnectTime)
-	defer cancel()
-	for range loop.Every(waiting, disconnectPollInterval, loop.Immediately) {
-		// Ban each time: another supervisor may just have unbanned the node.
-		if power.BanRemote(waiting, node) != nil {
-			continue
-		}
-		now, err := view(waiting)
-		if n := now.Nodes[node]; err == nil && (!n.Remote || !n.Online) {
-			disconnected = true
-			break
-		}
-	}
-	return disconnected, power.Off(ctx, node)
 }

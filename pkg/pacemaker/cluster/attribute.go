@@ -53,3 +53,18 @@ func (a Attribute) setHere(ctx context.Context, value string) error {
 	_, _, err := run(ctx, 0, "attrd_updater", args...)
 	return err
 }
+
+// parseAttributes parses the output of attrd_updater --query, which has one line per node: name="…" host="…"
+// value="…" (tools/attrd_updater.c).
+func parseAttributes(out []byte) map[string]string {
+	values := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		_, rest, _ := strings.Cut(line, `host="`)
+		host, rest, found := strings.Cut(rest, `" value="`)
+		value, _, ended := strings.Cut(rest, `"`)
+		if found && ended && value != "" {
+			values[host] = value
+		}
+	}
+	return values
+}
