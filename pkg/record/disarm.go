@@ -2,9 +2,10 @@ package record
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // AllHosts is the Host of a Disarmed that covers the whole cloud. No host has this name.
@@ -39,7 +40,7 @@ func (d Disarmed) IsTrial() bool { return d.Host == AllHosts && d.Until.IsZero()
 
 // WithoutTrial returns the windows that say that an operator is at work. A trial does not.
 func WithoutTrial(windows []Disarmed) []Disarmed {
-	return slices.DeleteFunc(slices.Clone(windows), Disarmed.IsTrial)
+	return lists.Without(windows, Disarmed.IsTrial)
 }
 
 // Encode returns the value to store: one line of key=value pairs, the reason last.

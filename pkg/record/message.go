@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Message is what an operator has to know about a host or an instance. Code decides on Reason, Urgency and Timeout; the
@@ -158,7 +160,7 @@ func sentences(parts ...string) string {
 // Steps joins alternative or consecutive actions. Each gets its own line on a screen, so that its command can be copied.
 // Empty ones are left out.
 func Steps(actions ...string) string {
-	return strings.Join(slices.DeleteFunc(slices.Clone(actions), func(a string) bool { return a == "" }), separator)
+	return strings.Join(lists.Without(actions, func(a string) bool { return a == "" }), separator)
 }
 
 // FormatTime formats a time for a Message.

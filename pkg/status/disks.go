@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -93,7 +94,7 @@ func disksReplaced(n int) string {
 // diskLines names the instances whose disks may have been replaced, all or a few, and says what to do.
 func (h Host) diskLines(all bool) (lines []string) {
 	disks := h.Arrivals.ReplacedDisks
-	named := slices.DeleteFunc(slices.Clone(disks), func(d ReplacedDisk) bool { return d.ID == "" })
+	named := lists.Without(disks, func(d ReplacedDisk) bool { return d.ID == "" })
 	if !all {
 		named = named[:min(len(named), maxFindings)]
 	}

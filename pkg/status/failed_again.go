@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file corrects the verification of instances whose new hosts have failed too. Their ports are down because those
@@ -11,7 +12,7 @@ import (
 
 // failedAgain corrects the arrivals of each entry. It removes an entry of the phase Verifying that has nothing left.
 func (s Sources) failedAgain(hosts []Host) []Host {
-	off := slices.DeleteFunc(slices.Clone(hosts), func(h Host) bool { return !h.HasRecord() || h.Power != "off" })
+	off := lists.Without(hosts, func(h Host) bool { return !h.HasRecord() || h.Power != "off" })
 	if len(off) == 0 {
 		return hosts
 	}
@@ -20,7 +21,7 @@ func (s Sources) failedAgain(hosts []Host) []Host {
 		if h.Arrivals.IsZero() {
 			continue
 		}
-		others := slices.DeleteFunc(slices.Clone(off), func(other Host) bool { return other.Host == h.Host })
+		others := lists.Without(off, func(other Host) bool { return other.Host == h.Host })
 		h.Arrivals = h.Arrivals.withoutFindingsOn(others)
 		h.Arrivals.MayBeOutdated = slices.ContainsFunc(others, func(other Host) bool {
 			return other.isUnfinished() && other.Since.After(h.Since)

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -45,7 +46,7 @@ type Past struct {
 func (p Past) Warnings(now time.Time, flappingTime time.Duration) Warnings {
 	last := slices.DeleteFunc(p.lastFailures(), func(f Failure) bool { return p.Acknowledged.Covers(f.Host, f.At) })
 	within := func(period time.Duration) []Failure {
-		return slices.DeleteFunc(slices.Clone(last), func(f Failure) bool { return now.Sub(f.At) > period })
+		return lists.Without(last, func(f Failure) bool { return now.Sub(f.At) > period })
 	}
 	w := Warnings{Failed: within(FailedWithin), Acknowledged: p.Acknowledged}
 	recent := slices.DeleteFunc(within(flappingTime), func(f Failure) bool { return f.Host == record.AllHosts })

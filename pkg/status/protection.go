@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Protection says which hosts would be evacuated if they failed now, provided that a supervisor runs.
@@ -81,7 +82,7 @@ func (s Snapshot) AllowingUnfenceable(nodes []string) Snapshot {
 		if allowed.Cause != Unfenceable || allowed.Host == record.AllHosts {
 			continue
 		}
-		s.Hosts = slices.DeleteFunc(slices.Clone(s.Hosts), func(h Host) bool { return h.Host == allowed.Host })
+		s.Hosts = lists.Without(s.Hosts, func(h Host) bool { return h.Host == allowed.Host })
 		s.Census.ProtectedNames = append(slices.Clone(s.Census.ProtectedNames), allowed.Host)
 	}
 	return s

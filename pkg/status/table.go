@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -66,7 +67,7 @@ var dropped = []string{"SINCE", "POWER", "STAY", "FAILED"}
 
 // columns returns those whose values the viewer gets.
 func (v Viewer) columns() []column {
-	return slices.DeleteFunc(slices.Clone(columns), func(c column) bool {
+	return lists.Without(columns, func(c column) bool {
 		return v.Width > 0 && slices.Contains(forScripts, c.title)
 	})
 }

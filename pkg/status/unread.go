@@ -3,6 +3,8 @@ package status
 import (
 	"slices"
 	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Source is something that has to be read before the status may say that there is nothing to do. The values are labels
@@ -57,7 +59,7 @@ func (u Unread) With(source Source, isUnread bool) Unread {
 
 // Without removes a source that the caller has read itself. It does not modify u.
 func (u Unread) Without(source Source) Unread {
-	return slices.DeleteFunc(slices.Clone(u), func(s Source) bool { return s == source })
+	return lists.Without(u, func(s Source) bool { return s == source })
 }
 
 // Has reports whether any of the sources is unread.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // unstableAfter is the number of evacuations within flapping_time from which a host is reported. Two may be one fault
@@ -29,7 +30,7 @@ func (f Failures) Among(census *Census) Failures {
 // UnstableHosts returns an entry for each host that has failed repeatedly within a period before now, by Nova's clock.
 func (f Failures) UnstableHosts(now time.Time, within time.Duration) (entries []Host) {
 	for _, host := range slices.Sorted(maps.Keys(f)) {
-		recent := slices.DeleteFunc(slices.Clone(f[host]), func(at time.Time) bool { return now.Sub(at) > within })
+		recent := lists.Without(f[host], func(at time.Time) bool { return now.Sub(at) > within })
 		if len(recent) < unstableAfter {
 			continue
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -116,7 +117,7 @@ func (w Warnings) hosts() []string {
 // the entries needs none.
 func (w Warnings) remarks(entries []Host) (texts []string) {
 	isListed := func(f Failure) bool { return slices.ContainsFunc(Named(entries, f.Host), Host.HasRecord) }
-	if past := slices.DeleteFunc(slices.Clone(w.Failed), isListed); len(past) > 0 {
+	if past := lists.Without(w.Failed, isListed); len(past) > 0 {
 		text := w.withBMCEntries(describeFailures(past), past[:min(len(past), maxWarned)])
 		texts = append(texts, record.Steps(text, "Once you know why: nova-evac acknowledge --all"))
 	}

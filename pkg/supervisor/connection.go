@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -23,7 +24,7 @@ func (w *watch) reconnect(ctx context.Context, records []record.Stored) error {
 		nodes[r.NodeName()] = ""
 		delete(w.configuration.unrecorded, r.NodeName())
 	}
-	off := slices.DeleteFunc(slices.Clone(records), func(r record.Stored) bool {
+	off := lists.Without(records, func(r record.Stored) bool {
 		return r.Err != nil || r.Power != record.PowerOff
 	})
 	results, err := w.s.facts.Probe(ctx, nodes)
@@ -31,7 +32,7 @@ func (w *watch) reconnect(ctx context.Context, records []record.Stored) error {
 		return err
 	}
 	var errs []error
-	connectable := slices.DeleteFunc(slices.Clone(banned), func(node string) bool {
+	connectable := lists.Without(banned, func(node string) bool {
 		return results[node] != cluster.Connectable || w.mayBeFencedManually(node)
 	})
 	if len(connectable) > 0 {

@@ -9,14 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 const (
@@ -135,16 +134,14 @@ func firstClaimant(host string, supervisors int) int {
 // claimAll claims records. The work on a host begins as soon as its claim is written.
 func (t *takeover) claimAll(ctx context.Context, free []freeRecord) {
 	errs := make([]error, len(free))
-	var claiming errgroup.Group
-	claiming.SetLimit(claimConcurrency)
+	claiming := parallel.Limited(claimConcurrency)
 	for n, f := range free {
-		claiming.Go(func() error {
+		claiming.Go(func() {
 			errs[n] = t.claim(ctx, f)
 			t.s.beat()
-			return nil
 		})
 	}
-	_ = claiming.Wait()
+	claiming.Wait()
 	for n, f := range free {
 		t.claimErrors.Observe(errs[n], t.s.Log.WithField("host", f.record.Host), "claim it")
 	}

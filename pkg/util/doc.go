@@ -1,6 +1,7 @@
 // Package util is the folder of the leaves, which know nothing of records, hosts or instances.
 //
 //	timing, loop, prefetch    assumed durations, waiting, and queries in the background
+//	lists, parallel           filtering, and calls with a limit on their concurrency
 //	safefile, systemca        files and certificates
 //	mounts                    the kernel's table of mounts, and the list of those that a gate wants
 //	screen, suggest           text for people

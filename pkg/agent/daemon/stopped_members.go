@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -69,7 +70,7 @@ func unexpectedlyStopped(s status.Sources) []string {
 	if slices.ContainsFunc(s.Disarmed, func(d record.Disarmed) bool { return d.Host == record.AllHosts && !d.IsTrial() }) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.Controllers.WithoutPacemaker), func(node string) bool {
+	return lists.Without(s.Controllers.WithoutPacemaker, func(node string) bool {
 		isNode := func(host string) bool { return hostname.Matches(node, host) }
 		return s.Census != nil && slices.ContainsFunc(s.Census.Maintenance, isNode)
 	})

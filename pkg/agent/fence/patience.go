@@ -10,12 +10,11 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // Patience is the fence agent fence_nova_patience, which keeps healthy hosts powered on during a network failure. It is
@@ -177,23 +176,21 @@ func (p *Patience) off(ctx context.Context, node string, patience time.Duration)
 // unreachable probes all nodes but except, and returns those that do not respond.
 func (p *Patience) unreachable(ctx context.Context, nodes []string, except string) (unreachable []string) {
 	var mu sync.Mutex
-	var probes errgroup.Group
-	probes.SetLimit(maxConcurrentProbes)
+	probes := parallel.Limited(maxConcurrentProbes)
 	for _, node := range nodes {
 		if node == except {
 			continue
 		}
-		probes.Go(func() error {
+		probes.Go(func() {
 			result, err := p.Probe(ctx, node)
 			if err == nil && result == cluster.Unreachable || errors.Is(err, cluster.ErrUnresolved) {
 				mu.Lock()
 				defer mu.Unlock()
 				unreachable = append(unreachable, node)
 			}
-			return nil
 		})
 	}
-	_ = probes.Wait() // no goroutine returns an error
+	probes.Wait()
 	return unreachable
 }
 

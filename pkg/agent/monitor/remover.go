@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
-	"golang.org/x/sync/errgroup"
 
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file decides on the host which guest may be removed.
@@ -159,16 +159,15 @@ func (r *Remover) inspectAll(ctx context.Context, domains []protocol.Domain,
 	isAsked map[string]bool) map[string]Inspection {
 	var mu sync.Mutex
 	inspections := map[string]Inspection{}
-	var group errgroup.Group
-	group.SetLimit(maxInspections)
+	group := parallel.Limited(maxInspections)
 	for _, domain := range domains {
 		if !isAsked[domain.ID] {
 			continue
 		}
-		group.Go(func() error {
+		group.Go(func() {
 			inspection, err := r.options.Hypervisor.Inspect(ctx, domain.ID)
 			if errors.Is(err, ErrNoDomain) {
-				return nil
+				return
 			}
 			if err != nil {
 				r.options.Log.Debugf("inspect the domain of %s: %v", domain.ID, err)
@@ -177,10 +176,9 @@ func (r *Remover) inspectAll(ctx context.Context, domains []protocol.Domain,
 			mu.Lock()
 			defer mu.Unlock()
 			inspections[domain.ID] = inspection
-			return nil
 		})
 	}
-	_ = group.Wait() // none fails
+	group.Wait()
 	return inspections
 }
 

@@ -9,13 +9,13 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	protocol "github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Server answers each connection that proves the key with one Report, or with the answer to one DiskQuestion,
@@ -99,7 +99,7 @@ func (s *serving) exchange(ctx context.Context, plain net.Conn, leave func()) er
 	}
 	// A list without the client's protocol would fail the handshake. An empty one tells it that the monitor is too old.
 	conn := tls.Server(plain, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		config.NextProtos = slices.DeleteFunc(slices.Clone(hello.SupportedProtos), s.lacks)
+		config.NextProtos = lists.Without(hello.SupportedProtos, s.lacks)
 		return config, nil
 	}})
 	defer conn.Close()

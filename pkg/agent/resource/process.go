@@ -14,6 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
@@ -78,20 +80,18 @@ func (p process) alive() bool {
 	return err == nil && len(threads) > 1
 }
 
-// procStat returns a process's state, and its start time in clock ticks since boot (proc(5), /proc/pid/stat, fields 3
-// and 22). Both are empty if the process is gone.
+// procStat returns a process's state, and its start time in clock ticks since boot. Both are empty if the process is
+// gone.
 func procStat(pid int) (state, started string) {
-	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	process, err := procfs.NewProc(pid)
 	if err != nil {
 		return "", ""
 	}
-	// The second field, the command, may contain spaces and parentheses.
-	_, afterCommand, _ := strings.CutLast(string(data), ")")
-	fields := strings.Fields(afterCommand)
-	if len(fields) < 20 {
+	stat, err := process.Stat()
+	if err != nil {
 		return "", ""
 	}
-	return fields[0], fields[19]
+	return stat.State, strconv.FormatUint(stat.Starttime, 10)
 }
 
 // LogMode is the mode of a newly created log file.

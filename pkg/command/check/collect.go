@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Collector queries the records, the cluster and the cloud for the Facts of a check. It changes nothing.
@@ -189,8 +190,8 @@ func (c Collector) queryCluster(ctx context.Context) (Cluster, error) {
 	state.WriteErr = store.Pacemaker{}.Try(ctx)
 	state.Results = cluster.Results(state.Config.Status)
 	if state.Config.HasACLs() {
-		connections := slices.DeleteFunc(slices.Clone(state.Config.Primitives),
-			func(p cib.Primitive) bool { return !p.IsConnection() })
+		connections := lists.Filter(state.Config.Primitives,
+			func(p cib.Primitive) bool { return p.IsConnection() })
 		state.Access, state.AccessErr = cluster.AccessOf(ctx, text, cib.IDs(connections))
 	}
 	risksSplitBrain := state.Config.MaySpareSingleton()

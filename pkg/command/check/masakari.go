@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // MasakariReportMaxAge is how long a report of Masakari's host monitor counts as evidence that the monitor is running.
@@ -20,7 +21,7 @@ func (ck *checker) checkMasakari(f Facts, h computeHosts) {
 	isOutside := func(s nova.Service) bool {
 		return f.Cluster != nil && !slices.ContainsFunc(h.nodes, func(n node) bool { return n.match.Service.Host == s.Host })
 	}
-	ours := slices.DeleteFunc(slices.Clone(c.Services.Value), isOutside)
+	ours := lists.Without(c.Services.Value, isOutside)
 	active, maybeActive := nova.MasakariOverlap(ours, c.Masakari.Value)
 	const remedy = "stop masakari-hostmonitor on every machine, or remove the hosts from their segments"
 	switch {

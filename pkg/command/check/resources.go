@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // foreignResources returns the site's own addresses and services, each by the ID that a constraint would name: that of
@@ -66,7 +67,7 @@ func (ck *checker) checkMovingResources(f Facts, h computeHosts) {
 // movesForBalance reports whether a resource, group or clone has a choice of controllers, and no stickiness. A clone is
 // sticky by default, and one sticky member holds its group. A mandatory colocation leaves its dependent no choice.
 func (c Cluster) movesForBalance(id string) bool {
-	parts := slices.DeleteFunc(slices.Clone(c.Config.Primitives), func(p cib.Primitive) bool {
+	parts := lists.Without(c.Config.Primitives, func(p cib.Primitive) bool {
 		return p.Clone != "" || cmp.Or(p.Group, p.ID) != id
 	})
 	if len(parts) == 0 || slices.ContainsFunc(parts, c.Config.IsSticky) {

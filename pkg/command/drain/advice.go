@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file words the cause of each instance, and what an operator can do.
@@ -163,7 +164,7 @@ func (v verdict) describeSetbacks(setbacks []setback) string {
 
 func (v verdict) explainFailure(byState string) (why, choices string) {
 	hasHostsReason := func(s setback) bool { return s.Reason != "" || !s.isRefusal() }
-	telling := slices.DeleteFunc(slices.Clone(v.setbacks), func(s setback) bool { return !hasHostsReason(s) })
+	telling := lists.Filter(v.setbacks, func(s setback) bool { return hasHostsReason(s) })
 	if len(telling) == 0 || v.isInError() {
 		telling = []setback{v.lastSetback()}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file moves the stopped instances, by cold migration:
@@ -68,7 +69,7 @@ func (i instance) needsColdMove() bool {
 
 // hasFailedCold reports whether no further cold migration is requested, after some that have not moved it.
 func (i instance) hasFailedCold() bool {
-	begun := slices.DeleteFunc(slices.Clone(i.cold.setbacks), setback.isRefusal)
+	begun := lists.Without(i.cold.setbacks, setback.isRefusal)
 	hasNoHostLeft := len(i.cold.setbacks) > 0 && i.hasNoChoice()
 	return hasNoHostLeft || len(begun) >= maxCopies || len(i.cold.setbacks) >= evacuate.MaxRejections
 }
@@ -148,7 +149,7 @@ func (d *Drain) askForDisk(ctx context.Context, s nova.Server, source, dest stri
 
 // coldChoiceFor is choiceFor for a stopped instance. The request always names its host.
 func (d *Drain) coldChoiceFor(i instance, all destinations, facts rules.HostFacts) choice {
-	hosts := slices.DeleteFunc(slices.Clone(all.usable), func(host string) bool {
+	hosts := lists.Without(all.usable, func(host string) bool {
 		return slices.ContainsFunc(i.cold.setbacks, func(s setback) bool { return s.named == host })
 	})
 	from := d.originOf(i.source, facts)

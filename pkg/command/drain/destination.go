@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file chooses the destinations, by the rules of an evacuation, and decides whether a migration is repeated.
@@ -237,5 +238,5 @@ func (d *Drain) routes(next []instance) map[string]nova.Route {
 }
 
 func without(all, excluded []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(one string) bool { return slices.Contains(excluded, one) })
+	return lists.Without(all, func(one string) bool { return slices.Contains(excluded, one) })
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file handles the disks that no monitor has found elsewhere, and that are not declared as shared. If a guest
@@ -51,7 +52,7 @@ func (s sharing) candidatesFor(i instance, hosts []string) []string {
 }
 
 func (s sharing) provenAmong(hosts []string) []string {
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return !slices.Contains(s.having, host) })
+	return lists.Filter(hosts, func(host string) bool { return slices.Contains(s.having, host) })
 }
 
 func (s sharing) seemsLocal(usable []string) bool {

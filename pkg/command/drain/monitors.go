@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // observeDomains notes where each instance has a guest, and adds the guests that only libvirt has on a source.
@@ -30,7 +31,7 @@ func (d *Drain) observeDomains(ctx context.Context) error {
 	}
 	hosts := slices.Sorted(maps.Keys(domains))
 	for id, i := range d.known {
-		i.activeOn = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		i.activeOn = lists.Without(hosts, func(host string) bool {
 			return host == i.source || !domains[host].isActive(id)
 		})
 		i.isOnOtherSource = slices.ContainsFunc(d.Hosts, func(host string) bool { return slices.Contains(i.activeOn, host) })

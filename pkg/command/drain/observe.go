@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/prefetch"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -167,7 +168,7 @@ func (d *Drain) observeHost(ctx context.Context, host string, isThorough bool) e
 func (d *Drain) observeUnlisted(
 	ctx context.Context, host string, listed []nova.Server, allocated []string, isThorough bool,
 ) error {
-	ids := slices.DeleteFunc(slices.Clone(allocated), func(id string) bool { return d.known[id] != nil })
+	ids := lists.Filter(allocated, func(id string) bool { return d.known[id] == nil })
 	moved := map[string]bool{}
 	for id, i := range d.known {
 		switch state := i.judge().state; {

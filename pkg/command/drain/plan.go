@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/prefetch"
 )
 
@@ -40,7 +41,7 @@ func (d *Drain) plan(ctx context.Context) (*Drain, error) {
 			return nil, fmt.Errorf("%w: no instance can migrate without the nova-compute of %s", ErrHostDown, i.source)
 		}
 	}
-	d.wereEnabled = slices.DeleteFunc(slices.Clone(d.Hosts), func(host string) bool { return !d.before[host].Enabled })
+	d.wereEnabled = lists.Filter(d.Hosts, func(host string) bool { return d.before[host].Enabled })
 	listPools, stop := prefetch.Start(ctx, d.Nova.VolumePools)
 	defer stop()
 	d.queryCloud(ctx)

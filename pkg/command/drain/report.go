@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -197,7 +198,7 @@ func (v verdict) entry(now time.Time) Entry {
 
 // In returns the entries that have one of the states.
 func (r Report) In(states ...State) []Entry {
-	return slices.DeleteFunc(slices.Clone(r.Instances), func(e Entry) bool { return !slices.Contains(states, e.State) })
+	return lists.Filter(r.Instances, func(e Entry) bool { return slices.Contains(states, e.State) })
 }
 
 func (e Entry) headline() string {

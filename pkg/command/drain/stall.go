@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file decides what becomes of a migration that would not end:
@@ -128,7 +129,7 @@ func (i *instance) postponeIfGivenWay() {
 		return
 	}
 	isOfThisTry := func(s setback) bool { return s.record.ID == i.migration.ID }
-	i.setbacks = slices.DeleteFunc(slices.Clone(i.setbacks), isOfThisTry)
+	i.setbacks = lists.Without(i.setbacks, isOfThisTry)
 	i.firstTry = firstTry{i.abortedFor, i.migration.Dest}
 	i.migration, i.requests, i.transfer = nova.Migration{}, 0, transfer{}
 }

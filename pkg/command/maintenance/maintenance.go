@@ -17,6 +17,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -119,8 +120,8 @@ func (m Command) checkWatchdogs(ctx context.Context, hosts []string, nodes map[s
 	if err != nil {
 		return err
 	}
-	atRisk := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-		return !coverage.Nodes[nodes[host]].Connection.BanResetsNode()
+	atRisk := lists.Filter(hosts, func(host string) bool {
+		return coverage.Nodes[nodes[host]].Connection.BanResetsNode()
 	})
 	if len(atRisk) == 0 {
 		return nil

@@ -7,10 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file is what an operator's command does in Nova. Nova may be down, so no error of its ends the command.
@@ -58,8 +57,7 @@ func (m Command) eachService(
 	if err == nil {
 		directory, err = m.listServices(ctx)
 	}
-	var group errgroup.Group
-	group.SetLimit(novaConcurrency)
+	group := parallel.Limited(novaConcurrency)
 	for n, host := range hosts {
 		match := directory.Named(coverage.PlugOf(host))
 		results[n].Service, results[n].name = match.Service, host
@@ -71,10 +69,10 @@ func (m Command) eachService(
 		case match.Service.Partial:
 			results[n].Err = fmt.Errorf("the cell of %s is down", match.Service.Host)
 		default:
-			group.Go(func() error { do(ctx, &results[n]); return nil })
+			group.Go(func() { do(ctx, &results[n]) })
 		}
 	}
-	_ = group.Wait() // the errors are in the results
+	group.Wait()
 	byHost := map[string]InNova{}
 	for n, host := range hosts {
 		byHost[host] = results[n]

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -91,7 +92,7 @@ func (c Plan) capacityNote() string {
 
 // storageNote says who shares the host's disks.
 func (c Plan) storageNote() string {
-	others := slices.DeleteFunc(slices.Clone(c.Storage.Hosts), func(host string) bool { return host == c.Host })
+	others := lists.Without(c.Storage.Hosts, func(host string) bool { return host == c.Host })
 	if len(others) == 0 {
 		return "Disks: in " + c.Storage.Storage() + ", where no other host finds them."
 	}

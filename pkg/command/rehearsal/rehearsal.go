@@ -21,6 +21,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Facts are the current state of the cloud and the cluster, and the failure to simulate.
@@ -244,7 +245,7 @@ func (s *simulation) reports() ([]report.Report, error) {
 	s.mu.Unlock()
 	var reports []report.Report
 	for _, r := range records {
-		of := slices.DeleteFunc(slices.Clone(events), func(e event.Event) bool { return e.Host != r.Host })
+		of := lists.Filter(events, func(e event.Event) bool { return e.Host == r.Host })
 		fenced, err := report.SelectFencing(&r, of, 0, s.Controllers[0])
 		if err != nil {
 			return nil, err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -69,7 +70,7 @@ func (i Instance) wasDown() bool {
 type downtimes []Instance
 
 func downtimesOf(instances []Instance) downtimes {
-	return slices.DeleteFunc(slices.Clone(instances), func(i Instance) bool { return !i.wasDown() })
+	return lists.Filter(instances, func(i Instance) bool { return i.wasDown() })
 }
 
 // quantiles returns the limits of the median and of the longest of the true downtimes. There must be an instance.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/status/archive"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -59,7 +60,7 @@ func (r *Report) markContinued(next Report) {
 
 // ownInstances returns the instances that no later report covers.
 func (r Report) ownInstances() []Instance {
-	return slices.DeleteFunc(slices.Clone(r.Instances), func(i Instance) bool { return i.Continued })
+	return lists.Without(r.Instances, func(i Instance) bool { return i.Continued })
 }
 
 // AllGaps returns the gaps of the period, and then those of each outage, with its name.

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -111,7 +112,7 @@ func (b *builder) restartTime(actions []nova.Action) time.Time {
 func (b *builder) recoveryOf(server nova.Server) recovery {
 	started := b.computeStarted()
 	sinceFencing, beforeFencing := splitAt(b.ActionLogs[server.ID], b.fenced)
-	sinceFencing = slices.DeleteFunc(slices.Clone(sinceFencing), func(a nova.Action) bool {
+	sinceFencing = lists.Without(sinceFencing, func(a nova.Action) bool {
 		return a.Started.Before(started.Add(-timing.ClockMargin)) // a request to a dead host has no effect
 	})
 	r := recovery{restarted: b.restartTime(sinceFencing)}

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status/event"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -46,7 +47,7 @@ func (b *builder) fencedOf(f Fencing) time.Time { return b.onNovaClock(f.Since).
 // has the time of the first.
 func (b *builder) generations() []Fencing {
 	f := b.Fencing
-	all := slices.DeleteFunc(slices.Clone(f.Earlier), func(earlier Fencing) bool { return earlier.Since.IsZero() })
+	all := lists.Without(f.Earlier, func(earlier Fencing) bool { return earlier.Since.IsZero() })
 	lacksFirst := f.Gen > 1 && (len(all) == 0 || all[0].Gen > 1)
 	if lacksFirst && f.Record != nil && f.Record.FirstFenced().Before(f.Since) {
 		all = slices.Insert(all, 0, Fencing{Gen: 1, Since: f.Record.FirstFenced().Truncate(time.Second)})

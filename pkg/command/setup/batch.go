@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // DefaultBatchSize is how many existing resources one write changes. Pacemaker restarts a fence device whose
@@ -91,7 +92,7 @@ func (t *tree) pending(changes []*cib.Element) []*cib.Element {
 		}
 		return ""
 	}
-	changes = slices.DeleteFunc(slices.Clone(changes), t.isInDeletedResource)
+	changes = lists.Without(changes, t.isInDeletedResource)
 	isPending := map[string]bool{}
 	for _, change := range changes {
 		if !t.isApplied(change) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // TransportParameter is the parameter that gives the supervisors access to RabbitMQ.
@@ -20,7 +21,7 @@ var usualTransportFiles = []string{
 
 // FindTransportFiles returns the usual files with Nova's transport_url that this machine has.
 func FindTransportFiles() []string {
-	return slices.DeleteFunc(slices.Clone(usualTransportFiles), func(path string) bool {
+	return lists.Without(usualTransportFiles, func(path string) bool {
 		_, err := os.Stat(path)
 		return err != nil
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 const (
@@ -188,7 +189,7 @@ func (b *builder) levelsOf(node string) (levels []cib.Level, unambiguous bool) {
 // powerDevicesIn returns the devices of a level that cut the power. A device that is not a resource is Pacemaker's
 // built-in watchdog.
 func (b *builder) powerDevicesIn(l cib.Level) []string {
-	return slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool {
+	return lists.Without(l.Devices, func(id string) bool {
 		p, ok := b.cfg.Primitive(id)
 		return ok && !b.cfg.CutsPower(p)
 	})
@@ -205,7 +206,7 @@ func (b *builder) unknownDevices(l cib.Level) []string {
 // withoutHooks returns the devices of a level, except for those that setup places itself: hooks, fence_evacuate, which
 // the hook replaces, and rejoin devices.
 func (b *builder) withoutHooks(l cib.Level) []string {
-	return slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool {
+	return lists.Without(l.Devices, func(id string) bool {
 		device, _ := b.cfg.Primitive(id)
 		return slices.Contains(b.hookIDs, id) || device.Alias == ocf.FenceEvacuate.Name ||
 			device.Type == cib.Rejoin

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // MasakariFlag is the flag with which an operator states that Masakari's host monitor is stopped. No API shows that.
@@ -41,7 +42,7 @@ func (b *builder) masakariEvidence() string {
 	isOutside := func(s nova.Service) bool {
 		return !slices.ContainsFunc(b.computes, func(c compute) bool { return c.host == s.Host })
 	}
-	active, maybeActive := nova.MasakariOverlap(slices.DeleteFunc(slices.Clone(b.Services), isOutside), b.Masakari)
+	active, maybeActive := nova.MasakariOverlap(lists.Without(b.Services, isOutside), b.Masakari)
 	monitor := slices.IndexFunc(b.cfg.Primitives, isHostMonitor)
 	switch {
 	case len(active) > 0:

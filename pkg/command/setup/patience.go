@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/ocf"
 	"github.com/nova-evac/nova-evac/pkg/agent/fence"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 const whyGracePeriod = "hosts that become unreachable together get a grace period before fencing, " +
@@ -59,7 +60,7 @@ func (b *builder) withWaitingDevices(c compute, levels []desiredLevel) []desired
 // withoutPatience returns levels without the fence_nova_patience device, and without those that are then empty.
 func (b *builder) withoutPatience(levels []desiredLevel) (all []desiredLevel) {
 	for _, l := range levels {
-		l.devices = slices.DeleteFunc(slices.Clone(l.devices), func(id string) bool { return id == b.patienceID })
+		l.devices = lists.Without(l.devices, func(id string) bool { return id == b.patienceID })
 		if len(l.devices) > 0 {
 			all = append(all, l)
 		}
@@ -97,7 +98,7 @@ const whyPatience = "the grace period device probes all unreachable hosts concur
 func (b *builder) updatePatience(p cib.Primitive, nodes []string) {
 	b.overrideDefaults(p, nil)
 	if list := p.Parameters["pcmk_host_list"]; list != "" {
-		missing := slices.DeleteFunc(slices.Clone(nodes), p.HasTarget)
+		missing := lists.Without(nodes, p.HasTarget)
 		list = strings.Join(append([]string{list}, missing...), " ")
 		b.setParameter(p, "pcmk_host_list", b.pruneHostList(list), whyPatience)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Removal is a plan in two writes. The Steps follow once the resources have stopped.
@@ -55,7 +56,7 @@ type Uninstallation struct {
 func PlanRemoval(s State, u Uninstallation) Removal {
 	var r Removal
 	s.Windows = record.WithoutTrial(s.Windows) // a site must not have to arm nova-evac in order to remove it
-	ours := slices.DeleteFunc(slices.Clone(s.Config.Primitives), func(p cib.Primitive) bool { return !isOurs(p) })
+	ours := lists.Filter(s.Config.Primitives, func(p cib.Primitive) bool { return isOurs(p) })
 	if len(ours) > 0 {
 		r.checkIdle(s, u.Busy)
 	}
@@ -116,7 +117,7 @@ func (r *Removal) checkIdle(s State, busy []string) {
 func (r *Removal) unhook(s State, ours []cib.Primitive) {
 	ids := cib.IDs(ours)
 	for _, l := range s.Config.Levels {
-		kept := slices.DeleteFunc(slices.Clone(l.Devices), func(id string) bool { return slices.Contains(ids, id) })
+		kept := lists.Without(l.Devices, func(id string) bool { return slices.Contains(ids, id) })
 		if len(kept) < len(l.Devices) {
 			r.First = append(r.First, setLevel(l, kept, "fence hosts without nova-evac's devices"))
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // RemovedReason is the disabled_reason of a host that has left the cluster. Every release takes it for an operator's,
@@ -58,7 +59,7 @@ func PlanHostRemoval(s State, h OldHost) HostRemoval {
 	r.Steps = append(r.Steps, deleteACLs(c, h.Node, "the host needs no access to the CIB any more")...)
 	r.IsKnown = slices.ContainsFunc(slices.Concat(c.Status.Find("node_state"), s.configuration("nodes", "node")),
 		func(e *cib.Element) bool { return e.Attr("uname") == h.Node })
-	r.Windows = slices.DeleteFunc(slices.Clone(s.Windows), func(w record.Disarmed) bool {
+	r.Windows = lists.Without(s.Windows, func(w record.Disarmed) bool {
 		return w.Host != h.Node && w.Host != service.Host
 	})
 	// nova-evac or nova-compute would end any other reason, and so enable the host.

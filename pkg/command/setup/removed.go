@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 const whyRemoved = "neither the cluster nor Nova has this host any more"
@@ -50,7 +51,7 @@ func (b *builder) removeLevels() {
 // withoutRemoved returns a device's nodes without the removed hosts. It never empties the list, because Pacemaker may
 // use a device without one for any node.
 func (b *builder) withoutRemoved(nodes []string) []string {
-	if kept := slices.DeleteFunc(slices.Clone(nodes), b.removed.Has); len(kept) > 0 {
+	if kept := lists.Without(nodes, b.removed.Has); len(kept) > 0 {
 		return kept
 	}
 	return nodes

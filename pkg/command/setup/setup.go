@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Input holds the facts from which a Proposal is made.
@@ -90,7 +91,7 @@ type Problem struct {
 
 // Missing returns the steps that are not done yet.
 func (p Proposal) Missing() []Step {
-	return slices.DeleteFunc(slices.Clone(p.Steps), func(s Step) bool { return s.Done })
+	return lists.Without(p.Steps, func(s Step) bool { return s.Done })
 }
 
 // Blocked reports whether a problem prevents all changes.

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/agent/fence"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 const (
@@ -143,7 +144,7 @@ func (b *builder) levelsAfter(steps []Step) []cib.Level {
 			levels, changed[change.ID] = append(levels, change.Level), true
 		}
 	}
-	kept := slices.DeleteFunc(slices.Clone(b.cfg.Levels), func(l cib.Level) bool { return changed[l.ID] })
+	kept := lists.Without(b.cfg.Levels, func(l cib.Level) bool { return changed[l.ID] })
 	return append(levels, kept...)
 }
 
@@ -157,7 +158,7 @@ func (b *builder) planSilenceDevices(levelSteps []Step) (unused []string) {
 	plan := func(id, agent string, waits bool) {
 		// For a node without levels, the success of this device alone would count as a fencing.
 		device, _ := b.cfg.Primitive(id)
-		added := slices.DeleteFunc(slices.Clone(b.protected), func(node string) bool {
+		added := lists.Without(b.protected, func(node string) bool {
 			return !b.spared[node] || device.HasTarget(node)
 		})
 		nodes := slices.DeleteFunc(append(device.Targets(), added...), func(node string) bool {
@@ -226,7 +227,7 @@ func (b *builder) removeDevices(ids []string) {
 	for _, l := range b.levelsAfter(b.Steps) {
 		if slices.ContainsFunc(l.Devices, isRemoved) {
 			change := SetLevel{Level: l, Old: l.Devices}
-			change.Devices = slices.DeleteFunc(slices.Clone(l.Devices), isRemoved)
+			change.Devices = lists.Without(l.Devices, isRemoved)
 			b.addStep(Step{Change: change, Current: strings.Join(l.Devices, ","), Why: whyUnused})
 		}
 	}

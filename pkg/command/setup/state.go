@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // State is the cluster at one moment, for the plans that add or remove something while it runs.
@@ -59,8 +60,8 @@ func (s State) isOnline(node string) bool {
 
 // running returns those of the resources that are still active.
 func (s State) running(ids []string) []string {
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool {
-		return !slices.ContainsFunc(s.Resources, func(r cluster.Resource) bool { return r.ID == id && r.Active })
+	return lists.Filter(ids, func(id string) bool {
+		return slices.ContainsFunc(s.Resources, func(r cluster.Resource) bool { return r.ID == id && r.Active })
 	})
 }
 

@@ -1,9 +1,8 @@
 package setup
 
 import (
-	"slices"
-
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 const whyWatchdog = "Pacemaker calls no device after the watchdog"
@@ -25,7 +24,7 @@ func (b *builder) checkWatchdogs() {
 			"nova-evac treats that level as a failed fencing. Replace it with a BMC or a switched PDU. %s",
 			abridged(remotes), cib.OutletAdvice)
 	}
-	if disabled := slices.DeleteFunc(slices.Clone(members), b.cfg.SelfFences); len(disabled) > 0 {
+	if disabled := lists.Without(members, b.cfg.SelfFences); len(disabled) > 0 {
 		b.problem("%s: a fencing level uses the watchdog, but watchdog fencing is not enabled there, so that level "+
 			"always fails. Run sbd on these nodes and set %s, then run setup again",
 			abridged(disabled), b.cfg.OptionName("stonith-watchdog-timeout"))

@@ -3,11 +3,11 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Tiers is an ordered list of rules that define the evacuation order, lowest tier first. The first matching rule
@@ -98,7 +98,7 @@ func parseTier(text string) (TierRule, error) {
 	needsFacts := func(s subject) bool { return s.byFacts != nil }
 	if subject, _ := findSubject(r.What); err == nil && needsFacts(subject) {
 		err = fmt.Errorf("%s tells no order: give one of %s", r.What,
-			formatForms(slices.DeleteFunc(slices.Clone(subjects), needsFacts)))
+			formatForms(lists.Without(subjects, needsFacts)))
 	}
 	r.Action = ""
 	return TierRule{Tier: tier, Selector: r}, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -52,7 +53,7 @@ func (r *reader) possibleQueues(e Evacuation) []string {
 	if e.Dest != "" {
 		return []string{e.Dest}
 	}
-	return slices.DeleteFunc(slices.Clone(r.Allocations[e.Instance]), func(host string) bool {
+	return lists.Without(r.Allocations[e.Instance], func(host string) bool {
 		return host == r.Host || r.staleAllocation(host, e.Created)
 	})
 }

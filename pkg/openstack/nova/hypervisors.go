@@ -7,6 +7,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Ironic is the hypervisor type of a bare-metal node. Its nova-compute runs elsewhere, often on a controller. If
@@ -42,7 +44,7 @@ func (h Hypervisor) SupportsEvacuation() bool {
 
 // WithoutIronic returns the services except those that manage ironic nodes.
 func WithoutIronic(services []Service, hypervisors []Hypervisor) []Service {
-	return slices.DeleteFunc(slices.Clone(services), func(s Service) bool {
+	return lists.Without(services, func(s Service) bool {
 		return slices.ContainsFunc(hypervisors, func(h Hypervisor) bool { return h.Host == s.Host && h.Type == Ironic })
 	})
 }

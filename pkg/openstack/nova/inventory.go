@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // The queries in this file are needed only by 'nova-evac check' and by the instance rules.
@@ -51,7 +53,7 @@ func (c *Client) MayShowOtherProjects(ctx context.Context, listed []Server) erro
 	if err != nil {
 		return err
 	}
-	others := slices.DeleteFunc(slices.Clone(listed), func(s Server) bool { return s.Partial || s.Project == own })
+	others := lists.Without(listed, func(s Server) bool { return s.Partial || s.Project == own })
 	for _, probe := range others[:min(len(others), maxProbes)] {
 		_, showErr := c.Server(ctx, probe.ID)
 		if !errors.Is(showErr, ErrNotFound) {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/gophercloud/gophercloud/v2"
 	"github.com/gophercloud/gophercloud/v2/openstack/identity/v3/tokens"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // session holds a token and the endpoints from its catalogue. It is immutable, and is replaced when the token
@@ -133,7 +135,7 @@ var (
 func computeEndpoint(catalog *tokens.ServiceCatalog, kind, region string) (string, error) {
 	good := &tokens.ServiceCatalog{}
 	for _, entry := range catalog.Entries {
-		entry.Endpoints = slices.DeleteFunc(slices.Clone(entry.Endpoints), func(e tokens.Endpoint) bool {
+		entry.Endpoints = lists.Without(entry.Endpoints, func(e tokens.Endpoint) bool {
 			return legacy.MatchString(e.URL)
 		})
 		good.Entries = append(good.Entries, entry)

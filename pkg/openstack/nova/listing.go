@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/prefetch"
 )
 
@@ -58,7 +59,7 @@ func (l Listing) unlisted() []string {
 	for _, s := range l.Servers {
 		listed[s.ID] = true
 	}
-	return slices.DeleteFunc(slices.Clone(l.OnHost), func(id string) bool { return listed[id] })
+	return lists.Without(l.OnHost, func(id string) bool { return listed[id] })
 }
 
 const (

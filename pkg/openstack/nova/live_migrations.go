@@ -12,9 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file has the one rule for whether a live migration has left an instance's guest on another host.
@@ -98,15 +97,9 @@ func (s GuestSearch) Run(ctx context.Context, servers []Server, moves []Migratio
 	results := make([]*Migration, len(ids))
 	placement, cancel := context.WithTimeout(ctx, showTimeout) // for all: in some clouds only Nova can reach it
 	defer cancel()
-	var group errgroup.Group
-	group.SetLimit(showConcurrency)
-	for n, id := range ids {
-		group.Go(func() error {
-			results[n] = s.examine(ctx, placement, departures[id])
-			return nil
-		})
-	}
-	_ = group.Wait() // examine has no errors
+	parallel.Each(ids, showConcurrency, func(n int, id string) {
+		results[n] = s.examine(ctx, placement, departures[id])
+	})
 	found := map[string]Migration{}
 	for _, m := range results {
 		if m != nil {

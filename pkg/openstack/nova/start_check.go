@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file finds, from Nova alone, what the start of a dead host's nova-compute would harm.
@@ -120,7 +121,7 @@ func QueuedRebuilds(ctx context.Context, cloud StartReader, host, source string)
 		if !chosen {
 			continue
 		}
-		open := slices.DeleteFunc(slices.Clone(evacuations), func(m Migration) bool {
+		open := lists.Without(evacuations, func(m Migration) bool {
 			return m.Instance != server.ID || !m.Open()
 		})
 		found = append(found, QueuedRebuild{server, len(open) > 1 && server.Rebuilding()})

@@ -21,11 +21,10 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // maxConcurrent limits how many BMCs are asked at a time.
@@ -67,30 +66,26 @@ func Try(ctx context.Context, c cib.Config, device cib.Primitive, node string) T
 
 // knownMachines returns the UUIDs that the BMCs of the other nodes report, by node.
 func knownMachines(ctx context.Context, c cib.Config, except string) map[string][]UUID {
-	var (
-		mu    sync.Mutex
-		group errgroup.Group
-	)
+	var mu sync.Mutex
 	known := map[string][]UUID{}
-	group.SetLimit(maxConcurrent)
+	group := parallel.Limited(maxConcurrent)
 	for _, node := range slices.DeleteFunc(c.NodeNames(), func(name string) bool { return name == except }) {
 		devices, _ := c.PowerDevices(node)
 		for _, device := range devices {
-			group.Go(func() error {
+			group.Go(func() {
 				other, err := connect(ctx, c, device)
 				if err != nil {
-					return nil // the node's machine is unknown, as with a BMC that is silent
+					return // the node's machine is unknown, as with a BMC that is silent
 				}
 				if systems := other.systems(ctx); len(systems) > 0 {
 					mu.Lock()
 					defer mu.Unlock()
 					known[node] = append(known[node], chosen(systems).UUID)
 				}
-				return nil
 			})
 		}
 	}
-	_ = group.Wait() // no function fails
+	group.Wait()
 	return known
 }
 

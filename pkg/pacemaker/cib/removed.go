@@ -3,6 +3,8 @@ package cib
 import (
 	"slices"
 	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // NodeSet is a set of node names. Like Pacemaker, it ignores case.
@@ -29,7 +31,7 @@ func (c Config) ConfiguredNodes() NodeSet {
 // OrphanedLevels returns the fencing levels that name a node which the cluster does not have.
 func (c Config) OrphanedLevels() []Level {
 	nodes := c.ConfiguredNodes()
-	return slices.DeleteFunc(slices.Clone(c.Levels), func(l Level) bool {
+	return lists.Without(c.Levels, func(l Level) bool {
 		return l.Target == "" || nodes.Has(l.Target)
 	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file finds the nodes that Pacemaker could not fence, from the results of its own monitors.
@@ -97,7 +98,7 @@ func powerPaths(c cib.Config, node string) (paths [][]string) {
 
 // among returns the devices that are also in all.
 func among(devices, all []string) []string {
-	return slices.DeleteFunc(slices.Clone(devices), func(id string) bool { return !slices.Contains(all, id) })
+	return lists.Filter(devices, func(id string) bool { return slices.Contains(all, id) })
 }
 
 // unfenceable returns the value of Cover.Unfenceable.

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Records is a store of records. Its methods are named as in ClusterLabs' go-pacemaker
@@ -104,7 +105,7 @@ func Modify(ctx context.Context, store Records, host string,
 // Plugged returns the records of the host that a fence device was called for. plug is the host's name at the fence
 // device; node is its name in the cluster, or empty if that equals plug.
 func Plugged(all []record.Stored, plug, node string) []record.Stored {
-	return slices.DeleteFunc(slices.Clone(all), func(r record.Stored) bool {
+	return lists.Without(all, func(r record.Stored) bool {
 		return r.Host != plug && r.NodeName() != cmp.Or(node, plug)
 	})
 }

@@ -8,11 +8,10 @@ import (
 	"slices"
 	"sync"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file asks the monitors, for whoever is not evacuating. An evacuation asks each destination itself.
@@ -41,7 +40,7 @@ func (w Witnesses) Reports(ctx context.Context) Reports {
 	}
 	reports := Reports{}
 	var mu sync.Mutex
-	each(w.Hosts, func(_ int, host string) {
+	parallel.Each(w.Hosts, concurrency, func(_ int, host string) {
 		report, err := w.Monitors.Report(ctx, host)
 		mu.Lock()
 		defer mu.Unlock()
@@ -118,7 +117,7 @@ func (v View) Ask(ctx context.Context, monitors instancemonitor.Monitors, source
 	}
 	answers := Answers{Looks: map[string]rules.Looks{}, finders: map[string]string{}}
 	var mu sync.Mutex
-	each(sources, func(n int, source Source) {
+	parallel.Each(sources, concurrency, func(n int, source Source) {
 		in := inquiry{View: v, monitors: monitors, turn: n, looks: v.unanswered(source.Service),
 			question: instancemonitor.DiskQuestion{Source: source.Service.Host, Instances: source.Instances},
 			declared: source.facts.Peers(), finders: map[string]string{}}
@@ -201,13 +200,4 @@ func (in *inquiry) askHost(ctx context.Context, host string) rules.Look {
 		in.finders[id] += fmt.Sprintln(host, isFound)
 	}
 	return look
-}
-
-func each[T any](items []T, do func(n int, item T)) {
-	var group errgroup.Group
-	group.SetLimit(concurrency)
-	for n, item := range items {
-		group.Go(func() error { do(n, item); return nil })
-	}
-	_ = group.Wait() // do has no errors
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file has what outlasts the reports: which hosts are known to share their disks. A mark adds to that at once, and
@@ -55,7 +56,7 @@ func (k Known) With(other Known) Known { return KnownOf(slices.Concat(k.groups, 
 func (k Known) Without(hosts []string) Known {
 	var groups [][]string
 	for _, group := range k.groups {
-		groups = append(groups, slices.DeleteFunc(slices.Clone(group), func(host string) bool {
+		groups = append(groups, lists.Without(group, func(host string) bool {
 			return slices.Contains(hosts, host)
 		}))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file has the facts of proofRules. verify.Prover gathers them, and stores the proofs.
@@ -68,7 +69,7 @@ type MarkAnswer struct {
 
 // MarkAnswerOf returns the MarkAnswer in a monitor's answer to a question.
 func MarkAnswerOf(q instancemonitor.DiskQuestion, answer instancemonitor.DiskAnswer) MarkAnswer {
-	absent := slices.DeleteFunc(slices.Clone(q.Instances), func(id string) bool {
+	absent := lists.Without(q.Instances, func(id string) bool {
 		return slices.Contains(answer.Found, id) || slices.Contains(answer.Unknown, id)
 	})
 	return MarkAnswer{HasAnswered: true, Mark: answer.Mark, Absent: absent}

@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file decides which marks are deleted. A mark is the proof that a failed host's disks are in a storage, and that
@@ -41,7 +42,7 @@ func Retired(writers []string, services []nova.Service, records []record.Stored)
 	if len(services) == 0 || slices.ContainsFunc(services, func(s nova.Service) bool { return s.Partial }) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(writers), func(writer string) bool {
+	return lists.Without(writers, func(writer string) bool {
 		isListed := slices.ContainsFunc(services, func(s nova.Service) bool { return s.Host == writer })
 		isItsRecord := func(r record.Stored) bool { return hostname.Of(r.Record).Matches(writer) }
 		return isListed || slices.ContainsFunc(records, isItsRecord)

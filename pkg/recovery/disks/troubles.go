@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -182,7 +183,7 @@ func (h assessedHost) isSharedWithoutDestination() bool {
 		return false
 	}
 	h.facts.Looks = h.view.Expect(h.service, anyDisk)
-	others := slices.DeleteFunc(slices.Clone(h.usable), func(host string) bool { return host == h.service.Host })
+	others := lists.Without(h.usable, func(host string) bool { return host == h.service.Host })
 	// Without any usable host the disks are not the obstacle.
 	return len(others) > 0 && len(ReachOf(h.facts, anyDisk, others).Destinations()) == 0
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -53,7 +54,7 @@ func IsAnswerPending(source rules.HostFacts, id string) bool {
 // the usable hosts. down are those whose nova-compute is down although nobody has fenced them, as during a reboot.
 func SilentHosts(source rules.HostFacts, reach Reach, down []string) []string {
 	isStranger := func(host string) bool { return !slices.Contains(source.Looks.KnownGroup, host) }
-	downPeers := slices.DeleteFunc(slices.Clone(down), isStranger)
+	downPeers := lists.Without(down, isStranger)
 	silent := slices.Concat(reach.Hosts[Unknown], reach.Hosts[Declared], downPeers)
 	return slices.DeleteFunc(silent, func(host string) bool { return source.Looks.Mute[host] })
 }

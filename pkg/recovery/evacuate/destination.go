@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // router chooses the destinations that the requests of one plan name. From microversion 2.29 on, the scheduler still
@@ -120,7 +121,7 @@ const MaxRejections = 16
 // rejected it since. If many have, only the hosts remain that have accepted it before.
 func (r *router) alternatives(inst history.Instance, candidates []string) []string {
 	a, accepted := r.s.Attempts[inst.Server.ID], inst.FailedRebuilds()
-	return slices.DeleteFunc(slices.Clone(candidates), func(host string) bool {
+	return lists.Without(candidates, func(host string) bool {
 		return slices.Contains(a.Named, host) || slices.Contains(a.RejectedHosts, host) ||
 			len(a.Named) >= MaxRejections && !accepted[host]
 	})
@@ -148,7 +149,7 @@ func (r *router) previousHosts(i Verdict, inst history.Instance) []string {
 // which its polls do not show; then the scheduler rejects hosts of other zones.
 func (s Situation) inZoneOf(host string, hosts []string) []string {
 	reference, _ := s.History.ServiceOf(host)
-	return slices.DeleteFunc(slices.Clone(hosts), func(other string) bool {
+	return lists.Without(hosts, func(other string) bool {
 		service, _ := s.History.ServiceOf(other)
 		return service.Zone != reference.Zone
 	})
@@ -157,7 +158,7 @@ func (s Situation) inZoneOf(host string, hosts []string) []string {
 // untried returns the hosts that have neither failed nor refused an instance since the fencing.
 func (s Situation) untried(inst history.Instance, hosts []string) []string {
 	tried, rejected := inst.FailedHosts(), s.Attempts[inst.Server.ID].RejectedHosts
-	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+	return lists.Without(hosts, func(host string) bool {
 		return tried[host] || slices.Contains(rejected, host)
 	})
 }

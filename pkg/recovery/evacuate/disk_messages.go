@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -218,7 +219,7 @@ func providePeer(inst history.Instance, s Situation) string {
 // returnKnownPeer is providePeer for the hosts that are known to share the storage, and cannot be asked.
 func (s Situation) returnKnownPeer() string {
 	isNoPeer := func(host string) bool { return !slices.Contains(s.Facts.Looks.KnownGroup, host) }
-	steps := s.returnSteps(slices.DeleteFunc(slices.Clone(s.History.UnusableHosts()), isNoPeer))
+	steps := s.returnSteps(lists.Without(s.History.UnusableHosts(), isNoPeer))
 	if steps == "" {
 		return "Or return a host that has the disk to service."
 	}

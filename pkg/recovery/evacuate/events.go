@@ -3,13 +3,13 @@ package evacuate
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file fetches the events of evacuations, and caches them.
@@ -104,7 +104,7 @@ const (
 // those of every failed attempt, and a whole host's retries leave hundreds. It stops at the first error, and leaves the
 // rest and their errors to fetchEvents. erredAt is as in fetchedEvents, by instance.
 func (r *reader) prefetchEvents(ctx context.Context, evacuations []nova.Migration, erredAt map[string]time.Time) {
-	missing := slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool {
+	missing := lists.Without(evacuations, func(m nova.Migration) bool {
 		_, isCached := r.events[m.ID]
 		return isCached || !r.due(query{m.Instance, queryEvents})
 	})

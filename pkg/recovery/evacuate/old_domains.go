@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // A host that has refused a rebuild for a domain may only have an old definition of the instance. This file asks its
@@ -160,7 +161,7 @@ func withoutOldDomains(inst history.Instance, hosts []string) []string {
 	if len(inst.OldDomains) == 0 {
 		return hosts
 	}
-	return slices.DeleteFunc(slices.Clone(hosts), inst.HasOldDomainOn)
+	return lists.Without(hosts, inst.HasOldDomainOn)
 }
 
 // avoidingOldDomains is withoutOldDomains, unless that leaves no host. An operator may remove such a domain at any

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file finds the rebuilds that an operator may declare dead.
@@ -48,7 +49,7 @@ func (o Observation) overdue(ctx context.Context, n Nova, now func() time.Time, 
 		for _, m := range s.Evacuations {
 			records[m.Instance] = append(records[m.Instance], m)
 		}
-		s.Servers = slices.DeleteFunc(slices.Clone(s.Servers), func(server nova.Server) bool {
+		s.Servers = lists.Without(s.Servers, func(server nova.Server) bool {
 			if len(ids) > 0 {
 				return !slices.Contains(ids, server.ID)
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -15,7 +16,7 @@ import (
 
 // overdueInstances returns the overdue instances with this value of NotBegun.
 func overdueInstances(plan Plan, notBegun bool) []Verdict {
-	return slices.DeleteFunc(slices.Clone(plan.Instances), func(i Verdict) bool {
+	return lists.Without(plan.Instances, func(i Verdict) bool {
 		return !i.Overdue || i.NotBegun != notBegun
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/screen"
 )
 
@@ -24,7 +25,7 @@ func (s Situation) silentHosts(server nova.Server) []string {
 		service, isListed := s.History.ServiceOf(host)
 		return host == s.History.Host || !isListed || service.Up || service.ForcedDown || !service.Enabled
 	}
-	down := slices.DeleteFunc(slices.Clone(s.Facts.Looks.KnownGroup), isUpOrFenced)
+	down := lists.Without(s.Facts.Looks.KnownGroup, isUpOrFenced)
 	return disks.SilentHosts(s.Facts, s.reach(server), down)
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file keeps instances away from hosts that are up and do not work. Nova's scheduler knows nothing of that, so
@@ -14,7 +15,7 @@ func (s Situation) preferred(hosts []string) []string {
 	if len(s.Unhealthy)+len(s.Gap.Unheard) == 0 {
 		return hosts
 	}
-	healthy := slices.DeleteFunc(slices.Clone(hosts), s.isUnhealthy)
+	healthy := lists.Without(hosts, s.isUnhealthy)
 	if len(healthy) == 0 {
 		return hosts
 	}

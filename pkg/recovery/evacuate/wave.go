@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file keeps a wide wave of requests from flooding the scheduler, one destination, or Cinder.
@@ -186,7 +187,7 @@ func (w wave) count(ids []string, match func(progress) bool) int {
 
 // without returns the given instances, except those whose request satisfies match.
 func (w wave) without(ids []string, match func(progress) bool) []string {
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return match(w.requests[id]) })
+	return lists.Without(ids, func(id string) bool { return match(w.requests[id]) })
 }
 
 // pace returns what limits the wave while the given instances are in flight.

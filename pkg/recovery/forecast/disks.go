@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file tells a forecast which hosts have an instance's disk.
@@ -74,7 +75,7 @@ func (f Facts) DiskHostsOf(excluded ...string) func(host string, i nova.Server) 
 		}
 		if known[key] == nil {
 			if len(facts.Looks.By) > 0 {
-				others = slices.DeleteFunc(slices.Clone(usable), func(other string) bool { return other == host })
+				others = lists.Without(usable, func(other string) bool { return other == host })
 			}
 			known[key] = map[string]bool{}
 			for _, destination := range disks.ReachOf(facts, i.ID, others).Destinations() {

@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Facts are the input of a forecast.
@@ -166,5 +167,5 @@ func (f Facts) AvoidedHosts(failed string) []string {
 	if len(f.Unhealthy) == 0 || !f.HasHealthyDestination(failed) {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(f.Unhealthy), func(host string) bool { return host == failed })
+	return lists.Without(f.Unhealthy, func(host string) bool { return host == failed })
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // part is a resource provider below a hypervisor's: a GPU, a PCI device, or the bandwidth of a physical network.
@@ -55,7 +56,7 @@ func (h *hostCapacity) partNeeds(inst instance) (all []partNeed) {
 				n.required = append(n.required, trait)
 			}
 		}
-		n.forbidden = slices.DeleteFunc(slices.Clone(inst.forbidden), p.has)
+		n.forbidden = lists.Without(inst.forbidden, p.has)
 		all = append(all, n)
 	}
 	// A need with more traits has fewer parts to choose from.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Names are the two names under which a host is recorded: Host is the plug that the fence hook was called with, and
@@ -63,7 +64,7 @@ func Disarmed(windows []record.Disarmed, r record.Record, host string) (record.D
 
 // Maintenance is like Disarmed for the windows of 'nova-evac maintenance' alone.
 func Maintenance(windows []record.Disarmed, r record.Record, host string) (record.Disarmed, bool) {
-	return Disarmed(slices.DeleteFunc(slices.Clone(windows), func(d record.Disarmed) bool { return !d.Parks }), r, host)
+	return Disarmed(lists.Filter(windows, func(d record.Disarmed) bool { return d.Parks }), r, host)
 }
 
 // Recorded returns the records that best match name, without consulting Nova.

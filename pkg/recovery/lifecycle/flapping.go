@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -36,7 +37,7 @@ func FailureTimes(evacuations []nova.Migration) map[string][]time.Time {
 // fencings counts how often a host was fenced, evacuated and powered on, from the period within before its last such
 // fencing.
 func fencings(evacuations []nova.Migration, host string, within time.Duration) int {
-	fenced := FailureTimes(slices.DeleteFunc(slices.Clone(evacuations),
+	fenced := FailureTimes(lists.Without(evacuations,
 		func(m nova.Migration) bool { return m.Source != host || m.Status != nova.StatusCompleted }))[host]
 	count := 0
 	for _, at := range fenced {

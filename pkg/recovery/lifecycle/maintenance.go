@@ -5,6 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file has what 'nova-evac maintenance' changes in the life cycle of a recorded host, beside its veto.
@@ -13,7 +14,7 @@ import (
 // if an operator has confirmed that the host is off: that asks for the evacuation, whichever command came first.
 func WhyPostponed(windows []record.Disarmed, r record.Record, host string) record.Message {
 	if r.Found == record.ConfirmedOff {
-		windows = slices.DeleteFunc(slices.Clone(windows), func(d record.Disarmed) bool { return d.Parks })
+		windows = lists.Without(windows, func(d record.Disarmed) bool { return d.Parks })
 	}
 	return WhyDisarmed(windows, r, host)
 }

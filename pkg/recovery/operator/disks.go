@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -19,6 +17,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file finds the disks that a command can cost.
@@ -48,18 +48,16 @@ func (o Commands) DiskStakes(
 		services, err = o.Nova.Services(ctx)
 	}
 	stakes := make([]DiskStake, len(records))
-	var group errgroup.Group
-	group.SetLimit(verify.Concurrency)
+	group := parallel.Limited(verify.Concurrency)
 	for n, r := range records {
 		stakes[n] = DiskStake{Record: r, Err: err}
 		if err == nil {
-			group.Go(func() error {
+			group.Go(func() {
 				stakes[n].Instances, stakes[n].Err = o.disksAtStake(ctx, services, r, policy)
-				return nil
 			})
 		}
 	}
-	_ = group.Wait() // stakes has the errors
+	group.Wait()
 	return slices.DeleteFunc(stakes, func(s DiskStake) bool {
 		set := policy.For(s.Record).Rules
 		leavesDisks := set.LocalDisks != rules.Evacuate && !set.GivesUpDisks
@@ -135,7 +133,7 @@ func (c recordedCluster) KnownGroup(ctx context.Context, host string) ([]string,
 // WithOldDisks returns the verifications of those hosts whose admission deletes old disks: their nova-compute has yet
 // to start, and instances that have left them may have got blank disks.
 func WithOldDisks(all []verify.Verification, hosts []Host) []verify.Verification {
-	return slices.DeleteFunc(slices.Clone(all), func(v verify.Verification) bool {
+	return lists.Without(all, func(v verify.Verification) bool {
 		holdsDisks := func(h Host) bool {
 			hasNotStarted := h.Record.Power == record.PowerOff || h.Record.HoldsGate()
 			return h.Recorded && h.Record.Host == v.Host && hasNotStarted

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Dismiss closes the findings and the warnings about the instances that were evacuated from a host or started on
@@ -55,7 +55,7 @@ func (o Commands) Dismiss(ctx context.Context, recordStore store.Verifications, 
 
 // pick returns the verifications of one kind that match a host's name best.
 func pick(all []verify.Verification, ofRestarts bool, host string) (picked []verify.Verification) {
-	all = slices.DeleteFunc(slices.Clone(all), func(v verify.Verification) bool { return v.OfRestarts != ofRestarts })
+	all = lists.Filter(all, func(v verify.Verification) bool { return v.OfRestarts == ofRestarts })
 	var names []hostname.Names
 	for _, v := range all {
 		names = append(names, hostname.Names{Host: v.Host, Node: v.Source})

@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Nova is the part of the Nova API that an inspection uses. *nova.Client implements it.
@@ -135,7 +136,7 @@ func (in Inspection) onHost(
 			in.evacuations[m.Instance] = append(in.evacuations[m.Instance], m)
 		}
 	}
-	unknown := slices.DeleteFunc(slices.Clone(servers), func(i nova.Server) bool { return healthy[i.ID] })
+	unknown := lists.Without(servers, func(i nova.Server) bool { return healthy[i.ID] })
 	if in.moving, err = in.Nova.LiveMigrations(ctx, in.Host, unknown, in.Fencing.LiveMigrationsSince()); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file decides about a task, an error or a power state that a failure may have left to an instance. It is repaired
@@ -55,7 +56,7 @@ func (l leftover) looksWrong() bool {
 // hasStopRequest reports whether a stop explains why the instance is stopped. A rebuild leaves it so.
 func (l leftover) hasStopRequest() bool {
 	isRebuild := func(a nova.Action) bool { return a.Name == "rebuild" }
-	return history.StoppedLast(slices.DeleteFunc(slices.Clone(l.actions), isRebuild))
+	return history.StoppedLast(lists.Without(l.actions, isRebuild))
 }
 
 // arrivedStoppedByCrash reports whether the host's power sync has stopped the instance, and it was evacuated like that.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -46,7 +47,7 @@ const resetState = "resetState"
 
 // readTrail reads the operations of instance i, newest first. returned is the host that has returned from outage.
 func readTrail(operations []nova.Operation, i nova.Server, returned string, outage history.FencingTime) trail {
-	operations = slices.DeleteFunc(slices.Clone(operations), nova.Operation.IsLock)
+	operations = lists.Without(operations, nova.Operation.IsLock)
 	r := trailReader{operations: operations, server: i, returned: returned, outage: outage}
 	r.findArrival()
 	r.readStaleSteps()

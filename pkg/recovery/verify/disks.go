@@ -12,6 +12,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // Disk says whether an evacuation may have replaced an instance's root or ephemeral disk by a blank one. No API shows
@@ -52,12 +53,12 @@ func (d Disk) expired() Disk {
 
 // ReplacedDisks returns the results of the instances whose disks may have been replaced.
 func (v Verification) ReplacedDisks() []Result {
-	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.DiskMayBeReplaced() })
+	return lists.Filter(v.Results, func(r Result) bool { return r.DiskMayBeReplaced() })
 }
 
 // DiskWarnings returns those of ReplacedDisks of which operators are warned.
 func (v Verification) DiskWarnings() []Result {
-	return slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.WarnsOfDisk() })
+	return lists.Filter(v.Results, func(r Result) bool { return r.WarnsOfDisk() })
 }
 
 // HasUnjudgedDisks reports whether an instance whose verification has ended still lacks its Disk.
@@ -71,17 +72,17 @@ func (v Verification) HasUnjudgedDisks() bool {
 const diskKey = "disk,"
 
 // diskLists encodes the results' Disk: one list for each value, after a space.
-func diskLists(results []Result) (lists []string) {
+func diskLists(results []Result) (all []string) {
 	evacuations := map[Disk][]int{}
 	for _, r := range results {
 		evacuations[r.Disk] = append(evacuations[r.Disk], r.Evacuation)
 	}
 	for _, d := range []Disk{DiskAtRisk, DiskAccepted, DiskKept} { // a value at its limit loses the last ones
 		if len(evacuations[d]) > 0 {
-			lists = append(lists, fmt.Sprintf(" %s%s=%s", diskKey, d, encodeSteps(evacuations[d])))
+			all = append(all, fmt.Sprintf(" %s%s=%s", diskKey, d, encodeSteps(evacuations[d])))
 		}
 	}
-	return lists
+	return all
 }
 
 // parseDiskLists returns the Disk of each evacuation in the pairs of a stored value.
@@ -203,7 +204,7 @@ func (t *Tracker) judgeDisks(
 ) error {
 	from := Source{Host: h.Source, GaveUpDisks: t.GaveUpDisks != nil && t.GaveUpDisks(h.Host)}
 	hasMarked := t.HasMarked != nil && t.HasMarked(h.Host)
-	due := slices.DeleteFunc(slices.Clone(h.Results), func(r Result) bool {
+	due := lists.Without(h.Results, func(r Result) bool {
 		awaitsProbe := r.State == Starting && evidence[r.Instance] == nil
 		return r.Disk != DiskUnjudged || r.Instance == "" || awaitsProbe || r.isToBeProven(hasMarked)
 	})
@@ -235,7 +236,7 @@ func (t *Tracker) judgeDisks(
 
 // exemptAll ends the verification of all instances, because the operator has disabled it.
 func (h *trackedHost) exemptAll() {
-	open := slices.DeleteFunc(slices.Clone(h.Results), func(r Result) bool { return !r.State.Open() })
+	open := lists.Filter(h.Results, func(r Result) bool { return r.State.Open() })
 	for n := range open {
 		open[n].State, open[n].Cause = Exempt, Disabled
 	}

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // The limits of stored values, in bytes.
@@ -61,7 +63,7 @@ func (v Verification) Among(hosts int) Verification {
 // A verification of restarts keeps only its findings. It has the key on in place of source.
 func (v Verification) Encode() string {
 	if v.OfRestarts {
-		v.Results = slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.State != NeedsLook })
+		v.Results = lists.Filter(v.Results, func(r Result) bool { return r.State == NeedsLook })
 	}
 	var b strings.Builder
 	b.WriteString(v.head())
@@ -94,7 +96,7 @@ func sourceKey(ofRestarts bool) string {
 
 // split divides the results into those whose details fit into the host's room, findings first, and the others.
 func (v Verification) split() (detailed, brief []Result) {
-	others := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return r.State == NeedsLook })
+	others := lists.Without(v.Results, func(r Result) bool { return r.State == NeedsLook })
 	all, room := append(v.Findings(), others...), maxDetails/max(v.hosts, 1)
 	if v.OfRestarts { // a blackout concerns all hosts, so all of the value has to fit
 		room -= len(v.head()) + len(strings.Join(briefLists(v.Results), ""))
@@ -161,12 +163,12 @@ func briefLists(results []Result) []string {
 		}
 		evacuations[k] = append(evacuations[k], r.Evacuation)
 	}
-	var lists []string
+	var all []string
 	for _, k := range kinds {
-		lists = append(lists, fmt.Sprintf(" %s,%s,%s=%s", briefKey, k.state, url.QueryEscape(string(k.cause)),
+		all = append(all, fmt.Sprintf(" %s,%s,%s=%s", briefKey, k.state, url.QueryEscape(string(k.cause)),
 			encodeSteps(evacuations[k])))
 	}
-	return lists
+	return all
 }
 
 // encodeSteps encodes evacuations as the differences between them.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -82,7 +82,7 @@ func (t *Tracker) ExpectsErrors(host string) bool {
 
 // begunEvacuations returns the evacuations from source that a destination has begun, and that have not failed.
 func begunEvacuations(evacuations []nova.Migration, source string) []nova.Migration {
-	return slices.DeleteFunc(slices.Clone(evacuations), func(m nova.Migration) bool {
+	return lists.Without(evacuations, func(m nova.Migration) bool {
 		hasFailed := m.Status == nova.StatusFailed || m.Status == nova.StatusError
 		return m.Source != source || m.Dest == "" || hasFailed
 	})
@@ -92,7 +92,7 @@ func begunEvacuations(evacuations []nova.Migration, source string) []nova.Migrat
 // next poll repeats a list that fails.
 func (t *Tracker) checkErrors(ctx context.Context, hosts []string) {
 	now := t.Now()
-	hosts = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+	hosts = lists.Without(hosts, func(host string) bool {
 		return !t.ExpectsErrors(host) || now.Sub(t.hosts[host].errorsListedAt) < errorListInterval
 	})
 	if len(hosts) == 0 {
@@ -108,21 +108,19 @@ func (t *Tracker) checkErrors(ctx context.Context, hosts []string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.RPCResponseTimeout)
 	defer cancel()
-	var group errgroup.Group
-	group.SetLimit(Concurrency)
+	group := parallel.Limited(Concurrency)
 	for _, host := range hosts {
 		h := t.hosts[host]
 		h.erred, h.errorsListedAt = h.erredAmong(servers, now), now
 		for _, id := range slices.Sorted(maps.Keys(h.erred)) {
 			if a := h.erred[id]; !a.isSettled() {
-				group.Go(func() error {
+				group.Go(func() {
 					a.note(t.Reset(ctx, host, id), now)
-					return nil
 				})
 			}
 		}
 	}
-	_ = group.Wait() // nothing returns an error
+	group.Wait()
 }
 
 func (a *erredArrival) note(state ResetState, now time.Time) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -75,7 +76,7 @@ func sinceFirst(evacuations []nova.Migration, operations []nova.Operation) []nov
 	first := slices.MinFunc(evacuations, func(a, b nova.Migration) int { return a.Created.Compare(b.Created) })
 	// An action begins before its record is created, by as long as nova-api takes.
 	since := first.Created.Add(-timing.RPCResponseTimeout)
-	return slices.DeleteFunc(slices.Clone(operations), func(o nova.Operation) bool { return o.Started.Before(since) })
+	return lists.Without(operations, func(o nova.Operation) bool { return o.Started.Before(since) })
 }
 
 // reopen makes r the open result of its instance, unless an operator has dismissed one.

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // API is the part of OpenStack's APIs that a probe reads. *nova.Client implements it.
@@ -52,7 +54,7 @@ type Evidence struct {
 // to Cinder for every 50. The guests of a host are read in the given order, until one does not respond.
 func Probe(ctx context.Context, cloud API, instances []string, now func() time.Time) map[string]*Evidence {
 	evidence := map[string]*Evidence{}
-	instances = slices.DeleteFunc(slices.Clone(instances), func(id string) bool {
+	instances = lists.Without(instances, func(id string) bool {
 		_, repeated := evidence[id] // it was evacuated from two hosts
 		evidence[id] = &Evidence{}
 		return repeated
@@ -103,10 +105,9 @@ func readCounters(ctx context.Context, cloud API, active []*Evidence, now func()
 	for _, e := range active {
 		byHost[e.Server.Host] = append(byHost[e.Server.Host], e)
 	}
-	var group errgroup.Group
-	group.SetLimit(Concurrency)
+	group := parallel.Limited(Concurrency)
 	for _, host := range slices.Sorted(maps.Keys(byHost)) {
-		group.Go(func() error {
+		group.Go(func() {
 			var unreachable error
 			for _, e := range byHost[host] {
 				e.GuestErr = unreachable
@@ -120,10 +121,9 @@ func readCounters(ctx context.Context, cloud API, active []*Evidence, now func()
 					unreachable = e.GuestErr
 				}
 			}
-			return nil
 		})
 	}
-	_ = group.Wait() // the evidence has the errors
+	group.Wait()
 }
 
 func listPorts(ctx context.Context, cloud API, active []*Evidence) {

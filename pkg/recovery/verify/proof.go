@@ -8,6 +8,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // DiskMayBeReplaced reports whether the instance may have lost the data on its local disk. A proof outranks Disk, which
@@ -34,7 +35,7 @@ func (r Result) withProof(p disks.Proof) Result {
 
 // Unproven returns the results whose Proof is lacking, the missing ones first and the awaited ones last.
 func (v Verification) Unproven() []Result {
-	lacking := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool { return !r.Proof.IsLacking() })
+	lacking := lists.Filter(v.Results, func(r Result) bool { return r.Proof.IsLacking() })
 	slices.SortStableFunc(lacking, func(a, b Result) int {
 		return slices.Index(disks.ProofOrder, b.Proof) - slices.Index(disks.ProofOrder, a.Proof)
 	})
@@ -99,17 +100,17 @@ func (v Verification) WithProofs(other Verification) Verification {
 const proofKey = "proof,"
 
 // proofLists encodes the results' Proof: one list for each value, after a space.
-func proofLists(results []Result) (lists []string) {
+func proofLists(results []Result) (all []string) {
 	evacuations := map[disks.Proof][]int{}
 	for _, r := range results {
 		evacuations[r.Proof] = append(evacuations[r.Proof], r.Evacuation)
 	}
 	for _, p := range slices.Backward(disks.ProofOrder[1:]) {
 		if len(evacuations[p]) > 0 {
-			lists = append(lists, fmt.Sprintf(" %s%s=%s", proofKey, p, encodeSteps(evacuations[p])))
+			all = append(all, fmt.Sprintf(" %s%s=%s", proofKey, p, encodeSteps(evacuations[p])))
 		}
 	}
-	return lists
+	return all
 }
 
 // parseProofLists returns the Proof of each evacuation in the pairs of a stored value.

@@ -16,6 +16,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -93,7 +94,7 @@ func (p *Prover) Prove(ctx context.Context, s Subject) ([]Result, error) {
 		listed[m.ID] = m
 	}
 	v = v.withArrivals(evacuations, s.IsOver)
-	due := slices.DeleteFunc(slices.Clone(v.Results), func(r Result) bool {
+	due := lists.Without(v.Results, func(r Result) bool {
 		m, isListed := listed[r.Evacuation]
 		mayBeDeleted := r.Proof == disks.ProofMissing && r.Instance != "" && !isListed
 		isAskedAgain := s.IsAboutToStart || p.isInDoubt(s.Host, r)

@@ -7,9 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -121,18 +120,16 @@ func (t *Restarts) turns(delay time.Duration) (turns []*hostTurn) {
 
 // list lists the instances of the hosts for which that is cheaper or necessary, and returns the Cloud for the probe.
 func (t *Restarts) list(ctx context.Context, turns []*hostTurn) API {
-	var group errgroup.Group
-	group.SetLimit(Concurrency)
+	group := parallel.Limited(Concurrency)
 	for _, turn := range turns {
 		if len(turn.due) >= minListed || slices.ContainsFunc(turn.due, (*guest).lacksDetails) {
-			group.Go(func() error {
+			group.Go(func() {
 				servers, err := timed(ctx, t.Nova.Servers, turn.name)
 				turn.servers, turn.isListed = servers, err == nil
-				return nil
 			})
 		}
 	}
-	_ = group.Wait() // a list that fails only costs requests
+	group.Wait()
 	cloud := listedAPI{t.Nova, map[string]nova.Server{}}
 	for _, turn := range turns {
 		for _, s := range turn.servers {

@@ -6,11 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // Nova is what a Tracker and Restarts read. *nova.Client implements it.
@@ -144,15 +143,9 @@ func (t *Tracker) All() []Verification {
 func (t *Tracker) Poll(ctx context.Context, hosts []string, delay time.Duration) map[string]error {
 	arrivals, errs := make([]map[int]string, len(hosts)), make([]error, len(hosts))
 	saturated := make([]bool, len(hosts))
-	var group errgroup.Group
-	group.SetLimit(Concurrency)
-	for n, host := range hosts {
-		group.Go(func() error {
-			arrivals[n], saturated[n], errs[n] = t.arrivals(ctx, t.hosts[host])
-			return nil
-		})
-	}
-	_ = group.Wait() // errs has the errors
+	parallel.Each(hosts, Concurrency, func(n int, host string) {
+		arrivals[n], saturated[n], errs[n] = t.arrivals(ctx, t.hosts[host])
+	})
 	t.checkErrors(ctx, hosts)
 	var yield time.Duration
 	if slices.Contains(saturated, true) {

@@ -18,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/findings"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/queues"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/vetoes"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -49,7 +50,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		}
 		_, _ = w.Facts.View(ctx, w.Facts.Views.Affordable(viewMaxAge))
 		w.Facts.ObserveGates(ctx)
-		unseen := slices.DeleteFunc(slices.Clone(w.Facts.CachedRecords()), func(r record.Stored) bool {
+		unseen := lists.Without(w.Facts.CachedRecords(), func(r record.Stored) bool {
 			off := w.powerWasCut(r) || w.Queues.Broker != nil && r.Err == nil && r.Power == record.PowerOff
 			return !off || w.Facts.Probes.WasOff(r.Record) || w.IsClaimed(r.Host)
 		})

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // downCount counts the compute hosts that are down.
@@ -40,7 +41,7 @@ func (o downCount) down() int { return len(o.hosts()) + o.unnamed }
 // afterLossOf returns the count if one more host were off.
 func (o downCount) afterLossOf(host string) downCount {
 	without := func(hosts []string) []string {
-		return slices.DeleteFunc(slices.Clone(hosts), func(other string) bool { return other == host })
+		return lists.Without(hosts, func(other string) bool { return other == host })
 	}
 	o.lost, o.online, o.unheard = append(without(o.lost), host), without(o.online), without(o.unheard)
 	return o

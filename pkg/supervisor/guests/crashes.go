@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file keeps track of the crashed guests. decide.go says what becomes of each.
@@ -118,7 +119,7 @@ func lastRun(actions []nova.Action) string {
 }
 
 func withoutLocks(actions []nova.Action) []nova.Action {
-	return slices.DeleteFunc(slices.Clone(actions), nova.Action.IsLock)
+	return lists.Without(actions, nova.Action.IsLock)
 }
 
 func isStopByNova(a nova.Action) bool { return a.Name == "stop" && a.ByNova }

@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -247,7 +248,7 @@ func (m *memory) culpritOf(h *host, c *crash) (name string) {
 func (m *memory) windowBegin() history.Time { return m.clock.Time(m.now).Add(-limitWindow) }
 
 func (l restartLog) since(t history.Time) []history.Time {
-	return slices.DeleteFunc(slices.Clone(l.times), func(at history.Time) bool { return !at.After(t) })
+	return lists.Filter(l.times, func(at history.Time) bool { return at.After(t) })
 }
 
 // pages reports whether a verdict needs an operator now. A guest that no rule selects does only as a victim.

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file asks Nova about what is new in the reports.
@@ -50,7 +51,7 @@ var errCellUnreachable = errors.New("its cell is unreachable")
 func (w *Watcher) querySuspects(ctx context.Context) error {
 	m := &w.memory
 	lists, errs := make([][]string, len(m.hosts)), make([]error, len(m.hosts))
-	each(m.hosts, novaConcurrency, func(n int, h *host) {
+	parallel.Each(m.hosts, novaConcurrency, func(n int, h *host) {
 		if len(m.unplacedOn(h)) >= listFrom {
 			lists[n], errs[n] = w.Nova.InstanceIDsOn(ctx, h.name)
 		}
@@ -66,7 +67,7 @@ func (w *Watcher) querySuspects(ctx context.Context) error {
 	due := slices.Sorted(maps.Keys(m.suspects))
 	due = slices.DeleteFunc(due, func(id string) bool { return !m.isDue(id) })
 	slices.SortStableFunc(due, func(a, b string) int { return m.suspects[a].askedAt.Compare(m.suspects[b].askedAt) })
-	each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, id string) {
+	parallel.Each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, id string) {
 		s := m.suspects[id]
 		server, err := w.Nova.Server(ctx, id)
 		s.noteServer(server, err, m.now)
@@ -88,7 +89,7 @@ func (w *Watcher) queryPauses(ctx context.Context) {
 	defer cancel()
 	due := m.pausesWhere(m.needsServer)
 	slices.SortStableFunc(due, func(a, b *pause) int { return a.askedAt.Compare(b.askedAt) })
-	each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, p *pause) {
+	parallel.Each(due[:min(len(due), maxSuspectsPerRound)], novaConcurrency, func(_ int, p *pause) {
 		if ctx.Err() == nil {
 			server, err := w.Nova.Server(ctx, p.domain.ID)
 			p.noteServer(server, err, m.now)

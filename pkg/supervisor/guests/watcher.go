@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -21,6 +20,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hangs"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 const (
@@ -164,7 +164,7 @@ func (w *Watcher) Round(ctx context.Context) {
 	w.locate.Store(new(instancemonitor.Among(nodes)))
 	// Hosts without a connection are asked too. One that has survived its fencing is the likeliest to have a second guest.
 	answers := make([]answer, len(m.hosts))
-	each(nodes, askConcurrency, func(n int, node instancemonitor.Node) {
+	parallel.Each(nodes, askConcurrency, func(n int, node instancemonitor.Node) {
 		answers[n].Report, answers[n].err = w.Monitors.Report(ctx, node.Key())
 	})
 	if ctx.Err() != nil {
@@ -181,7 +181,7 @@ func (w *Watcher) Round(ctx context.Context) {
 	defer cancel()
 	err := w.querySuspects(current)
 	m.judgeSuspects()
-	each(m.hostsWithCrashes(), novaConcurrency, func(n int, h *host) {
+	parallel.Each(m.hostsWithCrashes(), novaConcurrency, func(n int, h *host) {
 		if current.Err() != nil {
 			return
 		}
@@ -276,14 +276,4 @@ func (w *Watcher) publish(f *Findings) {
 			w.Log.WithField("host", e.Host).Warn(e.WaitingFor)
 		}
 	}
-}
-
-// each calls do for all items, with at most limit calls at once, and returns when all have ended.
-func each[T any](items []T, limit int, do func(n int, item T)) {
-	var group errgroup.Group
-	group.SetLimit(limit)
-	for n, item := range items {
-		group.Go(func() error { do(n, item); return nil })
-	}
-	_ = group.Wait() // do has no errors
 }

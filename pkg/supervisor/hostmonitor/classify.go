@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -100,7 +101,7 @@ type Account struct {
 
 // AddTo adds the named hosts to the recorded ones. It lists their instances only if instances is true.
 func (a Account) AddTo(recorded []status.Host, instances bool) []status.Host {
-	lost := slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Phase != status.Unfenced })
+	lost := lists.Filter(a.Named, func(h status.Host) bool { return h.Phase == status.Unfenced })
 	for n := range lost {
 		if !instances {
 			lost[n].Instances = nil

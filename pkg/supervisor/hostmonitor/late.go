@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -33,18 +33,18 @@ func (m *Monitor) noteLateHosts(ctx context.Context, hosts []host) {
 			h.lateSince = time.Time{}
 		}
 	}
-	unknown := slices.DeleteFunc(slices.Clone(hosts), func(h host) bool {
+	unknown := lists.Without(hosts, func(h host) bool {
 		return !h.cover.SparesSilent || h.cover.Member || h.reached || !h.lateSince.IsZero()
 	})
 	if len(unknown) == 0 {
 		return
 	}
-	lists, err := m.Published(ctx, cluster.ReachedNodes)
+	all, err := m.Published(ctx, cluster.ReachedNodes)
 	if err != nil {
 		return
 	}
 	for _, h := range unknown {
-		if h.reached = cluster.IsListed(lists, h.name); !h.reached {
+		if h.reached = cluster.IsListed(all, h.name); !h.reached {
 			h.lateSince = cmp.Or(h.firstFencedAt(), h.now) // a restart of the supervisor does not renew the time
 		}
 	}

@@ -4,13 +4,13 @@ import (
 	"context"
 	"maps"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -101,6 +101,6 @@ func (h host) isJudgedByDisks() bool {
 
 // diskMessage returns the message about the host's disks. named are all hosts in its condition.
 func (h host) diskMessage(named []host) record.Message {
-	alike := slices.DeleteFunc(slices.Clone(named), func(other host) bool { return other.disks != h.disks })
+	alike := lists.Filter(named, func(other host) bool { return other.disks == h.disks })
 	return h.disks.Message(subjectOf(alike, h).String())
 }

@@ -2,7 +2,6 @@ package hostmonitor
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
@@ -10,6 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -99,7 +99,7 @@ type loss struct {
 // noteFencings selects the host's fencings that may lack a record. all is the history, newest first. began is when the
 // monitor started.
 func (h host) noteFencings(all []cluster.Fencing, began time.Time) {
-	h.fencings = slices.DeleteFunc(slices.Clone(all), func(f cluster.Fencing) bool {
+	h.fencings = lists.Without(all, func(f cluster.Fencing) bool {
 		return f.Target != h.name || !f.Completed.After(h.alive)
 	})
 	if !h.failed().IsZero() {

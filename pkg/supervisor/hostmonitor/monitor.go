@@ -23,6 +23,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -480,7 +481,7 @@ func (m *Monitor) fail(began time.Time) {
 		return
 	}
 	a := m.Account()
-	a.Named = slices.DeleteFunc(slices.Clone(a.Named), func(h status.Host) bool { return h.Host == record.AllHosts })
+	a.Named = lists.Without(a.Named, func(h status.Host) bool { return h.Host == record.AllHosts })
 	a.Named = append(a.Named, entryForAll(status.Unknown, m.failingSince, clusterIsUnavailable()))
 	a.Census = status.Census{Hosts: a.Census.Hosts, Names: a.Census.Names}
 	m.publish(a, began)

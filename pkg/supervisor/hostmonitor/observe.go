@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // This file gathers the Facts.
@@ -246,8 +247,7 @@ func (m *Monitor) queryHosts(ctx context.Context) error {
 	defer cancel()
 	hosts := m.facts.hosts()
 	errs := make([]error, len(hosts))
-	var group errgroup.Group
-	group.SetLimit(queryConcurrency)
+	group := parallel.Limited(queryConcurrency)
 	for n, h := range hosts {
 		if h.isHealthy() && h.guests.complete && !h.disabledByOperator() && len(h.fencings) == 0 && h.fault() == nil {
 			h.count = instanceCount{}
@@ -255,17 +255,16 @@ func (m *Monitor) queryHosts(ctx context.Context) error {
 		if !h.needsCount() && !h.needsInspection() {
 			continue
 		}
-		group.Go(func() error {
+		group.Go(func() {
 			if h.needsCount() {
 				errs[n] = m.countInstances(ctx, h)
 			}
 			if h.needsInspection() && errs[n] == nil {
 				errs[n] = m.inspect(ctx, h)
 			}
-			return nil
 		})
 	}
-	_ = group.Wait()
+	group.Wait()
 	return errors.Join(errs...)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file follows the hosts that the fence agents have spared. Pacemaker counts such a remote node as fenced, but it is
@@ -269,12 +270,12 @@ func (s subject) howToDeclareOff() string {
 
 // countWriters returns how many hosts have a mark that advances.
 func (s subject) countWriters() int {
-	return len(s) - len(slices.DeleteFunc(slices.Clone(s), host.stillWrites))
+	return len(s) - len(lists.Without(s, host.stillWrites))
 }
 
 // withPower returns the hosts that were spared with this answer of their BMCs.
 func (s subject) withPower(power cluster.PowerStatus) subject {
-	return slices.DeleteFunc(slices.Clone(s), func(h host) bool {
+	return lists.Without(s, func(h host) bool {
 		return !h.verdict.Outcome.LeavesUnreached() || h.verdict.Power != power
 	})
 }
@@ -288,7 +289,7 @@ func (s subject) sparedOutlook() string {
 	case s[0].isInTrial():
 		return "nova-evac would wait as for a network failure. During its trial, it fences no silent host."
 	}
-	overdue := slices.DeleteFunc(slices.Clone(s), func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
+	overdue := lists.Without(s, func(h host) bool { return !h.isOverdue() || h.count.provesNoneDown() })
 	if len(overdue) > 0 {
 		return overdue.outlook()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // This file names the nodes that Pacemaker could not fence, because their power devices fail or are shared.
@@ -68,7 +69,7 @@ func (f Facts) unfenceableControllers() []host {
 // allUnfenceable returns the compute hosts that are in use, if none of them can be fenced. Their monitors run at different
 // moments, so the grace period of the first one counts for all.
 func allUnfenceable(hosts []host) []host {
-	inUse := slices.DeleteFunc(slices.Clone(hosts), func(h host) bool { return h.disarmed || h.isUnused() })
+	inUse := lists.Without(hosts, func(h host) bool { return h.disarmed || h.isUnused() })
 	canBeFenced := func(h host) bool { return !h.devicesFail && !h.sharesPower() }
 	if slices.ContainsFunc(inUse, canBeFenced) || !slices.ContainsFunc(inUse, host.isUnfenceable) {
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -291,7 +292,7 @@ func (s Site) neighbours(name string, known disks.Known, last string) []string {
 	}
 	// A neighbour that has lost its mount may find an old mark in a copy.
 	seen := func(neighbour string) time.Time { return s.Reports[neighbour].Marks.Seen[name] }
-	all := slices.DeleteFunc(slices.Clone(known.Of(name)), func(other string) bool { return other == name })
+	all := lists.Without(known.Of(name), func(other string) bool { return other == name })
 	slices.SortStableFunc(all, func(a, b string) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), seen(b).Compare(seen(a)))
 	})

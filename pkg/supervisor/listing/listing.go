@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/sirupsen/logrus"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -20,6 +19,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/inspection"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
 // observeTimeout is the timeout for one look at Nova. Only a Nova that has answered within it is given the time that a
@@ -55,8 +55,7 @@ func (l *Lister) AddInstances(
 		defer cancel()
 		return l.Nova.Services(ctx)
 	})
-	var listings errgroup.Group
-	listings.SetLimit(concurrentListings)
+	listings := parallel.Limited(concurrentListings)
 	listed := slices.Clone(hosts)
 	for _, h := range status.Named(hosts, names...) {
 		r, isReadable := records[h.Host]
@@ -66,12 +65,11 @@ func (l *Lister) AddInstances(
 		}
 		n := slices.IndexFunc(hosts, func(other status.Host) bool { return other.Host == h.Host })
 		services, err := listServices() // not in the goroutines: to wait for its lock would stop a simulated clock
-		listings.Go(func() error {
+		listings.Go(func() {
 			listed[n] = l.listHost(ctx, h, r, services, err)
-			return nil
 		})
 	}
-	_ = listings.Wait() // each host has its own error
+	listings.Wait()
 	copy(hosts, listed)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -96,7 +97,7 @@ func (k *Keeper) MarkLastReleases(ctx context.Context) {
 
 // released returns the records of this supervisor's hosts that are released. A rebooted host was never held.
 func (k *Keeper) released(all []record.Stored) []record.Stored {
-	return slices.DeleteFunc(slices.Clone(all), func(r record.Stored) bool {
+	return lists.Without(all, func(r record.Stored) bool {
 		return r.Err != nil || r.HoldsGate() || r.IsReboot() || !k.Handles(r.Record)
 	})
 }

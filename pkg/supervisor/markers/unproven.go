@@ -2,15 +2,15 @@ package markers
 
 import (
 	"context"
-	"slices"
 
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // unproven returns the records of this supervisor's hosts whose release waits for the proof of a disk.
 func (k *Keeper) unproven(all []record.Stored) []record.Stored {
-	return slices.DeleteFunc(slices.Clone(all), func(r record.Stored) bool {
+	return lists.Without(all, func(r record.Stored) bool {
 		return r.Err != nil || !r.Unreleased || !k.Handles(r.Record) || !k.AwaitsProofs(r.Record)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
@@ -313,7 +314,7 @@ func (k *Keeper) read(ctx context.Context) error {
 		return err
 	}
 	k.view, k.nodes, k.readAt, k.departures = view, nodes, now, coverage.Departures
-	k.strayMarks = slices.DeleteFunc(slices.Clone(coverage.Away), func(name string) bool {
+	k.strayMarks = lists.Without(coverage.Away, func(name string) bool {
 		_, exists := coverage.Nodes[name]
 		return exists
 	})

@@ -13,6 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
 
@@ -54,7 +55,7 @@ func (r *Reserve) EnableNext(ctx context.Context, dead string, lacking int, gues
 	if err != nil {
 		return "", err
 	}
-	services = slices.DeleteFunc(slices.Clone(services), func(one nova.Service) bool {
+	services = lists.Without(services, func(one nova.Service) bool {
 		_, excluded := inMaintenance[one.Host]
 		return excluded && one.Host != dead // the dead host's zone selects the reserve
 	})

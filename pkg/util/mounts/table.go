@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
 // maxLinks is how many symbolic links the kernel follows in one path: see path_resolution(7).
@@ -68,16 +70,16 @@ func (t Table) At(path string) (visible Entry, isMounted bool) {
 // Holding returns the mount that has a path without symbolic links. It descends the tree of mounts as the kernel does.
 // The order of the lines tells nothing, because a mount can be moved.
 func (t Table) Holding(path string) (visible Entry, isKnown bool) {
-	onTheWay := slices.DeleteFunc(slices.Clone(t), func(e Entry) bool { return !isWithin(path, e.Path) })
+	onTheWay := lists.Filter(t, func(e Entry) bool { return isWithin(path, e.Path) })
 	// The table lacks the mounts outside the process's root directory.
-	next := slices.DeleteFunc(slices.Clone(onTheWay), onTheWay.hasParentOf)
+	next := lists.Without(onTheWay, onTheWay.hasParentOf)
 	for range onTheWay {
 		if len(next) == 0 {
 			break
 		}
 		visible = slices.MinFunc(next, func(a, b Entry) int { return len(a.Path) - len(b.Path) })
 		// A lookup begins beneath any mount on top of the root directory.
-		next = slices.DeleteFunc(slices.Clone(onTheWay), func(e Entry) bool {
+		next = lists.Without(onTheWay, func(e Entry) bool {
 			return e.parent != visible.id || e.Path == "/"
 		})
 	}

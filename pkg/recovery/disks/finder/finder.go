@@ -11,13 +11,12 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
+	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
@@ -213,19 +212,13 @@ func (f *Finder) renewWitnesses(ctx context.Context, facts map[suspect]rules.Hos
 		return err
 	}
 	found, errs := make([]finding, len(suspects)), make([]error, len(suspects))
-	var group errgroup.Group
-	group.SetLimit(concurrency)
-	for n, s := range suspects {
-		group.Go(func() error {
-			found[n].at = began
-			found[n].witness, errs[n] = f.examine(ctx, s, facts[s], changed[s.host])
-			if errs[n] != nil {
-				found[n] = f.known[s]
-			}
-			return nil
-		})
-	}
-	_ = group.Wait() // errs has the errors
+	parallel.Each(suspects, concurrency, func(n int, s suspect) {
+		found[n].at = began
+		found[n].witness, errs[n] = f.examine(ctx, s, facts[s], changed[s.host])
+		if errs[n] != nil {
+			found[n] = f.known[s]
+		}
+	})
 	f.known = map[suspect]finding{}
 	for n, s := range suspects {
 		f.known[s] = found[n]
