@@ -20,14 +20,12 @@
 // If an owner finds a claim other than its own, the host has been taken over, and it stops. An operator's reason of
 // more than about 100 characters leaves no room for the marker, and every owner of that host then waits.
 //
-// # Fixed forms
+// # The format
 //
-// Release 0.8.0 reads these values during an upgrade. Without each, it would do what the right column says.
+// A record is one line of key=value pairs. A release keeps the keys that it does not know, also when it changes the
+// record. So some values say to which version of the record they belong, and count for no other:
 //
-//	gate_closed repeats updated                          open the gate before the release
-//	purge_due and restart repeat updated                 ask for no purge, and restart no nova-compute
-//	text_crc                                             infer the urgency from the text
-//	the suffixes of wish, off, give_up_disks, trouble    drop the key
-//	the attributes nova-evac-unparks, -records-boots     park no host, and have no boot recorded
-//	the r that ends a gate's lease                       not count on the gate
+//	gate_closed, purge_due, restart      repeat updated
+//	wish, off, give_up_disks, trouble    end in a suffix, without which the key is dropped
+//	text_crc                             is the checksum of the text that the status's typed fields describe
 package record

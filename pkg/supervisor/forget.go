@@ -41,8 +41,7 @@ func (c *claim) deleteForgotten() error {
 	if m.State != hostname.Unique {
 		return c.deleteRecord()
 	}
-	// The command has checked this too. But a dead owner's request may have taken effect since, and the command of
-	// release 0.8.0 checks nothing.
+	// The command has checked this too. But a dead owner's request may have taken effect since.
 	if c.stored().Unfinished() {
 		hasBegun, err := nova.IsPartlyEvacuated(ctx, c.s.Nova, m.Service.Host)
 		if err != nil {

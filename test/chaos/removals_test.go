@@ -112,7 +112,7 @@ func (w *world) deliverLate(about string, r instancemonitor.GuestRequest, least 
 
 func (w *world) restartMonitor(about, host string) {
 	w.pause("restart "+about, 100*time.Millisecond, 20*time.Second)
-	if _, err := w.cloud.AskGuests(instancemonitor.GuestRequest{Host: host}); err != nil { // it is that of 0.8.0
+	if _, err := w.cloud.AskGuests(instancemonitor.GuestRequest{Host: host}); err != nil { // it does not run
 		return
 	}
 	w.log("the monitor of %s restarts", host)

@@ -124,10 +124,6 @@ func (w *world) buildStorage() {
 			_ = w.cloud.LeaveStaleCopy(w.hosts[0], host, staleAge)
 		}
 	}
-	if w.hasMonitors() && !w.config.defaults && w.chance("old monitor") < 0.15 {
-		w.count("a host has the monitor of 0.8.0")
-		_ = w.cloud.ChangeHost(w.hosts[1], novasim.HostChange{Monitor: novasim.MonitorOld})
-	}
 }
 
 // declare has an aggregate say that some hosts share their disks.

@@ -23,11 +23,9 @@ const (
 	MonitorStopped MonitorState = "stopped"
 	// MonitorAbsent: the host has never had one, so no storage has its mark.
 	MonitorAbsent MonitorState = "absent"
-	// MonitorOld: it has always been that of 0.8.0, which only reports guests.
-	MonitorOld MonitorState = "old"
 )
 
-var monitorStates = []MonitorState{"", MonitorRuns, MonitorUnreachable, MonitorStopped, MonitorAbsent, MonitorOld}
+var monitorStates = []MonitorState{"", MonitorRuns, MonitorUnreachable, MonitorStopped, MonitorAbsent}
 
 // ErrStorageHangs is the error of a monitor whose look has not ended. The real one says so after
 // instancemonitor.LookTimeout.
@@ -61,7 +59,7 @@ func (c *Cloud) eraseMarks(h *host) {
 }
 
 func (h *host) monitorAnswers() bool {
-	return h.power && (h.monitor == MonitorRuns || h.monitor == MonitorOld)
+	return h.power && h.monitor == MonitorRuns
 }
 
 // look returns where the host's nova-compute has its disks, or why the monitor cannot look there.
@@ -141,9 +139,6 @@ func (c *Cloud) writeMarks(at time.Time) {
 
 // reportedMarks returns the marks for a monitor's report.
 func (h *host) reportedMarks() *instancemonitor.Marks {
-	if h.monitor == MonitorOld {
-		return nil
-	}
 	marks := h.marks
 	marks.Seen = maps.Clone(marks.Seen)
 	return &marks
@@ -153,11 +148,8 @@ func (h *host) reportedMarks() *instancemonitor.Marks {
 func (c *Cloud) AskDisks(host string, q instancemonitor.DiskQuestion) (instancemonitor.DiskAnswer, error) {
 	defer c.look()()
 	h := c.host(host)
-	switch {
-	case h == nil || !h.monitorAnswers():
+	if h == nil || !h.monitorAnswers() {
 		return instancemonitor.DiskAnswer{}, instancemonitor.ErrSilent
-	case h.monitor == MonitorOld:
-		return instancemonitor.DiskAnswer{}, instancemonitor.ErrTooOld
 	}
 	where, err := h.look()
 	if err != nil {

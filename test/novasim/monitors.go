@@ -61,7 +61,7 @@ func (m *Monitors) Guests(
 // Sample implements instancemonitor.Monitors.
 func (m *Monitors) Sample(ctx context.Context, host string, r instancemonitor.PulseRequest) error {
 	if m.OnSample == nil {
-		return instancemonitor.ErrTooOldForPulses
+		return instancemonitor.ErrTooOld
 	}
 	return m.OnSample(ctx, host, r)
 }
@@ -69,7 +69,7 @@ func (m *Monitors) Sample(ctx context.Context, host string, r instancemonitor.Pu
 // Keepalive implements instancemonitor.Monitors.
 func (m *Monitors) Keepalive(ctx context.Context, node instancemonitor.Node) (instancemonitor.Keepalive, error) {
 	if m.OnKeepalive == nil {
-		return nil, instancemonitor.ErrTooOldForKeepalive
+		return nil, instancemonitor.ErrTooOld
 	}
 	return m.OnKeepalive(ctx, node)
 }

@@ -96,8 +96,6 @@ func (c *Cloud) removerOf(name string) (*monitor.Remover, error) {
 	switch {
 	case h == nil || !h.monitorAnswers():
 		return nil, instancemonitor.ErrSilent
-	case h.monitor == MonitorOld:
-		return nil, instancemonitor.ErrTooOldForGuests
 	case h.remover != nil:
 		return h.remover, nil
 	}

@@ -3,8 +3,8 @@
 set -e
 monitor=nova-evac-instance-monitor.service stamp=/var/lib/nova-evac/monitor-was-enabled
 
-# The monitor is enabled once, so an upgrade keeps an administrator's choice. 0.8.0 has neither enabled it nor left a
-# stamp. A masked unit refuses. For a first installation, dpkg names no earlier version, and rpm counts one.
+# The monitor is enabled once, so an upgrade keeps an administrator's choice. A masked unit refuses. For a first
+# installation, dpkg names no earlier version, and rpm counts one.
 case ${1:-}:${2:-} in configure:|1:) rm -f $stamp;; esac
 start=try-restart
 if [ ! -e $stamp ]; then

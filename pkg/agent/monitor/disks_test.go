@@ -34,18 +34,10 @@ func TestAMonitorAnswersQuestionsAndReportsItsMarks(t *testing.T) {
 	}
 	_, err := client.AskDisks(t.Context(), address, protocol.DiskQuestion{Source: "compute-3"})
 	expectError(t, err, "it? fails")
-	// Like a client of 0.8.0, Ask offers no protocol.
+	// Ask offers no protocol.
 	if got, err := client.Ask(t.Context(), address); err != nil ||
 		!reflect.DeepEqual(got, protocol.Report{Marks: &marks}) {
 		t.Errorf("the report: got %+v, %v", got, err)
-	}
-}
-
-func TestAMonitorThatTakesNoQuestionIsTooOld(t *testing.T) {
-	_, err := (&protocol.Client{KeyFile: clusterKey(t)}).AskDisks(t.Context(), serve(t, noDomains),
-		protocol.DiskQuestion{Source: "a"})
-	if err != protocol.ErrTooOld {
-		t.Errorf("got %v, want %v", err, protocol.ErrTooOld)
 	}
 }
 

@@ -34,16 +34,6 @@ func TestAMonitorTakesRequestsForGuests(t *testing.T) {
 	if !errors.Is(err, protocol.ErrOtherKey) {
 		t.Errorf("a client of another cluster: %v", err)
 	}
-	if _, err := client.AskDisks(t.Context(), address, protocol.DiskQuestion{}); err != protocol.ErrTooOld {
-		t.Errorf("a protocol that the monitor lacks: got %v, want %v", err, protocol.ErrTooOld)
-	}
-}
-
-func TestAMonitorThatTakesNoRequestForGuestsIsTooOld(t *testing.T) {
-	_, err := (&protocol.Client{KeyFile: clusterKey(t)}).AskGuests(t.Context(), serve(t, noDomains), removalOf(defined))
-	if err != protocol.ErrTooOldForGuests {
-		t.Errorf("got %v, want %v", err, protocol.ErrTooOldForGuests)
-	}
 }
 
 func TestWhichRequestsForGuestsAreRefused(t *testing.T) {

@@ -222,8 +222,8 @@ func TestMonitorReportsThePulsesOfARequest(t *testing.T) {
 
 func TestMonitorWithoutASamplerIsTooOld(t *testing.T) {
 	client, address := &protocol.Client{KeyFile: clusterKey(t)}, serve(t, noDomains)
-	if err := client.AskPulses(t.Context(), address, protocol.PulseRequest{}); err != protocol.ErrTooOldForPulses {
-		t.Errorf("got %v, want %v", err, protocol.ErrTooOldForPulses)
+	if err := client.AskPulses(t.Context(), address, protocol.PulseRequest{}); err != protocol.ErrTooOld {
+		t.Errorf("got %v, want %v", err, protocol.ErrTooOld)
 	}
 	if report, err := client.Ask(t.Context(), address); err != nil || report.Pulses != nil {
 		t.Errorf("got %+v, %v; want no pulses", report, err)

@@ -28,10 +28,9 @@ type Server struct {
 	// PanicLog returns that part of a report at once. Without it, the report lacks it, like that of 0.9.0.
 	PanicLog func() protocol.PanicLog
 	// Marks returns that part of a report at once. Answer is StorageWatch.Answer, which checks the question itself.
-	// Without these two, the server is like that of 0.8.0.
 	Marks  func() protocol.Marks
 	Answer func(context.Context, protocol.DiskQuestion) (protocol.DiskAnswer, error)
-	// Guests is Remover.Answer, which checks the request itself. Without it, the server takes none, like that of 0.8.0.
+	// Guests is Remover.Answer, which checks the request itself.
 	Guests func(context.Context, protocol.GuestRequest) (map[string]protocol.Guest, error)
 	// OnSilence is StorageWatch.OnSilence. It is called when a silence begins or ends, and must not block. Without it,
 	// the server takes no keepalive connection, like that of 0.9.0.
@@ -168,10 +167,8 @@ func sendReply(conn *tls.Conn, reply any) error {
 
 func (s Server) lacks(name string) bool {
 	switch name {
-	case protocol.DisksProtocol:
-		return s.Answer == nil
-	case protocol.GuestsProtocol:
-		return s.Guests == nil
+	case protocol.DisksProtocol, protocol.GuestsProtocol:
+		return false
 	case protocol.KeepaliveProtocol:
 		return s.OnSilence == nil
 	case protocol.PulsesProtocol:

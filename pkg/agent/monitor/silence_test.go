@@ -116,7 +116,7 @@ func TestKeepaliveConnectionsAreLimitedAndDelayNoReport(t *testing.T) {
 
 func TestAnOlderMonitorTakesNoKeepaliveConnection(t *testing.T) {
 	_, err := (&protocol.Client{KeyFile: clusterKey(t)}).OpenKeepalive(t.Context(), serve(t, noDomains))
-	if !errors.Is(err, protocol.ErrTooOldForKeepalive) {
-		t.Errorf("got %v, want %v", err, protocol.ErrTooOldForKeepalive)
+	if !errors.Is(err, protocol.ErrTooOld) {
+		t.Errorf("got %v, want %v", err, protocol.ErrTooOld)
 	}
 }

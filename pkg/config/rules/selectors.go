@@ -13,7 +13,7 @@ import (
 // Selectors are the selectors of instance rules, without actions. They select the instances that match any of them.
 type Selectors List
 
-// byID is the subject of a selector that is an instance's ID. Rules lack it: a supervisor of 0.8.0 would not start with
+// byID is the subject of a selector that is an instance's ID. Rules lack it: a supervisor of 0.9.0 would not start with
 // one.
 const byID = "id"
 

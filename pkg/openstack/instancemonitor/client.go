@@ -19,13 +19,16 @@ type Client struct {
 	keys KeyCache
 }
 
-// The errors of a Client, besides ErrOtherKey, ErrTooOld and ErrTooOldForGuests. No error names an address, so that
-// hosts with one fault share one message.
+// The errors of a Client, besides ErrOtherKey. No error names an address, so that hosts with one fault share one
+// message.
 var (
 	// ErrRefused means that the machine is on, and its monitor does not run or a firewall rejects the connection.
 	ErrRefused = errors.New("the connection is refused")
 	// ErrSilent means that the machine is off or hangs, or that a firewall drops the connection.
 	ErrSilent = errors.New("there is no response")
+	// ErrTooOld means that the monitor does not know the kind of request, and has done nothing. That of 0.9.0 takes no
+	// PulseRequest, and no keepalive connection.
+	ErrTooOld = errors.New("its instance monitor is too old for that")
 )
 
 // Ask returns the report of the monitor at an address, which has the form host:port. It takes eight seconds at most,
@@ -47,9 +50,6 @@ func (c *Client) AskDisks(ctx context.Context, address string, q DiskQuestion) (
 	}
 	const limit = ExchangeTimeout + QuestionTimeout
 	err = c.exchange(ctx, address, []string{DisksProtocol}, limit, func(conn *tls.Conn) (err error) {
-		if conn.ConnectionState().NegotiatedProtocol != DisksProtocol {
-			return ErrTooOld
-		}
 		if err := json.NewEncoder(conn).Encode(q); err != nil {
 			return err
 		}
@@ -66,9 +66,6 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 		return nil, err
 	}
 	err = c.exchange(ctx, address, []string{GuestsProtocol}, ExchangeTimeout, func(conn *tls.Conn) (err error) {
-		if conn.ConnectionState().NegotiatedProtocol != GuestsProtocol {
-			return ErrTooOldForGuests
-		}
 		if err := json.NewEncoder(conn).Encode(r); err != nil {
 			return err
 		}
@@ -81,9 +78,6 @@ func (c *Client) AskGuests(ctx context.Context, address string, r GuestRequest) 
 // AskPulses sends a request to the monitor at an address, within the limits of Ask.
 func (c *Client) AskPulses(ctx context.Context, address string, r PulseRequest) error {
 	return c.exchange(ctx, address, []string{PulsesProtocol}, ExchangeTimeout, func(conn *tls.Conn) error {
-		if conn.ConnectionState().NegotiatedProtocol != PulsesProtocol {
-			return ErrTooOldForPulses
-		}
 		if err := json.NewEncoder(conn).Encode(r); err != nil {
 			return err
 		}
@@ -125,6 +119,10 @@ func (c *Client) connect(ctx context.Context, address string, protocols []string
 	if err := conn.HandshakeContext(ctx); err != nil {
 		plain.Close()
 		return nil, withoutAddress(ctx, err)
+	}
+	if len(protocols) > 0 && conn.ConnectionState().NegotiatedProtocol == "" {
+		plain.Close()
+		return nil, ErrTooOld
 	}
 	return conn, nil
 }

@@ -111,6 +111,3 @@ func IsLookError(err error) bool {
 	_, isOwn := errors.AsType[LookError](err)
 	return isOwn
 }
-
-// ErrTooOld means that the monitor is that of 0.8.0, which takes no question.
-var ErrTooOld = errors.New("its instance monitor is too old to look for disks")

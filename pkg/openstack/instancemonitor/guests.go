@@ -1,7 +1,6 @@
 package instancemonitor
 
 import (
-	"errors"
 	"fmt"
 	"time"
 )
@@ -82,6 +81,3 @@ func (r Refusal) Explain() string {
 	}
 	return fmt.Sprintf("the monitor refuses with %q", string(r))
 }
-
-// ErrTooOldForGuests means that the monitor is that of 0.8.0, which takes no GuestRequest. It has removed nothing.
-var ErrTooOldForGuests = errors.New("its instance monitor is too old to remove guests")

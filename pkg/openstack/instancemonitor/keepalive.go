@@ -23,9 +23,6 @@ const keepaliveInterval, keepaliveProbes = time.Second, 2
 // ends, or a machine that has restarted, closes the connection instead.
 var ErrFellSilent = errors.New("it has fallen silent")
 
-// ErrTooOldForKeepalive means that the monitor is that of 0.9.0.
-var ErrTooOldForKeepalive = errors.New("its instance monitor is too old for a keepalive connection")
-
 // Keepalive is one end of a keepalive connection.
 type Keepalive interface {
 	// Wait closes the connection when it or ctx ends. It returns ErrFellSilent after a silence, and otherwise nil.
@@ -64,9 +61,6 @@ func (c *Client) OpenKeepalive(ctx context.Context, address string) (Keepalive, 
 		return nil, err
 	}
 	keepalive, err := NewKeepalive(conn)
-	if conn.ConnectionState().NegotiatedProtocol != KeepaliveProtocol {
-		err = ErrTooOldForKeepalive
-	}
 	if err != nil {
 		conn.NetConn().Close()
 		return nil, err

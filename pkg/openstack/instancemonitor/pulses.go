@@ -1,9 +1,6 @@
 package instancemonitor
 
-import (
-	"errors"
-	"time"
-)
+import "time"
 
 // This file has what shows a guest that hangs. QEMU asks a guest's balloon driver for its statistics every few seconds,
 // and notes when it has last answered. A monitor reads that time only while PulseRequests name the guest, and keeps the
@@ -41,6 +38,3 @@ type Pulse struct {
 	// It does not depend on the monitor's memory, and is only for comparing. It is empty until a sample has been read.
 	Progress string `json:"progress,omitempty"`
 }
-
-// ErrTooOldForPulses means that the monitor is that of 0.9.0, which takes no PulseRequest.
-var ErrTooOldForPulses = errors.New("its instance monitor is too old to watch for hangs")

@@ -18,7 +18,7 @@ type Report struct {
 	Domains      []Domain `json:"domains,omitempty"`
 	// PanicLog is empty in the report of a monitor of 0.9.0.
 	PanicLog PanicLog `json:"panic_log,omitempty"`
-	// Marks is nil in the report of a monitor of 0.8.0.
+	// Marks is what the monitor has last found in its storage.
 	Marks *Marks `json:"marks,omitempty"`
 	// Machine is zero in the report of a monitor of 0.9.0.
 	Machine Machine `json:"machine,omitzero"`

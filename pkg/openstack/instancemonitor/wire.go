@@ -29,7 +29,7 @@ const (
 	ExchangeTimeout = HandshakeTimeout + LibvirtTimeout + time.Second
 )
 
-// The TLS application protocols. Without one, the monitor sends a Report. A monitor of 0.8.0 agrees to none.
+// The TLS application protocols. Without one, the monitor sends a Report.
 const (
 	// DisksProtocol begins with a DiskQuestion, and ends with a DiskReply.
 	DisksProtocol = "nova-evac-disks/1"

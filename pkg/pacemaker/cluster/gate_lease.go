@@ -35,9 +35,6 @@ const (
 // changing while the gate runs. It is private, so the changes start no transition.
 const leaseAttribute Attribute = "nova-evac-gate-holds"
 
-// awaitsRelease ends the lease of a gate. Without it, 0.8.0 would not trust the gate to wait for its release.
-const awaitsRelease = "r"
-
 // lease is the last observed value of a gate's leaseAttribute, and when it was first seen. renewed is true if it
 // replaced a different value, which proves that the gate is running.
 type lease struct {
@@ -88,5 +85,5 @@ func AttestGate(ctx context.Context, holds bool, now time.Time) error {
 	if !holds {
 		return leaseAttribute.setHere(ctx, "")
 	}
-	return leaseAttribute.setHere(ctx, fmt.Sprint(now.UnixMilli(), awaitsRelease))
+	return leaseAttribute.setHere(ctx, fmt.Sprint(now.UnixMilli()))
 }

@@ -36,7 +36,7 @@ func ReportOf(report instancemonitor.Report, err error) Report {
 	case err != nil:
 		return Report{Err: err}
 	case marks == nil:
-		return Report{Answers: true, Err: instancemonitor.ErrTooOld}
+		return Report{Answers: true, Err: errNotYet}
 	case marks.Error != "" && marks.Written.IsZero():
 		return Report{Answers: true, Err: instancemonitor.LookError(marks.Error)}
 	case marks.Error != "":

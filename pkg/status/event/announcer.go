@@ -111,7 +111,7 @@ func (a *Announcer) newID(c matter) string {
 		a.uses = map[string]int{}
 	}
 	discriminator := c.onset
-	if c.Name != Unfenced && c.Name != Unprotected { // these keep the IDs that 0.8.0 gives them
+	if c.Name != Unfenced && c.Name != Unprotected { // their IDs must equal those of 0.9.0
 		discriminator += " " + c.key()
 	}
 	id := Event{Host: c.Host}.notificationID(c.Name, discriminator)

@@ -51,9 +51,9 @@ type Response struct {
 	Degraded string        `json:"degraded,omitempty"`
 	Node     string        `json:"node,omitempty"`
 	Hosts    []status.Host `json:"hosts,omitempty"`
-	// Census is nil if the supervisor has no cluster, or is too old to report one.
+	// Census is nil if the supervisor has no cluster.
 	Census *status.Census `json:"census,omitempty"`
-	// Unread and Warnings are as in status.Snapshot. A supervisor of release 0.8.0 sends neither.
+	// Unread and Warnings are as in status.Snapshot.
 	Unread   status.Unread   `json:"unread,omitempty"`
 	Warnings status.Warnings `json:"warnings,omitzero"`
 }

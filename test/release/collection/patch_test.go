@@ -166,16 +166,6 @@ func TestPatchMovesBackOnlyAfterTheChecks(t *testing.T) {
 	}
 }
 
-func TestTheDrainRefusesAProgramThatAlwaysCopies(t *testing.T) {
-	s := newSite(t)
-	s.fakeProgram("plugins/modules/nova.py",
-		`echo '{"notes": [], "instances": [], "volume_users": [], "harm": false, "were_enabled": [], "empty": true}'`)
-	args := object{"drain": "compute-1", "login": object{"username": "admin"}}
-	s.module("nova", args, "would copy local disks")
-	args["copy_local_disks"] = true
-	s.module("nova", args, "")
-}
-
 // fakeProgram has one of the collection's files run a script in place of nova-evac.
 func (s *site) fakeProgram(file, script string) {
 	s.write("fake", "#!/bin/sh\n"+script+"\n")
