@@ -64,7 +64,8 @@ func TestStartupChecksEveryParameter(t *testing.T) {
 	}
 	missing := filepath.Join(t.TempDir(), "missing", "file")
 	byKind := map[Kind]string{YesNo: "perhaps", Number: "0", Seconds: "soon", OneOf: "sideways", SomeOf: "sideways",
-		Address: "0.0.0.0:80", URL: "here", Rules: "leave", Restarts: "evacuate all", Tiers: "here", File: missing, Files: missing,
+		Address: "0.0.0.0:80", URL: "here", Rules: "leave", Restarts: "evacuate all", Hangs: "restart all",
+		Tiers: "here", File: missing, Files: missing,
 		Command: missing, Attributes: "storage=0"}
 	byName := map[string]string{"auth_url": "here", "compute_endpoint_override": "here", "max_microversion": "1",
 		"cloud": "unknown", "records": missing}
