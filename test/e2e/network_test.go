@@ -101,7 +101,7 @@ func TestSilentHostsThatAreDead(t *testing.T) {
 		c.reconnectAt(0, rack[:2]...)
 		c.shell("nova-evac maintenance --end compute-1 compute-2")
 		c.requireUnharmed(host)
-		if report := c.shell("nova-evac report " + host); !strings.Contains(report, "kept its power for") {
+		if report := c.shell("nova-evac report " + host); !strings.Contains(report, "its fencing waited") {
 			c.Errorf("the report lacks the wait:\n%s", report)
 		}
 	})

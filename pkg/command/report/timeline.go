@@ -95,7 +95,7 @@ func (b *builder) waitEntries() []TimelineEntry {
 	}
 	wait := b.Fencing.Since.Sub(b.Fencing.WaitBegan)
 	return []TimelineEntry{{Time: b.fenced.Add(-wait), Name: event.Waited,
-		What: fmt.Sprintf("the host was silent, and kept its power for %v in case the network had failed", wait)}}
+		What: "the host fell silent, and its fencing waited in case only the network had failed"}}
 }
 
 // occurrence is an event of one instance. Instances with equal occurrences share one TimelineEntry.
