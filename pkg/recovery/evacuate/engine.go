@@ -225,7 +225,7 @@ func (e *Engine) begin(ctx context.Context) (end func()) {
 	e.reader = newReader(subject{host: e.Host, nova: e.Nova, cluster: e.Owner, monitors: e.Monitors, policy: e.Policy,
 		now: e.Now, log: e.log}, e.Earlier)
 	e.reader.timesSilences = true
-	e.liveness, e.arrivals, e.capacity = &liveness{}, newArrivals(), capacity{since: e.Now()}
+	e.liveness, e.arrivals, e.capacity = newLiveness(), newArrivals(), capacity{since: e.Now()}
 	e.tally, e.tiersBegun = tally{}, map[int]bool{}
 	e.writes, e.inFlight = history.WriteTracker{}, history.InFlightWindow{}
 	if e.Unconfirmed {

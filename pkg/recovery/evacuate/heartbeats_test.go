@@ -36,7 +36,7 @@ func TestARequestOfOursThatTakesEffectLateIsNoHeartbeat(t *testing.T) {
 	} {
 		now := began
 		e := Engine{Host: "d1", Nova: lostForceDownNova{}, Policy: settings.DefaultPolicy, Log: logrus.NewEntry(logrus.New()),
-			Now: func() time.Time { return now }, Owner: withQuorum{}, liveness: &liveness{}}
+			Now: func() time.Time { return now }, Owner: withQuorum{}, liveness: newLiveness()}
 		e.Log.Logger.SetLevel(logrus.ErrorLevel)
 		if c.lost && e.act(t.Context(), Plan{ForceDown: true}) == nil {
 			t.Fatal("the answer was not lost")

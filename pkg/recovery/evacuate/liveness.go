@@ -20,6 +20,8 @@ type liveness struct {
 	powerUnknownUntil time.Time
 }
 
+func newLiveness() *liveness { return &liveness{heartbeats: history.Heartbeats{}} }
+
 func (l *liveness) current() history.Liveness { return history.Liveness(l.latest.Load()) }
 
 // observe takes the host's service from a poll. since is its fencing. mayHaveRun is true if the service has had an update
