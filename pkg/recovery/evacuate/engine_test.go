@@ -508,7 +508,7 @@ func TestTheNextOwnerStopsWhatTheOneBeforeHadStarted(t *testing.T) {
 			t.Fatal("none was started")
 		}
 		next := *w.engine
-		next.Ledger, next.Nova = nil, w.nova
+		next.Ledger, next.Nova = evacuate.NewLedger(next.Policy), w.nova
 		w.engine = &next
 		w.run(nil)
 		if n := running(); n > 0 {
@@ -649,7 +649,7 @@ func TestTheNextEvacuationKnowsWhatTheOneBeforeHasSent(t *testing.T) {
 				}
 				next := *w.engine
 				if w.engine = &next; !c.shared {
-					next.Ledger = nil
+					next.Ledger = evacuate.NewLedger(next.Policy)
 					short, cancel := context.WithTimeout(w.Context(), 2*time.Minute)
 					defer cancel()
 					_ = next.Run(short) // it does not end: the instance may have a guest in two places
