@@ -49,7 +49,7 @@ var (
 		"When a compute host or a controller has last failed, as Unix time. The host * is a cold start. "+
 			"Absent after a day.", []string{"host"}, nil)
 	acknowledgedDesc = prometheus.NewDesc("nova_evac_host_acknowledged_timestamp_seconds",
-		"Until when an operator has acknowledged a machine's failures, as Unix time. The host * applies to all.",
+		"Until when a machine's failures are acknowledged, as Unix time. The host * applies to all.",
 		[]string{"host"}, nil)
 	bmcDesc = prometheus.NewDesc("nova_evac_host_bmc_entries",
 		"Entries that a host's BMC has logged around its last failure, by nova-evac's description: eight at most, and "+
