@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/command/report"
 	"github.com/nova-evac/nova-evac/test/e2e/lab"
+	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
 // TestOnlyUnannouncedBootsWarn has one host reboot cleanly and another panic, both behind the gate. After the
@@ -23,6 +24,9 @@ func TestOnlyUnannouncedBootsWarn(t *testing.T) {
 	c := startLabWithIPMI(t)
 	c.setParameter("metrics", "127.0.0.1:9817")
 	c.reset(map[string]int{clean: 2, panics: 3})
+	for _, host := range []string{clean, panics} { // as by Nova's default
+		c.must(c.sim.ChangeHost(c.Context(), host, novasim.HostChange{ResumeGuests: new(false)}))
+	}
 	c.must(c.Gate(c.Context(), true))
 	c.awaitAllProtected()
 	awaitOnEachController := func(script string) {
@@ -82,14 +86,14 @@ func (c *cluster) requireOutageOfBoot(host string, after time.Time) {
 		c.must(err)
 		var r report.Report
 		c.must(json.Unmarshal([]byte(out), &r))
-		text, _ := c.Exec(c.Context(), node, "sh", "-c", "nova-evac status; nova-evac report "+host+"; nova-evac report --since 1d")
+		text, _ := c.Exec(c.Context(), node, "nova-evac", "report", host)
 		c.Logf("%s, for the true downtimes %v:\n%s", node, truth, text)
 		if r.BootCause != "failure" || len(r.Instances) != len(truth) {
 			c.Errorf("%s: got the cause %q and %d instances, want a failure and %d", node, r.BootCause, len(r.Instances), len(truth))
 		}
 		for _, i := range r.Instances {
 			got := i.Interruption
-			if time.Duration(got.Min) > truth[i.ID] || got.Complete && time.Duration(got.Max) < truth[i.ID] {
+			if got.Min <= 0 || time.Duration(got.Min) > truth[i.ID] || got.Complete && time.Duration(got.Max) < truth[i.ID] {
 				c.Errorf("%s: %s was down for %v, and the report says %+v", node, i.ID, truth[i.ID], got)
 			}
 		}
