@@ -33,6 +33,7 @@ bound env -i NOVA_EVAC_LAB="$name" SOURCE="$SOURCE" TREE="$root" WRITE="$write" 
         for d in tmp var/tmp; do mount -t tmpfs -o mode=1777 tmpfs $d; done
         if [ -z "$WRITE" ]; then
             mount -t tmpfs -o mode=700 tmpfs root; mount -t tmpfs tmpfs var/log
+            mkdir -p var/lib/nova-evac  # each node mounts its own there
             mount -o remount,bind,ro .
         fi
         pivot_root . .; umount -l .; cd /src
