@@ -31,14 +31,15 @@ func TestGuestsThatHang(t *testing.T) {
 	_, err := c.BootGuests(c.Context(), stalled, names...)
 	c.must(err)
 	noRule := c.bootGuests(destination, "no-rule")[0]
-	c.must(lab.Wait(c.Context(), 2*time.Minute, "only Linux to have answered", func(context.Context) error {
-		out, _ := c.execOnAnyController("nova-evac", "check") // the lab has warnings
+	c.must(lab.Wait(c.Context(), 2*time.Minute, "only Linux to have answered", func(ctx context.Context) error {
+		out, _ := c.Exec(ctx, "ctl1", "nova-evac", "check") // the lab has warnings
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), "not answered yet in 22 selected guests") {
 			return errors.New(out)
 		}
 		return nil
 	}))
 
+	c.Log("all guests are sampled")
 	c.act(api, linux["paused"], `{"pause": null}`)
 	c.act(api, linux["migrates"], `{"os-migrateLive": {"host": "`+destination+`", "block_migration": false}}`)
 	c.typeInto(home, linux["reboots"], "reboot -f")
@@ -48,7 +49,7 @@ func TestGuestsThatHang(t *testing.T) {
 	c.typeInto(home, linux["sends"], "until ip link set eth0 up; do sleep 1; done; "+
 		"rmmod virtio_balloon && while sleep 20; do arping -D -c 1 -I eth0 192.0.2.1; done")
 	c.awaitGuestStatus(api, linux["migrates"], "ACTIVE", destination)
-	c.hypervisorShell(stalled, "kill -STOP $(cat /run/libvirt/qemu/instance-*.pid)")
+	c.hypervisorShell(stalled, "kill -STOP $(awk 1 /run/libvirt/qemu/instance-*.pid)")
 	c.hypervisorShell(destination, "kill -STOP $(cat /run/libvirt/qemu/$(virsh domname %s).pid)", noRule.ID)
 
 	panicked := time.Now()
@@ -70,7 +71,7 @@ func TestGuestsThatHang(t *testing.T) {
 	c.awaitConsole(linux["panics"], "Linux is up", 1)
 	c.expectEqual("calls after the monitor's restart", c.occupiedDomains(stalled), 2)
 	for _, host := range []string{stalled, destination} {
-		c.hypervisorShell(host, "kill -CONT $(cat /run/libvirt/qemu/instance-*.pid)")
+		c.hypervisorShell(host, "kill -CONT $(awk 1 /run/libvirt/qemu/instance-*.pid)")
 	}
 	c.must(lab.Wait(c.Context(), time.Minute, "all findings to end", func(context.Context) error {
 		out, err := c.execOnAnyController("nova-evac", "status")
