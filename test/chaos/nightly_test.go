@@ -1,18 +1,11 @@
 package chaos
 
 import (
-	"flag"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 )
-
-// ---- which failed schedules fail a run
-
-var nightly = flag.Bool("nightly", false,
-	"shrink each failure, and fail only for an intolerable one, or if more schedules fail than is usual")
 
 // The usual numbers of failures in 1,000 schedules of the default mix. From -first 11710000001, 0 of 300, 1 of 500 and
 // 0 of 200 have failed. The samples are small, so each rate assumes one more failure.
@@ -92,22 +85,6 @@ func TestEachNightlyRunHasACeiling(t *testing.T) {
 			t.Errorf("with the flags %q, %d of 2,000 schedules may fail, want %d", flags, got, want)
 		}
 	}
-}
-
-// tell prints a schedule's failure, if it has one, and returns it. At night it shrinks it first, if replay is not nil.
-func tell(t *testing.T, test string, seed uint64, config string, f failure, replay func([]string) failure) failure {
-	if len(f.violations) == 0 {
-		return f
-	}
-	text, flags := f.violations.String(), scheduleFlags()
-	if all := len(f.struck); *nightly && replay != nil {
-		f = shrink(f, replay)
-		text = fmt.Sprintf("it needs %d of its %d faults\n%s", len(f.struck), all, f.story())
-		flags += fmt.Sprintf(" -faults %q", strings.Join(f.faults(), ","))
-	}
-	t.Logf("seed %d (%s): %s\nreplay it: go test ./test/chaos -run '%s$' -v -seed %[1]d%[5]s",
-		seed, config, text, test, flags)
-	return f
 }
 
 func TestWhichFailuresFailANight(t *testing.T) {

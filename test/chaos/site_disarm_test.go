@@ -1,22 +1,12 @@
 package chaos
 
 import (
-	"context"
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
-	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/sparing"
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
-
-// ---- disarmed hosts that fall silent: see site_network_test.go
-
-func (s *site) windows() []record.Disarmed {
-	windows, _ := s.records.Disarmed(context.Background()) // the store is in memory
-	return windows
-}
 
 // mayDisarm has some hosts disarmed as they fall silent, for up to a time. Most of mayObject's windows begin too late.
 func (s *site) mayDisarm(about string, h *siteHost, longest time.Duration) {
@@ -28,20 +18,6 @@ func (s *site) mayDisarm(about string, h *siteHost, longest time.Duration) {
 	s.locked(func() { s.faults["a host falls silent while it is disarmed"]++ })
 	s.pause("disarmed "+about, time.Minute, time.Minute+longest)
 	_ = s.setVeto(window, false)
-}
-
-// checkCutWhileDisarmed judges an agent's decision to cut a host's power. The caller has locked the site.
-func (s *site) checkCutWhileDisarmed(h *siteHost, records []record.Stored) {
-	isDisarmed := s.has(disarming, h.name) && time.Since(s.vetoes[vetoOf(disarming, h.name)]) > powerOnRace
-	mayBeCut := h.member || mustStayOff(h, records) || s.powerOf(h) == cluster.ReportedOff
-	if isDisarmed && !mayBeCut {
-		s.violateLocked(lostPower, "the cluster powers %s off, which is disarmed", h.name)
-	}
-}
-
-// hasJustBeenArmed reports whether a host that was spared as disarmed has not had its wait since.
-func (h *siteHost) hasJustBeenArmed() bool {
-	return h.verdict.Outcome == sparing.SparedDisarmed && time.Since(h.armedAt) < sparing.DefaultTimeout-fenceRace
 }
 
 // cutOffWhileDisarmed has a host lose its network for all of a window, and for a time after it.

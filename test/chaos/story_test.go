@@ -19,8 +19,8 @@ import (
 
 // ---- the stories of testdata/scenarios: one failure each, at a site with the recommended configuration
 //
-// A file has a comment, the row of the README's table that it shows, the commands of story_commands_test.go, a line of
-// four dashes, and the transcript that story_transcript_test.go writes.
+// A file has a comment, the row of the README's table that it shows, the commands of story_commands.go, a line of
+// four dashes, and the transcript that story_transcript.go writes.
 
 const (
 	rowPrefix  = "README: "
@@ -31,15 +31,6 @@ const (
 // unplayedRows has the rows of the README's table of failures that the site cannot play, and why.
 var unplayedRows = map[string]string{
 	"a plug is pulled, with a PDU": "the model of Pacemaker has one power device for each host, and no second level",
-}
-
-// story is the part of a file above its transcript.
-type story struct {
-	path, text string
-	// row is the failure of the README's table that it shows, if it shows one.
-	row      string
-	layout   layout
-	commands []func(*stage)
 }
 
 func parseStory(content string) (story, error) {
@@ -55,7 +46,7 @@ func parseStory(content string) (story, error) {
 		case isRow:
 			st.row = row
 		case !st.add(line):
-			return story{}, fmt.Errorf("line %d is none of the commands of story_commands_test.go: %s", n+1, line)
+			return story{}, fmt.Errorf("line %d is none of the commands of story_commands.go: %s", n+1, line)
 		}
 	}
 	if len(st.layout.instances) == 0 || len(st.commands) == 0 {
@@ -82,19 +73,6 @@ func readStories(t *testing.T) (stories []story) {
 		stories = append(stories, st)
 	}
 	return stories
-}
-
-// storyDraw is fixedDraw for a story. Every draw is the median, so nothing rare happens unless a command says so. Only
-// the supervisors' calls differ in length, since events of one moment come in any order. A call takes equally long
-// whenever it is made, so that one more call does not change the rest of a transcript.
-func (w *world) storyDraw(about string) (value float64, fixed bool) {
-	switch {
-	case strings.HasPrefix(about, "ns "), strings.HasPrefix(about, "length of "):
-		return 0, false
-	case strings.HasPrefix(about, "pause ctl"):
-		return w.chance("length of " + strings.Replace(about, time.Since(w.began).String(), "", 1)), true
-	}
-	return 0.5, true
 }
 
 // newStorySite returns a recommended site whose hosts are remote nodes.

@@ -15,7 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- a site under Pacemaker 3, whose hosts also leave cleanly: see site_test.go
+// ---- a site under Pacemaker 3, whose hosts also leave cleanly: see site.go
 
 const (
 	// connectTime is how long the cluster tries a remote node before it fences it, and coldConnectTime at its own start.
@@ -105,10 +105,10 @@ type site struct {
 	noUptime              bool
 	gated                 bool
 
-	// hungGuests: see story_hangs_test.go.
+	// hungGuests: see story_hangs.go.
 	hungGuests siteHangs
 
-	// recommended: see site_recommended_test.go.
+	// recommended: see site_recommended.go.
 	recommended bool
 	crashed     sync.Map // the instances whose guests have crashed
 

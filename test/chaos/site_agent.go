@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- the evidence of a site's fence agents: see site_network_test.go
+// ---- the evidence of a site's fence agents: see site_network.go
 
 // lastAnswerTime is when an agent ends its last query of the power.
 const lastAnswerTime = sparing.DefaultTimeout + sparing.Overrun - 3*time.Second

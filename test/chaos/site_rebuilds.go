@@ -8,7 +8,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- faults that begin during an evacuation: see site_test.go
+// ---- faults that begin during an evacuation: see site.go
 
 // rebuildTime is how long a site's hosts take to rebuild an instance.
 const rebuildTime = 10 * time.Second

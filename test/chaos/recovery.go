@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// ---- the recovery of hosts without a record, which must do no harm among failures; site_test.go shows that it works
+// ---- the recovery of hosts without a record, which must do no harm among failures; site.go shows that it works
 
 func (p *process) Uptime(ctx context.Context, host string) (uptime time.Duration, err error) {
 	if !p.w.guards.areOn() {

@@ -11,7 +11,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- what keeps a site's guests from running after a boot: see site_test.go
+// ---- what keeps a site's guests from running after a boot: see site.go
 
 // suspendedName is the name of instances that stay suspended, and must keep no record alive.
 const suspendedName = "suspended"

@@ -14,7 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- the commands of a story: see story_test.go
+// ---- the commands of a story: see story.go
 
 const (
 	// gapTime is how long Nova's messaging fails after a controller's death, and apiGapTime how long its API does.

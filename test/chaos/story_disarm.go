@@ -7,7 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 )
 
-// ---- the commands of a story that disarm and arm: see story_test.go
+// ---- the commands of a story that disarm and arm: see story.go
 
 // disarmCommands are more storyCommands.
 var disarmCommands = []storyCommand{

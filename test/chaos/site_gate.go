@@ -10,7 +10,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- the gates of a site: see site_test.go
+// ---- the gates of a site: see site.go
 
 // siteGate is a host's gate in one boot.
 type siteGate struct {

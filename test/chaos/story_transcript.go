@@ -21,7 +21,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- the transcript of a story: see story_test.go
+// ---- the transcript of a story: see story.go
 //
 // It has only what can be seen from outside of a supervisor: the state of the site, the requests that change something,
 // and the notifications. Goroutines of one moment run in any order, so the state is read just after each moment at

@@ -9,7 +9,7 @@ import (
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
-// ---- hosts that leave a site's cluster cleanly, and what may not happen to them: see site_test.go
+// ---- hosts that leave a site's cluster cleanly, and what may not happen to them: see site.go
 
 // startTimeout is how long one attempt to connect takes.
 const startTimeout = timing.OperationTimeout
