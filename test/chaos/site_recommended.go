@@ -109,7 +109,9 @@ func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.For
 
 // reachesMonitor reports whether the process reaches a host's monitor over the cluster's network.
 func (p *siteProcess) reachesMonitor(host string) (reaches bool) {
-	p.s.locked(func() { h := p.s.compute(host); reaches = h.daemonRuns() && !h.cut.cluster })
+	// A question may still use the key of a node whose name in Nova has become known meanwhile. No machine has that name.
+	isReached := func(h *siteHost) bool { return h.name == host && h.daemonRuns() && !h.cut.cluster }
+	p.s.locked(func() { reaches = slices.ContainsFunc(p.s.computes, isReached) })
 	return reaches && !p.s.silences.isBlind(p.node) && !p.dead.Load()
 }
 
