@@ -67,6 +67,9 @@ func TestPacemakersKeyIsChanged(t *testing.T) {
 		lastStep := c.keySteps(4, 4)
 		c.must(lastStep.Start()) // it waits for the dead host
 		c.awaitRecovery(4*time.Minute, host)
+		admit := exec.CommandContext(c.Context(), "../lab/exec.sh", "ctl1", "nova-evac", "admit", "--yes", host)
+		c.must(admit.Start()) // it waits for the host, which still has the old key
+		defer func() { _ = admit.Wait() }()
 		c.awaitShell(host, "pgrep -x pacemaker-remot")
 		c.must(c.StartMonitors(c.Context(), host))
 		c.Log(c.shell("nova-evac status"))
