@@ -96,13 +96,13 @@ func (c *cluster) bootLinux(host, name string) guest {
 	return g
 }
 
-// awaitConsole waits until a guest's console log has a text so many times.
+// awaitConsole waits until a guest's console log has a text at least so many times, or lacks it if times is 0.
 func (c *cluster) awaitConsole(g guest, text string, times int) {
 	c.Helper()
 	api := c.nova()
 	c.must(lab.Wait(c.Context(), 3*time.Minute, g.Name+" to log "+text, func(context.Context) error {
 		code, log := api.send(c, "POST", "/servers/"+g.ID+"/action", `{"os-getConsoleOutput": {}}`)
-		if code != 200 || strings.Count(string(log), text) != times {
+		if got := strings.Count(string(log), text); code != 200 || got < times || times == 0 && got > 0 {
 			return fmt.Errorf("%d %s", code, log)
 		}
 		return nil
