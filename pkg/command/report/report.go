@@ -10,7 +10,6 @@
 package report
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"time"
@@ -96,7 +95,7 @@ type Seconds time.Duration
 
 // MarshalJSON encodes the seconds, with a fraction.
 func (s Seconds) MarshalJSON() ([]byte, error) {
-	return fmt.Appendf(nil, "%g", time.Duration(s).Seconds()), nil
+	return strconv.AppendFloat(nil, time.Duration(s).Seconds(), 'g', -1, 64), nil
 }
 
 // UnmarshalJSON is the reverse of MarshalJSON.
