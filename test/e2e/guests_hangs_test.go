@@ -64,7 +64,9 @@ func TestGuestsThatHang(t *testing.T) {
 	c.awaitFinding(stalled, time.Minute, status.NoQEMU, record.Deferred) // only a current report has that
 	c.expectEqual("calls to the stopped QEMUs", c.occupiedDomains(stalled), 2)
 	c.hypervisorShell(stalled, `kill -KILL "$(cat /run/monitor.pid)"; sleep 1; instance-monitor`)
-	c.bootGuests(stalled, "beside-the-stopped")
+	beside, err := c.BootGuests(c.Context(), stalled, "beside-the-stopped")
+	c.must(err)
+	c.awaitWrite(guest{Guest: beside[0]})
 	c.act(api, linux["paused"], `{"unpause": null}`)
 	c.runAsOperator("openstack", "server", "reboot", "--hard", linux["panics"].ID)
 	c.awaitConsole(linux["panics"], "Kernel panic", 0)

@@ -34,7 +34,7 @@ func TestCheckSaysWhereAHangWouldGoUnnoticed(t *testing.T) {
 			if c.monitors != nil {
 				f.Supervisor.InstanceMonitor, f.Monitors = true, &InstanceMonitors{Pulses: c.monitors}
 			}
-			all := slices.DeleteFunc(Findings(*f), func(f Finding) bool { return f.Subject != "hang_rules" })
+			all := slices.DeleteFunc(Findings(*f), func(f Finding) bool { return f.About != "hang_rules" })
 			isWanted := func(f Finding) bool { return f.Severity == c.severity && strings.Contains(f.Found, c.found) }
 			if c.found == "" && len(all) > 0 || c.found != "" && !slices.ContainsFunc(all, isWanted) {
 				t.Errorf("got %+v, want %q", all, c.found)
