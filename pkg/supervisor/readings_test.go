@@ -86,11 +86,12 @@ func TestASoundSiteIsKnownSoonAfterARestart(t *testing.T) {
 // hangingServices is a Nova whose list of services does not return while hangs is true.
 type hangingServices struct {
 	supervisor.Nova
-	hangs *atomic.Bool
+	hangs, hasHung *atomic.Bool
 }
 
 func (n hangingServices) Services(ctx context.Context) ([]nova.Service, error) {
 	for n.hangs.Load() && ctx.Err() == nil {
+		n.hasHung.Store(true)
 		time.Sleep(time.Second)
 	}
 	return n.Nova.Services(ctx)
@@ -98,13 +99,15 @@ func (n hangingServices) Services(ctx context.Context) ([]nova.Service, error) {
 
 func TestNovaIsUnreadSoonAfterAListBeginsToHang(t *testing.T) {
 	newSite(t, func(s *site) {
-		var hangs atomic.Bool
+		var hangs, hasHung atomic.Bool
 		options := s.options
-		s.options = func(o *fakes) { options(o); o.Nova = hangingServices{o.Nova, &hangs} }
+		s.options = func(o *fakes) { options(o); o.Nova = hangingServices{o.Nova, &hangs, &hasHung} }
 		s.supervise()
 		hangs.Store(true)
-		s.running["ctl1"].OnClusterEvent(true)
-		time.Sleep(25 * time.Second)
+		for !hasHung.Load() {
+			time.Sleep(time.Second)
+		}
+		time.Sleep(15 * time.Second) // the last list would count for another 15 s
 		if got := s.running["ctl1"].Unread(); !got.Has(status.SourceNova) {
 			s.Errorf("got %q, want Nova among them", got)
 		}
@@ -115,7 +118,7 @@ func TestASourceIsUnreadWhileItsQueriesFailOrHang(t *testing.T) {
 	newSite(t, func(s *site) {
 		var novaHangs, clusterFails atomic.Bool
 		options, coverage := s.options, s.coverage
-		s.options = func(o *fakes) { options(o); o.Nova = hangingServices{o.Nova, &novaHangs} }
+		s.options = func(o *fakes) { options(o); o.Nova = hangingServices{o.Nova, &novaHangs, new(atomic.Bool)} }
 		s.coverage = func(ctx context.Context) (cluster.Coverage, error) {
 			if clusterFails.Load() {
 				return cluster.Coverage{}, errors.New("no answer")

@@ -131,13 +131,23 @@ func TestGuestsStartAfterASlowShutdown(t *testing.T) {
 	}
 }
 
+func TestHostWithoutRunningGuestsIsRecordedForItsFailure(t *testing.T) {
+	newRecoveringSite(t, func(s *recoveringSite) {
+		guests := s.guests()
+		for _, id := range guests {
+			s.must(s.cloud.Stop(id, "req-user"))
+		}
+		s.supervise()
+		if r := s.rebootThroughGate(2 * time.Minute); r.BootCause != record.HostFailed {
+			s.Errorf("got the record %q, want one of a failure", r.Encode())
+		}
+		time.Sleep(3 * time.Minute)
+		s.expectGuests(false, guests...)
+	})
+}
+
 func TestReportedBootsThatNeedNoRecord(t *testing.T) {
 	for name, prepare := range map[string]func(*recoveringSite){
-		"no guest has run": func(s *recoveringSite) {
-			for _, id := range s.guests() {
-				s.must(s.cloud.Stop(id, "req-user"))
-			}
-		},
 		"an operator has forced it down": func(s *recoveringSite) { s.must(s.cloud.SetService("compute-1", nova.Down(""))) },
 		"Nova has another name for it": func(s *recoveringSite) {
 			s.configure("compute-1", func(c *cluster.Cover) { c.Plug = "new-host" })
