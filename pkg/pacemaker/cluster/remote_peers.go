@@ -5,34 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"strconv"
-
-	"github.com/prometheus/procfs"
+	"strings"
 )
 
-// Peers returns the far ends of the established TCP connections to this machine's pacemaker_remote, as host:port.
-// The port is that of PCMK_remote_port, as for the daemon. Unlike Pacemaker's tools, it sends the cluster nothing.
+// Peers returns the far ends of the established TCP connections to this machine's pacemaker_remote, in the kernel's
+// notation. The port is that of PCMK_remote_port, as for the daemon. Unlike Pacemaker's tools, it sends the cluster
+// nothing.
 func (Parking) Peers() ([]string, error) {
 	port, err := strconv.ParseUint(cmp.Or(os.Getenv("PCMK_remote_port"), remotePort), 10, 16)
 	if err != nil {
 		return nil, fmt.Errorf("read PCMK_remote_port: %w", err)
 	}
-	proc, err := procfs.NewDefaultFS()
-	if err != nil {
-		return nil, fmt.Errorf("list the connections to pacemaker_remote: %w", err)
-	}
 	var peers []string
-	for _, list := range []func() (procfs.NetTCP, error){proc.NetTCP, proc.NetTCP6} {
-		sockets, err := list()
+	for _, path := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		table, err := os.ReadFile(path)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a kernel may lack IPv6
 			return nil, fmt.Errorf("list the connections to pacemaker_remote: %w", err)
 		}
-		for _, s := range sockets {
-			const established = 1
-			if s.St == established && s.LocalPort == port {
-				peers = append(peers, net.JoinHostPort(s.RemAddr.String(), strconv.FormatUint(s.RemPort, 10)))
+		for line := range strings.Lines(string(table)) {
+			const local, remote, state, established = 1, 2, 3, "01"
+			f := strings.Fields(line)
+			if len(f) > state && f[state] == established && strings.HasSuffix(f[local], fmt.Sprintf(":%04X", port)) {
+				peers = append(peers, f[remote])
 			}
 		}
 	}
