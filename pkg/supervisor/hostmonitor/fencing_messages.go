@@ -30,21 +30,30 @@ func (u unfenced) unconfirmed() record.Message {
 
 func (u unfenced) unconfirmedReset() record.Message {
 	return record.Message{
-		Reason:  record.ReasonFencingFailed,
-		Problem: u.whyNotOff + ", and a watchdog does not reset a remote node that is cut off. " + instancesOn(u.instances) + ".",
-		Next:    "nova-evac evacuates it once it is confirmed off.",
-		Action:  u.powerItOff(),
+		Reason: record.ReasonFencingFailed,
+		Problem: u.whyNotOff + ", and a watchdog does not reset a remote node that is cut off. " +
+			instancesOn(u.instances) + ".",
+		Next:   "nova-evac evacuates it once it is confirmed off.",
+		Action: u.powerItOff(),
 	}
 }
 
 func (u unfenced) unconfirmedReachable() record.Message {
-	return record.Message{Reason: record.ReasonFencingFailed,
-		Problem: u.whyNotOff + ", and the machine still responds.", Next: u.instancesRemain(), Action: u.powerItOff()}
+	return record.Message{
+		Reason:  record.ReasonFencingFailed,
+		Problem: u.whyNotOff + ", and the machine still responds.",
+		Next:    u.instancesRemain(),
+		Action:  u.powerItOff(),
+	}
 }
 
 func (u unfenced) confirmedReachable() record.Message {
-	return record.Message{Reason: record.ReasonFencingFailed,
-		Problem: u.confirmation() + ", but it still responds.", Next: u.instancesRemain(), Action: u.powerItOff()}
+	return record.Message{
+		Reason:  record.ReasonFencingFailed,
+		Problem: u.confirmation() + ", but it still responds.",
+		Next:    u.instancesRemain(),
+		Action:  u.powerItOff(),
+	}
 }
 
 func (u unfenced) confirmedWrites() record.Message {
@@ -66,8 +75,12 @@ func (u unfenced) confirmedHeartbeat() record.Message {
 }
 
 func (u unfenced) confirmedUnprobeable() record.Message {
-	return record.Message{Reason: record.ReasonFencingFailed,
-		Problem: u.confirmation() + ", but nova-evac has no way to probe the machine.", Next: u.instancesRemain(), Action: u.declareIfOff()}
+	return record.Message{
+		Reason:  record.ReasonFencingFailed,
+		Problem: u.confirmation() + ", but nova-evac has no way to probe the machine.",
+		Next:    u.instancesRemain(),
+		Action:  u.declareIfOff(),
+	}
 }
 
 func (u unfenced) confirmedNovaUnavailable() record.Message {
@@ -85,36 +98,51 @@ func (u unfenced) confirmedEarly() record.Message {
 }
 
 func (u unfenced) lostWithoutFencing() record.Message {
-	return record.Message{Reason: record.ReasonNotRecorded,
+	return record.Message{
+		Reason:  record.ReasonNotRecorded,
 		Problem: "The cluster has lost " + u.node + " while fencing was disabled. " + instancesOn(u.instances) + ".",
-		Next:    notEvacuated, Action: u.verifyAndDeclare()}
+		Next:    notEvacuated,
+		Action:  u.verifyAndDeclare(),
+	}
 }
 
 func (u unfenced) lostWithoutQuorum() record.Message {
-	return record.Message{Reason: record.ReasonNotRecorded,
-		Problem: "The cluster has lost " + u.node + ", and cannot fence it without quorum. " + instancesOn(u.instances) + ".",
-		Next:    "It is fenced and evacuated when quorum is restored.",
-		Action:  "Start the controllers that are down. To list them: crm_mon -1"}
+	return record.Message{
+		Reason: record.ReasonNotRecorded,
+		Problem: "The cluster has lost " + u.node + ", and cannot fence it without quorum. " +
+			instancesOn(u.instances) + ".",
+		Next:   "It is fenced and evacuated when quorum is restored.",
+		Action: "Start the controllers that are down. To list them: crm_mon -1",
+	}
 }
 
 func (u unfenced) notRecorded() record.Message {
-	return record.Message{Reason: record.ReasonNotRecorded,
-		Problem: "The cluster considers " + u.node + " fenced, but no hook has recorded it. " + instancesOn(u.instances) + ".",
-		Next:    notEvacuated, Action: u.verifyAndDeclare()}
+	return record.Message{
+		Reason: record.ReasonNotRecorded,
+		Problem: "The cluster considers " + u.node + " fenced, but no hook has recorded it. " +
+			instancesOn(u.instances) + ".",
+		Next:   notEvacuated,
+		Action: u.verifyAndDeclare(),
+	}
 }
 
 func (u unfenced) resetAlive() record.Message {
-	return record.Message{Reason: record.ReasonNotRecorded,
+	return record.Message{
+		Reason:  record.ReasonNotRecorded,
 		Problem: u.assumption() + ", but the host has shown signs of life since. " + instancesOn(u.instances) + ".",
-		Next:    "It has already booted, or was never reset. " + notEvacuated, Action: u.verifyAndDeclare()}
+		Next:    "It has already booted, or was never reset. " + notEvacuated,
+		Action:  u.verifyAndDeclare(),
+	}
 }
 
 func (u unfenced) resetUnproven() record.Message {
-	return record.Message{Reason: record.ReasonNotRecorded,
+	return record.Message{
+		Reason:  record.ReasonNotRecorded,
 		Problem: u.assumption() + ". " + instancesOn(u.instances) + ".",
 		Next: "nova-evac evacuates it when it is unreachable, " +
 			"and Nova receives heartbeats from other hosts but not from this one.",
-		Action: u.verifyAndDeclare()}
+		Action: u.verifyAndDeclare(),
+	}
 }
 
 const (

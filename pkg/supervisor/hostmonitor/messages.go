@@ -168,7 +168,8 @@ func (s subject) message(reason record.Reason, problem, next, action string) rec
 const checkCompute = "Check RabbitMQ and nova-conductor, and on the host: systemctl status nova-compute"
 
 func (s subject) shutDownMessage() record.Message {
-	return s.message(record.ReasonNotRecorded, "Shut down with running instances: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
+	return s.message(record.ReasonNotRecorded, "Shut down with running instances: %s.",
+		s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
 }
 
 func (s subject) notBackMessage() record.Message {
@@ -177,7 +178,8 @@ func (s subject) notBackMessage() record.Message {
 }
 
 func (s subject) lostMessage() record.Message {
-	return s.message(record.ReasonNotRecorded, "Unreachable, and not fenced: %s.", s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
+	return s.message(record.ReasonNotRecorded, "Unreachable, and not fenced: %s.",
+		s.outlook(), s.waitOrEvacuate(s[0].mayBePoweredOn()))
 }
 
 func (s subject) computeDownAfterBootMessage() record.Message {
@@ -186,9 +188,10 @@ func (s subject) computeDownAfterBootMessage() record.Message {
 }
 
 func (s subject) awaitsBootRecordMessage() record.Message {
-	return s.message(record.ReasonNotRecorded, "Booted, and the gate holds nova-compute until that is recorded: %s.", fmt.Sprintf(
-		"A supervisor records it once Nova answers, and then starts the guests. The gate waits %d minutes at most.",
-		int(timing.BootRecordWait.Minutes())), "To see what fails: nova-evac check")
+	return s.message(record.ReasonNotRecorded, "Booted, and the gate holds nova-compute until that is recorded: %s.",
+		fmt.Sprintf("A supervisor records it once Nova answers, and then starts the guests. "+
+			"The gate waits %d minutes at most.", int(timing.BootRecordWait.Minutes())),
+		"To see what fails: nova-evac check")
 }
 
 func (s subject) guestsMayBeOffMessage() record.Message {
@@ -209,8 +212,8 @@ func (s subject) notMonitoredMessage() record.Message {
 }
 
 func (s subject) withoutQuorumMessage() record.Message {
-	return s.message(record.ReasonUnprotected, "Without quorum, the cluster cannot fence %s.", "A host that fails is not evacuated.",
-		"Start the controllers that are down. To list them: crm_mon -1")
+	return s.message(record.ReasonUnprotected, "Without quorum, the cluster cannot fence %s.",
+		"A host that fails is not evacuated.", "Start the controllers that are down. To list them: crm_mon -1")
 }
 
 func (s subject) computeDownMessage() record.Message {
@@ -224,9 +227,9 @@ func (s subject) computeDownMessage() record.Message {
 }
 
 func (s subject) emptyAndDownMessage() record.Message {
-	return s.message(record.ReasonUnprotected, "Down, without running instances: %s.", "There is nothing to evacuate.", record.Steps(
-		s.howToPowerOn(),
-		"If it is meant to be down: openstack compute service set --disable "+s[:1].arguments()+" nova-compute"))
+	return s.message(record.ReasonUnprotected, "Down, without running instances: %s.",
+		"There is nothing to evacuate.", record.Steps(s.howToPowerOn(),
+			"If it is meant to be down: openstack compute service set --disable "+s[:1].arguments()+" nova-compute"))
 }
 
 func (s subject) unknownToNovaMessage() record.Message {
@@ -240,8 +243,8 @@ func (s subject) cellDownMessage() record.Message {
 }
 
 func (s subject) uninspectedMessage() record.Message {
-	return s.message(record.ReasonUnprotected, "The guests of %s could not be inspected.", "Nothing shows a reboot, and nova-evac retries.",
-		"Check the logs of the supervisor and of nova-compute.")
+	return s.message(record.ReasonUnprotected, "The guests of %s could not be inspected.",
+		"Nothing shows a reboot, and nova-evac retries.", "Check the logs of the supervisor and of nova-compute.")
 }
 
 // outlook says whether nova-evac will fence hosts that are gone.

@@ -131,8 +131,8 @@ func (l *Lister) hasStayedPaused(ctx context.Context, before record.Record) bool
 func withListing(h status.Host, found evacuate.Listing) status.Host {
 	var instances []status.Instance
 	for _, i := range found.Instances {
-		one := status.Instance{ID: i.ID, Name: i.Name, State: i.State, Cause: found.CauseOf(i), Why: found.Why[i.ID].String(),
-			Dest: i.Dest, GuestOn: found.Leftovers[i.ID]}
+		one := status.Instance{ID: i.ID, Name: i.Name, State: i.State, Cause: found.CauseOf(i),
+			Why: found.Why[i.ID].String(), Dest: i.Dest, GuestOn: found.Leftovers[i.ID]}
 		if !i.Began.IsZero() {
 			one.Began = i.Began.String()
 		}
