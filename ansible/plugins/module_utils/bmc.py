@@ -16,7 +16,10 @@ from ansible_collections.nova_evac.ha.plugins.module_utils.command import run
 IPMI_AGENTS = {"fence_ipmilan": "0", "fence_idrac": "0", "fence_imm": "0", "fence_ipmilanplus": "1",
                "fence_ilo3": "1", "fence_ilo4": "1", "fence_ilo5": "1"}
 SECRET = re.compile("password|(.+_)?passwd")
-IPMITOOL_OPTIONS = {"ip": "-H", "ipport": "-p", "username": "-U", "cipher": "-C", "privlvl": "-L", "target": "-t"}
+IPMITOOL_OPTIONS = {"ip": "-H", "ipport": "-p", "username": "-U", "auth": "-A", "cipher": "-C", "privlvl": "-L",
+                    "target": "-t"}
+# In the firmware of all boards whose vendor has not replaced AMI's example.
+SAMPLE_UUID = uuid.UUID("03000200-0400-0500-0006-000700080009").bytes
 
 
 @dataclass
@@ -118,7 +121,8 @@ def owners(uuids: dict[str, str]) -> dict[bytes, str]:
     found: dict[bytes, set[str]] = {}
     for node, text in uuids.items():
         value = redfish.uuid_bytes(text.strip())
-        if len(set(value)) > 1:  # firmware without a UUID has all zeros, or all ones
+        # Firmware without a UUID has all zeros, all ones, or the sample.
+        if len(set(value)) > 1 and value not in byte_orders(SAMPLE_UUID):
             for order in byte_orders(value):
                 found.setdefault(order, set()).add(node)
     return {order: nodes.pop() for order, nodes in found.items() if len(nodes) == 1}

@@ -12,6 +12,7 @@ from ansible_collections.nova_evac.ha.plugins.module_utils.redfish import System
 from ansible_collections.nova_evac.ha.plugins.modules import cluster_info, fencing, program
 
 A, B = "4c4c4544-0032-3510-8051-b7c04f4e5a32", "30373237-3132-584d-5131-333032584b4a"
+AMI_SAMPLE = "03000200-0400-0500-0006-000700080009"
 
 
 def machine(node, ip, machine_uuid="", levels=(), **bmc):
@@ -54,10 +55,18 @@ class Proof(unittest.TestCase):
             self.assertEqual((proven, s.problems[0]["is_tolerable"]), ([], not can_be_switched))
 
     def test_what_proves_nothing(self):
-        for uuids, guid in [((A, A), A), ((str(uuid.UUID(int=0)), B), str(uuid.UUID(int=0))), ((A, ""), B)]:
+        zero, sample, swapped = str(uuid.UUID(int=0)), AMI_SAMPLE, uuid.UUID(AMI_SAMPLE).bytes_le.hex()
+        for uuids, guid in [((A, A), A), ((zero, B), zero), ((A, ""), B), ((sample, B), sample),
+                            ((swapped, B), sample)]:
             s = site_of(machine("a", "192.0.2.1", uuids[0]), machine("b", "192.0.2.2", uuids[1]))
             self.assertEqual(s.prove(s.devices, [[System(uuid.UUID(guid).bytes)], []]), ([], []))
             self.assertEqual(len(s.notes), 1)
+
+    def test_the_uuid_is_read_with_the_agents_login(self):
+        device = site_of(machine("a", "192.0.2.1", A, auth="md5")).devices[0]
+        with mock.patch.object(fencing.bmc, "run", return_value=SimpleNamespace(stdout="")) as run:
+            fencing.bmc.systems([], device)
+        self.assertIn("-A md5", " ".join(run.call_args.args[0]))
 
 
 class Devices(unittest.TestCase):
