@@ -124,6 +124,10 @@ func (s *stage) onHostOf(name string, change func(h *qemuHost, id string)) {
 	h.locked(func() { change(h, i.ID) })
 }
 
+// sampleRequestTime is how long a request for samples is under way. The reports have the same interval, so without it
+// the order of goroutines would decide whether a report has the newest sample.
+const sampleRequestTime = 250 * time.Millisecond
+
 func (p *siteProcess) askSample(_ context.Context, host string, r instancemonitor.PulseRequest) error {
 	switch {
 	case p.s.hungGuests.rules == nil:
@@ -132,6 +136,7 @@ func (p *siteProcess) askSample(_ context.Context, host string, r instancemonito
 	case !p.reachesMonitor(host):
 		return instancemonitor.ErrSilent
 	}
+	time.Sleep(sampleRequestTime)
 	return p.s.hungGuests.hosts[host].monitor().Request(r)
 }
 

@@ -72,6 +72,8 @@ type guest struct {
 	failedAt time.Time
 	// hang is zero unless the guest hangs.
 	hang Hang
+	// isBlocked is true if its QEMU did not answer at its last pulse.
+	isBlocked bool
 }
 
 // choice is the rules' result for a guest.
@@ -95,11 +97,14 @@ func (h *host) observe(r Report, now time.Time) (f Findings) {
 		}
 		g := before[id]
 		g.hang = g.hangAfter(r.Pulses[id], now)
+		if pulse, hasPulse := r.Pulses[id]; hasPulse { // a monitor that has just restarted has none
+			g.isBlocked = pulse.IsBlocked
+		}
 		h.guests[id] = g
 		if g.hangs() {
 			f.Hangs = append(f.Hangs, g.hang)
 		}
-		if g.isSelected && r.Pulses[id].IsBlocked {
+		if g.isSelected && g.isBlocked {
 			f.Blocked = append(f.Blocked, id)
 		}
 	}
