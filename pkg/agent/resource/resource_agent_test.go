@@ -387,7 +387,7 @@ func TestBadParametersAreErrConfigured(t *testing.T) {
 	wrong := map[config.Kind]string{config.YesNo: "perhaps", config.Number: "0", config.Seconds: "soon",
 		config.OneOf: "sideways", config.SomeOf: "sideways", config.Attributes: "storage=0",
 		config.Address: "0.0.0.0:80", config.URL: "here", config.Rules: "leave", config.Tiers: "here", config.Command: "here",
-		config.Restarts: "evacuate all"}
+		config.Restarts: "evacuate all", config.Hangs: "restart all"}
 	for _, p := range ocf.Supervisor.Parameters {
 		value, can := wrong[p.Kind]
 		switch {

@@ -418,7 +418,7 @@ func TestAGateAttests(t *testing.T) {
 		}
 		clock.at = clock.at.Add(10 * time.Second)
 	}
-	update := "attrd_updater --name nova-evac-gate-holds --update %dr --private --delay 0"
+	update := "attrd_updater --name nova-evac-gate-holds --update %d --private --delay 0"
 	want := []string{fmt.Sprintf(update, at.UnixMilli()), fmt.Sprintf(update, at.UnixMilli()+10_000),
 		"attrd_updater --name nova-evac-gate-holds --delete --private"}
 	if diff := cmp.Diff(want, tool.called()); diff != "" {
