@@ -26,6 +26,7 @@ func simulateUnfenceable(t *testing.T, n int, test func(w *world)) {
 			w.start(node)
 		}
 		time.Sleep(time.Minute)
+		synctest.Wait() // or a poll of this instant may see the host online, and then its failed fencing
 		test(w)
 	})
 }
