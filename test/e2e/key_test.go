@@ -15,7 +15,7 @@ import (
 
 // operatorsShell makes this machine's shell one on ctl1. The lab's nodes have neither ssh nor systemd.
 const operatorsShell = `
-for tool in nova-evac crm_resource crmadmin; do eval "$tool() { \"\$EXEC\" ctl1 $tool \"\$@\" </dev/null; }"; done
+for tool in nova-evac crm_resource; do eval "$tool() { \"\$EXEC\" ctl1 $tool \"\$@\" </dev/null; }"; done
 ssh() {
 	[ "$1" != -n ] || shift
 	case ${*:2} in
