@@ -34,12 +34,17 @@ func (h host) hasStayedIn() bool {
 	return h.wasInOrder && !h.left && h.guests.session.connectedAt.Equal(h.inOrderUnder)
 }
 
+// isBootExcused reports whether the host's last boot was no failure, or nothing could tell.
+func (h host) isBootExcused() bool {
+	isNeverNoted := h.cover.Member && !h.cover.Hooked // package parking does not follow it
+	return h.hasDeparted || h.isParked() || h.isWorkedOn() || h.hasStayedIn() || isNeverNoted
+}
+
 // bootCause judges a boot that is about to be recorded with the outage o.
 func (h host) bootCause(o outage) record.BootCause {
-	isNeverNoted := h.cover.Member && !h.cover.Hooked // package parking does not follow it
 	predatesCluster := !h.clusterBegan.IsZero() && o.from.Before(h.clock.Time(h.clusterBegan.Add(record.MaxClockSkew)))
 	switch {
-	case h.hasDeparted, h.isParked(), h.isWorkedOn(), h.hasStayedIn(), isNeverNoted:
+	case h.isBootExcused():
 		return record.NoFailure
 	case predatesCluster && !h.wasInOrder:
 		return record.ClusterFailed

@@ -90,7 +90,7 @@ func (m *Monitor) recordReportedBoot(ctx context.Context, h host) (done bool, er
 		o.to = beat
 	}
 	// An empty host's record serves only to report its failure. One that was never in order may have just been added.
-	isFailure := h.wasInOrder && h.bootCause(o) == record.HostFailed
+	isFailure := h.wasInOrder && !h.isBootExcused()
 	if h.count.provesNoneDown() && !isFailure {
 		return true, nil
 	}
