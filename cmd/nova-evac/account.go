@@ -60,7 +60,7 @@ func (a *accountant) runSurvey(ctx context.Context, instances bool) (response co
 	if err != nil {
 		return response, fmt.Errorf("check the compute hosts: %w", err)
 	}
-	past := warnings.Survey(ctx, conn.nova, conn.records, &account.Census, conn.cfg.Supervisor.Flapping.Within)
+	past := warnings.Survey(ctx, conn.nova, conn.records, &account.Census, conn.cfg.Supervisor.Flapping.Within, time.Now)
 	return control.Response{
 		Hosts: append(account.AddTo(nil, instances), past.Unstable...), Census: &account.Census,
 		Unread: past.Unread, Warnings: past.Warnings,

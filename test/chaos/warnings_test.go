@@ -77,7 +77,7 @@ func warningsDuring(t *testing.T, event func(s *stage)) (warned []string) {
 func (s *stage) startWatcher(ctx context.Context, p *siteProcess, dir string) (*warnings.Watcher, func()) {
 	o := warnings.Options{
 		Nova: recentEvacuations{novasim.Direct{Cloud: s.cloud}, s.site}, Site: p.supervisor.Site,
-		Windows: s.records.Disarmed, Notes: s.records, StateDir: dir, Log: p.supervisor.Log,
+		Windows: s.records.Disarmed, Notes: s.records, StateDir: dir, Now: time.Now, Log: p.supervisor.Log,
 	}
 	o.Flapping.Within = 24 * time.Hour
 	watcher := warnings.New(o)

@@ -24,7 +24,7 @@ type withWarnings struct {
 func (d Daemon) withWarnings(s *supervisor.Supervisor, events *eventSinks) withWarnings {
 	watcher := warnings.New(warnings.Options{
 		Settings: s.Settings, Nova: d.Nova, Site: s.Site, Windows: s.Records.Disarmed, Notes: s.Records,
-		StateDir: d.StateDir, Log: s.Log,
+		StateDir: d.StateDir, Now: s.Now, Log: s.Log,
 	})
 	return withWarnings{s, watcher, &bmclog.Reader{
 		Site: s.Site, ReadLog: readBMCLog, Emit: events.OnBMCLog, StateDir: d.StateDir, Log: s.Log,

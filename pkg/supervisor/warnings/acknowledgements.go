@@ -20,6 +20,7 @@ type Notes interface {
 // acknowledgements is the last value of status.AcknowledgedNote.
 type acknowledgements struct {
 	notes      Notes
+	now        func() time.Time
 	hasChanged atomic.Bool
 
 	value  status.Acknowledged
@@ -35,13 +36,13 @@ func (a *acknowledgements) onNotification(changed bool) {
 
 // renew reads the note if it may have changed. After an error the last value stays.
 func (a *acknowledgements) renew(ctx context.Context) {
-	isCurrent := a.err == nil && !a.hasChanged.Load() && time.Since(a.readAt) < noteMaxAge
-	if isCurrent || time.Since(a.readAt) < queryInterval {
+	isCurrent := a.err == nil && !a.hasChanged.Load() && a.now().Sub(a.readAt) < noteMaxAge
+	if isCurrent || a.now().Sub(a.readAt) < queryInterval {
 		return
 	}
 	a.hasChanged.Store(false)
 	value, err := a.notes.Note(ctx, status.AcknowledgedNote)
-	a.readAt, a.err = time.Now(), err
+	a.readAt, a.err = a.now(), err
 	if err == nil {
 		a.value = status.ParseAcknowledged(value)
 	}

@@ -19,6 +19,7 @@ const evacuationsMaxAge = time.Hour
 type evacuations struct {
 	nova         Nova
 	flappingTime time.Duration
+	now          func() time.Time
 
 	list     []nova.Migration
 	failures status.Failures
@@ -31,16 +32,16 @@ type evacuations struct {
 // renew lists the evacuations at first, and then whenever those among the records change.
 func (e *evacuations) renew(ctx context.Context, records []record.Stored) {
 	current := evacuationsAmong(records)
-	isCurrent := e.err == nil && slices.Equal(current, e.listedFor) && time.Since(e.listedAt) < evacuationsMaxAge
-	if isCurrent || time.Since(e.askedAt) < queryInterval {
+	isCurrent := e.err == nil && slices.Equal(current, e.listedFor) && e.now().Sub(e.listedAt) < evacuationsMaxAge
+	if isCurrent || e.now().Sub(e.askedAt) < queryInterval {
 		return
 	}
-	e.askedAt = time.Now()
+	e.askedAt = e.now()
 	list, err := e.nova.RecentEvacuations(ctx, period(e.flappingTime))
 	e.err = err
 	if err == nil {
 		e.list, e.failures = list, lifecycle.FailureTimes(list)
-		e.listedFor, e.listedAt = current, time.Now()
+		e.listedFor, e.listedAt = current, e.now()
 	}
 }
 
@@ -56,7 +57,7 @@ func evacuationsAmong(records []record.Stored) (keys []string) {
 
 // findings returns the failures of the hosts of a census, which may be nil, together with those that past has seen.
 func (e *evacuations) findings(census *status.Census, past status.Past) Findings {
-	now := time.Now().Add(e.nova.Skew().Min)
+	now := e.now().Add(e.nova.Skew().Min)
 	past.Evacuations, past.Failures = e.list, e.failures.Among(census)
 	isUnread := e.err != nil || e.listedAt.IsZero() || census != nil && census.Starting
 	return Findings{

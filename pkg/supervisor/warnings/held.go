@@ -20,18 +20,18 @@ type heldCount struct {
 type held map[string]heldCount
 
 // renew returns the counts for the site's records. After an error it asks no more, and lacks the remaining hosts.
-func (known held) renew(ctx context.Context, n Nova, site Site) held {
+func (known held) renew(ctx context.Context, n Nova, site Site, now func() time.Time) held {
 	current, hasFailed := held{}, false
 	for _, r := range site.Records {
 		if r.Err != nil || !r.Unfinished() || !r.OnHold() || r.Total > 0 {
 			continue
 		}
 		count, m := known[r.Host], site.Directory.Of(r.Record)
-		if time.Since(count.at) >= heldMaxAge && m.State == hostname.Unique && !hasFailed {
+		if now().Sub(count.at) >= heldMaxAge && m.State == hostname.Unique && !hasFailed {
 			servers, err := n.Servers(ctx, m.Service.Host)
 			hasFailed = err != nil
 			if !hasFailed {
-				count = heldCount{len(servers), time.Now()}
+				count = heldCount{len(servers), now()}
 			}
 		}
 		current[r.Host] = count

@@ -21,6 +21,7 @@ const outsideInterval = 5 * time.Minute
 type outside struct {
 	nova    Nova
 	ignored []string
+	now     func() time.Time
 
 	// witnesses has, for each host that was judged, the ID of one of its instances. It is empty if the host needs no
 	// warning. judged are the hosts of the last attempt, askedAt is its time, and err its error.
@@ -57,11 +58,11 @@ func (o *outside) renew(ctx context.Context, site Site) {
 		}
 	}
 	slices.Sort(hosts)
-	isCurrent := o.isRead() && slices.Equal(hosts, o.judged) && time.Since(o.askedAt) < outsideInterval
-	if isCurrent || time.Since(o.askedAt) < queryInterval {
+	isCurrent := o.isRead() && slices.Equal(hosts, o.judged) && o.now().Sub(o.askedAt) < outsideInterval
+	if isCurrent || o.now().Sub(o.askedAt) < queryInterval {
 		return
 	}
-	o.judged, o.askedAt = hosts, time.Now()
+	o.judged, o.askedAt = hosts, o.now()
 	o.err = o.judge(ctx, hosts)
 }
 

@@ -40,6 +40,7 @@ type seen struct {
 	path    string
 	period  time.Duration
 	windows func(context.Context) ([]record.Disarmed, error)
+	now     func() time.Time
 
 	// failures are by the name in Nova, that of a controller, or record.AllHosts. saved is the content of the file.
 	failures, saved map[string]failure
@@ -51,7 +52,7 @@ type seen struct {
 
 func newSeen(o Options) seen {
 	return seen{
-		path: filepath.Join(o.StateDir, seenFile), period: period(o.Flapping.Within), windows: o.Windows,
+		path: filepath.Join(o.StateDir, seenFile), period: period(o.Flapping.Within), windows: o.Windows, now: o.Now,
 		failures: map[string]failure{}, liveAt: map[string]time.Time{}, fencedAt: map[string]time.Time{},
 	}
 }
@@ -90,7 +91,7 @@ func (s *seen) save() error {
 func (s *seen) observe(ctx context.Context, site Site) error {
 	s.noteColdStart(site)
 	err := errors.Join(s.noteRecords(ctx, site), s.noteControllers(ctx, site))
-	maps.DeleteFunc(s.failures, func(_ string, f failure) bool { return !f.IsDown && time.Since(f.At) > s.period })
+	maps.DeleteFunc(s.failures, func(_ string, f failure) bool { return !f.IsDown && s.now().Sub(f.At) > s.period })
 	return errors.Join(err, s.save())
 }
 
@@ -99,7 +100,7 @@ func (s *seen) noteRecords(ctx context.Context, site Site) error {
 		// Without a witness, only the first owner judges a fencing's cause, and the guard keeps a host from getting one.
 		isHeldUnjudged := r.Hold == record.HeldByGuard && !r.HasCause()
 		hasFailed := r.IsFailure() || isHeldUnjudged
-		if r.Err != nil || !hasFailed || time.Since(r.Since) > s.period {
+		if r.Err != nil || !hasFailed || s.now().Sub(r.Since) > s.period {
 			continue
 		}
 		m := site.Directory.Of(r.Record)
@@ -148,7 +149,7 @@ func (s *seen) noteControllers(ctx context.Context, site Site) error {
 	}
 	fencedAt := maps.Clone(s.fencedAt)
 	for _, f := range site.Fencings {
-		if time.Since(f.At) < record.MaxClockSkew { // a member that joins may bring older history along
+		if s.now().Sub(f.At) < record.MaxClockSkew { // a member that joins may bring older history along
 			fencedAt[f.Names[0]] = timing.Later(f.At, fencedAt[f.Names[0]])
 		}
 	}
@@ -156,11 +157,11 @@ func (s *seen) noteControllers(ctx context.Context, site Site) error {
 		isNewlyFenced := fencedAt[name].After(s.fencedAt[name])
 		wasOnline := !s.liveAt[name].IsZero()
 		if (node.Unclean || isNewlyFenced) && wasOnline && !s.failures[name].IsDown {
-			if err := s.add(ctx, record.Record{Host: name}, name, failure{At: time.Now(), IsDown: true}); err != nil {
+			if err := s.add(ctx, record.Record{Host: name}, name, failure{At: s.now(), IsDown: true}); err != nil {
 				return err
 			}
 		} else if node.Live() { // not in the round of its fencing, when the view may be older than the history
-			s.liveAt[name] = time.Now()
+			s.liveAt[name] = s.now()
 		}
 	}
 	s.fencedAt = fencedAt

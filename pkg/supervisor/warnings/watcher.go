@@ -75,6 +75,7 @@ type Options struct {
 	Notes Notes
 	// StateDir keeps the failures that were seen across a restart of the supervisor.
 	StateDir string
+	Now      func() time.Time
 	Log      *logrus.Entry
 }
 
@@ -102,9 +103,9 @@ type Watcher struct {
 // New returns a Watcher that is ready to Run.
 func New(o Options) *Watcher {
 	w := &Watcher{Options: o}
-	w.evacuations = evacuations{nova: o.Nova, flappingTime: o.Flapping.Within}
-	w.seen, w.acknowledgements.notes = newSeen(o), o.Notes
-	w.outside = outside{nova: o.Nova, ignored: o.IgnoredOutsideHosts}
+	w.evacuations = evacuations{nova: o.Nova, flappingTime: o.Flapping.Within, now: o.Now}
+	w.seen, w.acknowledgements = newSeen(o), acknowledgements{notes: o.Notes, now: o.Now}
+	w.outside = outside{nova: o.Nova, ignored: o.IgnoredOutsideHosts, now: o.Now}
 	w.findings.Store(&Findings{Unread: status.Unread{status.SourceFailures, status.SourceOutside}})
 	return w
 }
@@ -128,7 +129,7 @@ func (w *Watcher) Run(ctx context.Context) {
 		w.publish(site) // Nova may hang, as after the death of a controller
 		w.evacuations.renew(ctx, site.Records)
 		w.outside.renew(ctx, site)
-		w.held = w.held.renew(ctx, w.Nova, site)
+		w.held = w.held.renew(ctx, w.Nova, site, w.Now)
 		w.suspects = w.suspects.renew(ctx, w.Nova, w.Findings().Warnings.Series)
 		if ctx.Err() != nil {
 			return
@@ -154,10 +155,12 @@ func (w *Watcher) publish(site Site) {
 }
 
 // Survey returns the failures of a census's hosts that Nova's records show.
-func Survey(ctx context.Context, n Nova, notes Notes, census *status.Census, flappingTime time.Duration) Findings {
-	a := acknowledgements{notes: notes}
+func Survey(
+	ctx context.Context, n Nova, notes Notes, census *status.Census, flappingTime time.Duration, now func() time.Time,
+) Findings {
+	a := acknowledgements{notes: notes, now: now}
 	a.renew(ctx)
-	e := evacuations{nova: n, flappingTime: flappingTime}
+	e := evacuations{nova: n, flappingTime: flappingTime, now: now}
 	e.renew(ctx, nil)
 	return e.findings(census, status.Past{Acknowledged: a.value})
 }

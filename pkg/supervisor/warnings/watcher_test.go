@@ -65,7 +65,7 @@ func newSite(t *testing.T, test func(s *site)) {
 		logger, _ := logtest.NewNullLogger()
 		s.options = Options{
 			Flapping: settings.Flapping{Within: 3 * time.Hour},
-			Nova:     s, Site: s.site, Windows: s.readWindows, Notes: &s.notes, StateDir: dir, Log: logrus.NewEntry(logger),
+			Nova:     s, Site: s.site, Windows: s.readWindows, Notes: &s.notes, Now: time.Now, StateDir: dir, Log: logrus.NewEntry(logger),
 		}
 		s.restart()
 		test(s)
