@@ -1,8 +1,6 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,7 +54,14 @@ func runAcknowledge(c *cli.Context) error {
 		}
 	}
 	now := time.Now()
-	if err := acknowledge(c.Context, b.records, machines, now); err != nil {
+	err = store.ModifyNote(c.Context, b.records, status.AcknowledgedNote, func(old string) string {
+		all := status.ParseAcknowledged(old)
+		for _, name := range machines {
+			all.Add(name, now)
+		}
+		return all.Encode()
+	})
+	if err != nil {
 		return err
 	}
 	for _, name := range machines {
@@ -105,22 +110,4 @@ func failedMachines(names []string, account control.Response, view cluster.View)
 		machines = append(machines, matches[0])
 	}
 	return machines, nil
-}
-
-// acknowledge adds to the note. A conflict means that another operator has just done so.
-func acknowledge(ctx context.Context, notes store.Notes, machines []string, until time.Time) error {
-	for {
-		old, err := notes.Note(ctx, status.AcknowledgedNote)
-		if err != nil {
-			return err
-		}
-		all := status.ParseAcknowledged(old)
-		for _, name := range machines {
-			all.Add(name, until)
-		}
-		err = notes.ReplaceNote(ctx, status.AcknowledgedNote, old, all.Encode())
-		if latest, _ := notes.Note(ctx, status.AcknowledgedNote); !errors.Is(err, store.ErrConflict) || latest == old {
-			return err
-		}
-	}
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
@@ -15,6 +16,20 @@ type Notes interface {
 	Note(ctx context.Context, name string) (string, error)
 	// ReplaceNote stores value if the stored one is still exactly old, and fails with ErrConflict otherwise.
 	ReplaceNote(ctx context.Context, name, old, value string) error
+}
+
+// ModifyNote is Modify for a note. change receives the stored value, and returns the one to store.
+func ModifyNote(ctx context.Context, notes Notes, name string, change func(old string) string) error {
+	for range maxAttempts {
+		old, err := notes.Note(ctx, name)
+		if err != nil {
+			return err
+		}
+		if err := notes.ReplaceNote(ctx, name, old, change(old)); !errors.Is(err, ErrConflict) {
+			return err
+		}
+	}
+	return fmt.Errorf("write the property %s: %w, %d times in a row", name, ErrConflict, maxAttempts)
 }
 
 // Note reads the local node's copy of the CIB, like Query.
