@@ -3,7 +3,6 @@ package rules
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -17,13 +16,11 @@ type Selectors List
 // one.
 const byID = "id"
 
-var instanceID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
-
 // ParseSelectors parses comma-separated selectors, such as "name:test-*, tag:gpu", and IDs of instances. The error quotes
 // the invalid one.
 func ParseSelectors(text string) (Selectors, error) {
 	return parseAll(text, func(one string) (Rule, error) {
-		if id := strings.TrimPrefix(strings.ToLower(one), byID+":"); instanceID.MatchString(id) {
+		if id := strings.TrimPrefix(strings.ToLower(one), byID+":"); nova.IsUUID(id) {
 			return Rule{Action: Leave, What: byID, Name: id}, nil
 		}
 		return parse(Leave + " " + one)

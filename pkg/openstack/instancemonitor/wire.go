@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 )
 
 // This file reads what another process has sent. IDs and names end up in paths, in requests to Nova and in commands for
@@ -49,7 +51,6 @@ const (
 )
 
 var (
-	uuid = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 	// hostName matches the names that can have a mark. Each is also the name of a file.
 	hostName = regexp.MustCompile(`^\w[\w.:@-]*$`)
 )
@@ -107,7 +108,7 @@ func readReport(from io.Reader) (Report, error) {
 	if err := Decode(from, "its report", &r); err != nil {
 		return Report{}, err
 	}
-	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return !uuid.MatchString(d.ID) }) {
+	if slices.ContainsFunc(r.Domains, func(d Domain) bool { return isNoUUID(d.ID) }) {
 		return Report{}, errors.New("its report has an ID that is no UUID")
 	}
 	r.LibvirtError = Printable(r.LibvirtError)
@@ -118,7 +119,7 @@ func readReport(from io.Reader) (Report, error) {
 		pulse.Progress = Printable(pulse.Progress)
 		r.Pulses[id] = pulse
 	}
-	r.Machine = Machine{UUID: uuid.FindString(r.Machine.UUID), BootID: uuid.FindString(r.Machine.BootID)}
+	r.Machine = Machine{UUID: uuidOrNothing(r.Machine.UUID), BootID: uuidOrNothing(r.Machine.BootID)}
 	return r, nil
 }
 
@@ -159,7 +160,7 @@ func (q DiskQuestion) Check() error {
 			return fmt.Errorf("the question has %q, which is no host name", Printable(host))
 		}
 	}
-	if slices.ContainsFunc(q.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+	if slices.ContainsFunc(q.Instances, isNoUUID) {
 		return errors.New("the question has an ID that is no UUID")
 	}
 	return nil
@@ -190,7 +191,7 @@ func (r GuestRequest) Check() error {
 	if !IsHostName(r.Host) {
 		return fmt.Errorf("the request has %q, which is no host name", Printable(r.Host))
 	}
-	if slices.ContainsFunc(r.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+	if slices.ContainsFunc(r.Instances, isNoUUID) {
 		return errors.New("the request has an ID that is no UUID")
 	}
 	isAsked := setOf(r.Instances)
@@ -232,7 +233,7 @@ func readGuests(from io.Reader, r GuestRequest) (map[string]Guest, error) {
 
 // Check fails if the request has a malformed ID.
 func (r PulseRequest) Check() error {
-	if slices.ContainsFunc(r.Instances, func(id string) bool { return !uuid.MatchString(id) }) {
+	if slices.ContainsFunc(r.Instances, isNoUUID) {
 		return errors.New("the request has an ID that is no UUID")
 	}
 	return nil
@@ -252,4 +253,13 @@ func setOf(values []string) map[string]bool {
 		set[value] = true
 	}
 	return set
+}
+
+func isNoUUID(text string) bool { return !nova.IsUUID(text) }
+
+func uuidOrNothing(text string) string {
+	if isNoUUID(text) {
+		return ""
+	}
+	return text
 }
