@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/nova-evac/nova-evac/pkg/util/procstat"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
@@ -56,19 +57,15 @@ func (s *Stamp) boot() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	stat, err := os.ReadFile(filepath.Join(s.proc, "1/stat"))
+	stat, err := procstat.Read(filepath.Join(s.proc, "1"))
 	if err != nil {
 		return "", err
 	}
-	// The start time is the 20th field after the process's name, which may contain spaces: see proc_pid_stat(5).
-	const startTime = 19
-	_, afterName, _ := strings.CutLast(string(stat), ")")
-	fields := strings.Fields(afterName)
 	bootID := strings.TrimSpace(string(id))
-	if bootID == "" || len(fields) <= startTime {
+	if bootID == "" {
 		return "", fmt.Errorf("%s does not identify this boot", s.proc)
 	}
-	return bootID + " " + fields[startTime] + "\n", nil
+	return fmt.Sprintf("%s %d\n", bootID, stat.Starttime), nil
 }
 
 // bootName returns a short name of the current boot, or "" if that is unknown. s may be nil.

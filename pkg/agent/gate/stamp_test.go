@@ -41,9 +41,10 @@ func stampInFakeBoot(t *testing.T) *Stamp {
 
 func reboot(t *testing.T, s *Stamp, bootID, initStart string) {
 	t.Helper()
+	laterFields := strings.Repeat(" 9", 30) + "\n"
 	for name, content := range map[string]string{
 		"sys/kernel/random/boot_id": bootID + "\n",
-		"1/stat":                    "1 (an (odd) init) S 0 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 " + initStart + " 9 10\n",
+		"1/stat":                    "1 (an (odd) init) S 0 1 1 0 -1 4194560 1 2 3 4 5 6 7 8 20 0 1 0 " + initStart + laterFields,
 	} {
 		path := filepath.Join(s.proc, name)
 		must(t, os.MkdirAll(filepath.Dir(path), 0o700))

@@ -121,8 +121,8 @@ func TestOnlyAGuestThatThisNovaComputeHasDefinedAndBootedCounts(t *testing.T) {
 		proc := t.TempDir()
 		write(t, proc+"/guest.pid", "10")
 		write(t, proc+"/10/cmdline", c.command)
-		write(t, proc+"/10/stat", fmt.Sprintf("10 (qemu) S%s %d", strings.Repeat(" 1", 18),
-			(nova.sinceBoot+c.started)/clockTick))
+		write(t, proc+"/10/stat", fmt.Sprintf("10 (qemu) S%s %d%s", strings.Repeat(" 1", 18),
+			(nova.sinceBoot+c.started)/clockTick, strings.Repeat(" 1", 30)))
 		guest, err := readQEMU(proc, proc+"/guest.pid")
 		must(t, err)
 		definition := `<domain><metadata><n:instance xmlns:n="` + novaNamespace + `1.1"><n:creationTime>` +

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/nova-evac/nova-evac/pkg/util/mounts"
+	"github.com/nova-evac/nova-evac/pkg/util/procstat"
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
 
@@ -245,17 +246,9 @@ func (r *procReader) rights() rights {
 
 // origin returns when the process has started, and whether it is a fork that has not called exec.
 func (r *procReader) origin() (sinceBoot time.Duration, isFork bool) {
-	const flagsField, startField = 6, 19 // after the program's name, which may contain anything
-	_, afterName, _ := strings.CutLast(r.text("stat"), ")")
-	fields := strings.Fields(afterName)
-	if len(fields) <= startField {
-		r.fail(errors.New("its stat has no start time"))
-		return 0, false
-	}
-	flags, flagsErr := strconv.ParseUint(fields[flagsField], 10, 64)
-	ticks, ticksErr := strconv.ParseInt(fields[startField], 10, 64)
-	r.fail(errors.Join(flagsErr, ticksErr))
-	return time.Duration(ticks) * clockTick, flags&forkedWithoutExec != 0
+	stat, err := procstat.Read(r.dir)
+	r.fail(err)
+	return time.Duration(stat.Starttime) * clockTick, stat.Flags&forkedWithoutExec != 0
 }
 
 func (r *procReader) sharesNamespace(kind string) bool {

@@ -15,7 +15,7 @@ func fakeProcess(t *testing.T, proc, pid string, changes map[string]string) stri
 	dir := proc + "/" + pid
 	files := map[string]string{
 		"cmdline": "/usr/bin/python3\x00-s\x00/usr/bin/nova-compute\x00", "environ": "", "mountinfo": "",
-		"stat": pid + " (a) b) S" + strings.Repeat(" 1", 30), "status": status("42436 42436 42436 42436"),
+		"stat": pid + " (a) b) S" + strings.Repeat(" 1", 49), "status": status("42436 42436 42436 42436"),
 		"../root-of-" + pid + "/etc/passwd": "root:x:0:0::/:\nnova:x:42436:42436::/:\n",
 	}
 	links := map[string]string{"exe": "/usr/bin/python3.11", "root": "../root-of-" + pid}
