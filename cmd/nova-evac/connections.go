@@ -47,7 +47,8 @@ func openConnections(c *cli.Context) (conn connections, err error) {
 // operator returns the executor of an operator's commands.
 func (conn connections) operator() operator.Commands {
 	return operator.Commands{Records: conn.records, Members: conn.members, Nova: conn.nova,
-		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings, Monitors: conn.monitors(),
+		Domain: conn.cfg.Supervisor.Domain, Fencings: conn.fencings,
+		Monitors: conn.monitors(), AsksMonitors: conn.asksMonitors(),
 		Node: conn.nodeOf, APITimeout: conn.cfg.Supervisor.Policy.APITimeout, Now: time.Now}
 }
 
@@ -88,6 +89,8 @@ func (conn connections) supervisorOptions(owner string, log *logrus.Entry) super
 			Witness: witness(cluster.LastRequest(conn.fencings), true)}
 		options.ConnectMonitors, options.BMCs = conn.connectMonitors, bmcproof.LocalCluster()
 		options.Connections = &detection.Pacemaker{}
+	} else { // only a cluster has the monitors' key
+		options.Without |= supervisor.AskingMonitors
 	}
 	if files := conn.cfg.TransportURLFiles; len(files) > 0 {
 		options.Broker = broker.New(files)

@@ -72,12 +72,12 @@ func (s *Supervisor) status(ctx context.Context, request control.Request) []stat
 		s.lister.AddInstances(ctx, hosts, records, request.Names)
 	}
 	hosts = s.findings.Account().AddTo(hosts, request.Instances)
-	if s.networks != nil {
+	if s.does(Verifying) {
 		hosts = s.networks.AddTo(hosts)
 	}
 	verifications, _ := s.findings.Verifications()
 	hosts = s.findings.OfGuests().AddTo(status.WithVerifications(hosts, verifications))
-	hosts = append(hosts, s.findings.BMCs.Findings().Entries...) // they stay apart: see status.Build
+	hosts = append(hosts, s.findings.OfBMCs().Entries...) // they stay apart: see status.Build
 	if !request.Instances {
 		for n := range hosts {
 			hosts[n].Guests = nil

@@ -52,7 +52,7 @@ func (h recordedHost) Vetoes(host string) permit.Vetoes { return h.s.findings.Ho
 func (s *Supervisor) observation(r record.Record, host string) evacuate.Observation {
 	return evacuate.Observation{
 		Host: host, Record: r, Cluster: recordedHost{s, func() record.Record { return r }}, CanReturn: s.vetoes.CanReturn(r),
-		Monitors: s.monitors, RemovesGuests: s.does(RemovingGuests),
+		Monitors: s.monitors, AsksMonitors: s.does(AskingMonitors), RemovesGuests: s.does(RemovingGuests),
 	}
 }
 
@@ -75,7 +75,8 @@ func (e *evacuator) newEngine(host string, ledger *evacuate.Ledger, beforeFirstP
 		Earlier: evacuate.DiskHistory{HasHadYes: e.claimed.Storage.IsShared, WasSilent: e.claimed.Silent > 0},
 
 		Nova:     &groupedNova{Nova: s.Nova, first: s.unsharedNova, spacing: s.claims.listSpacing, now: s.Now},
-		Monitors: e.monitors(), RemovesGuests: s.does(RemovingGuests), Policy: s.Policy.For(e.claimed),
+		Monitors: notingMonitors{s.monitors, e.noteSharing}, AsksMonitors: s.does(AskingMonitors),
+		RemovesGuests: s.does(RemovingGuests), Policy: s.Policy.For(e.claimed),
 		Ledger: ledger, Throttle: &s.throttle, Now: s.Now, Log: e.log,
 	}
 	engine.Owner = &engineOwner{
@@ -169,7 +170,7 @@ func (o *engineOwner) AbandonedUpTo() int          { return o.record().Abandoned
 func (o *engineOwner) PollInterval() time.Duration { return o.s.claims.novaPoll() }
 func (o *engineOwner) BeforeFirstPoll()            { o.beforeFirstPoll() }
 func (o *engineOwner) AwaitMark(ctx context.Context) {
-	o.s.findings.Marks.AwaitReading(ctx, o.engine.Host)
+	o.s.marks.AwaitReading(ctx, o.engine.Host)
 }
 func (o *engineOwner) OnProgress(p evacuate.Progress)    { o.e.report(p) }
 func (o *engineOwner) StoreProgress(ctx context.Context) { o.e.storeProgress(ctx) }

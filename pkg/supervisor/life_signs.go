@@ -11,10 +11,10 @@ import (
 
 // followMark has the mark of the claimed host read until ctx ends. host is its name in Nova, or "" if that is unknown.
 func (e *evacuator) followMark(ctx context.Context, host string) {
-	if e.s.findings.Marks == nil || host == "" {
+	if !e.s.does(ReadingMarks) || host == "" {
 		return
 	}
-	e.s.findings.Marks.Follow(ctx, host)
+	e.s.marks.Follow(ctx, host)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.followed = host
@@ -33,8 +33,8 @@ func (e *evacuator) sourceByMark() evacuate.SourceState {
 	if e.followed == "" {
 		return evacuate.SourceOff
 	}
-	claim := lifesign.ClaimOf(e.record.Found, e.s.findings.BMCs.Standing(e.record.NodeName()).IsProven)
-	verdict := e.s.findings.Marks.Verdict(e.followed, claim)
+	claim := lifesign.ClaimOf(e.record.Found, e.s.findings.BMCStanding(e.record.NodeName()).IsProven)
+	verdict := e.s.marks.Verdict(e.followed, claim)
 	e.power.hasOutlivedFencing = e.power.hasOutlivedFencing || verdict == lifesign.Writes
 	return sourcesByMark[verdict]
 }

@@ -25,8 +25,9 @@ func (s *Supervisor) newMonitor() *hostmonitor.Monitor {
 		State: s.facts, Records: s.Records, Nova: s.Nova, Cluster: s.Cluster, Health: s.Health,
 		WhyNotMovable: s.WhyNotMovable, AbsenceTimeout: s.AbsenceTimeout, Observer: s.Observer,
 		FindDisks: s.newDiskFinder(), WatchesDisks: s.does(FindingDisks), LastWrites: s.findings.LastWrites,
+		Marks: s.reportedMarks,
 		Unparked: func() []string {
-			if s.keeper == nil {
+			if !s.does(Parking) {
 				return nil
 			}
 			return s.keeper.Unparked()
@@ -60,6 +61,9 @@ func (s *Supervisor) newDiskFinder() func(context.Context, finder.Request) (find
 func (s *Supervisor) reportedMarks(
 	ctx context.Context, hosts []hostmonitor.HostState, isSurvey bool,
 ) disks.Reports {
+	if !s.does(AskingMonitors) {
+		return nil
+	}
 	if !isSurvey {
 		s.findings.AwaitMonitors(ctx)
 		return s.findings.OfGuests().Marks
@@ -91,9 +95,7 @@ func (s *Supervisor) newDisabler() *parking.Disabler {
 	})
 }
 
-// newGuestWatcher also connects the host monitor to the watcher's marks.
 func (s *Supervisor) newGuestWatcher() *guests.Watcher {
-	s.findings.Monitor.Marks = s.reportedMarks
 	marks := guests.MarkDeleter{
 		Services: s.facts.Services, Records: s.Records, EnsureQuorum: s.facts.EnsureQuorum, Monitors: s.monitors, Log: s.Log,
 	}
@@ -109,7 +111,7 @@ func (s *Supervisor) newVerifier() *verifier.Verifier {
 	return verifier.New(verifier.Options{
 		State: s.facts, Store: s.Records, Services: s.Nova.Services, Nova: s.Nova,
 		Timeout: s.VerifyTimeout, Rules: s.Policy.Rules,
-		Prover: s.proofs.Prover, StorageOf: s.proofs.StorageToProve, Reset: s.inspector.ResetArrival,
+		Prover: s.prover, StorageOf: s.proofs.StorageToProve, Reset: s.inspector.ResetArrival,
 		OnResults: func(all []verify.Verification) {
 			s.findings.OnVerifications(all)
 			if s.Observer != nil {
@@ -142,7 +144,7 @@ func (s *Supervisor) newBMCProver() *bmcproof.Prover {
 func (s *Supervisor) newDetector() *detection.Detector {
 	return detection.New(detection.Options{
 		Controller: s.Owner, Nodes: s.findings.MonitorNodes, Connect: s.monitors.Keepalive, Cluster: s.Connections,
-		HasSaidOn: func(node string) bool { return s.findings.BMCs.Standing(node).HasSaidOn }, Log: s.Log,
+		HasSaidOn: func(node string) bool { return s.findings.BMCStanding(node).HasSaidOn }, Log: s.Log,
 	})
 }
 

@@ -25,7 +25,6 @@ type role interface {
 
 	// disarmed returns the windows that bind the supervisor. None binds the command of an operator.
 	disarmed(ctx context.Context) ([]record.Disarmed, error)
-	tasks() []task
 	// bannedRemotes returns the nodes whose bans the watch has to check.
 	bannedRemotes(ctx context.Context) ([]string, error)
 	// tidyUp does the watch's work that concerns no single host, and returns the records.
@@ -45,13 +44,6 @@ func (daemon) finish(context.Context)              {}
 
 func (s daemon) disarmed(ctx context.Context) ([]record.Disarmed, error) {
 	return s.Records.Disarmed(ctx)
-}
-
-func (s daemon) tasks() []task {
-	if s.Reserve == "" {
-		return []task{s.markers.Run}
-	}
-	return []task{s.markers.Run, s.reserve.Run}
 }
 
 func (s daemon) bannedRemotes(ctx context.Context) ([]string, error) {
@@ -85,7 +77,6 @@ func (s shell) returnsToService(r record.Record) bool             { return r.Req
 func (shell) takesTurns() bool                                    { return false }
 func (shell) outlastsBoots() bool                                 { return false }
 func (shell) disarmed(context.Context) ([]record.Disarmed, error) { return nil, nil }
-func (shell) tasks() []task                                       { return nil }
 func (shell) bannedRemotes(context.Context) ([]string, error)     { return nil, nil }
 func (s shell) tidyUp(context.Context, *watch) ([]record.Stored, error) {
 	return s.facts.CachedRecords(), nil
@@ -96,7 +87,6 @@ func (s shell) finish(ctx context.Context) { s.markers.MarkLastReleases(ctx) }
 type backend interface {
 	// hasPower reports whether Options.Cluster is set.
 	hasPower() bool
-	tasks() []task
 	bannedRemotes(ctx context.Context) ([]string, error)
 	// watchNode and watchHost probe the machine of an evacuation until ctx ends, and close probed after the first round.
 	// Only one of them does so: watchNode needs only the record, and watchHost is called once the name in Nova is known.
@@ -108,8 +98,7 @@ type backend interface {
 // inCluster is the backend of a supervisor on a node of a Pacemaker cluster.
 type inCluster struct{ *Supervisor }
 
-func (inCluster) hasPower() bool  { return true }
-func (s inCluster) tasks() []task { return []task{s.destinations.Run, s.facts.WatchHeartbeats} }
+func (inCluster) hasPower() bool { return true }
 
 func (s inCluster) bannedRemotes(ctx context.Context) ([]string, error) {
 	return s.Cluster.BannedRemotes(ctx)
@@ -128,7 +117,6 @@ func (s inCluster) watchHost(ctx context.Context, _ *evacuator, host string, _ c
 type onFile struct{ *Supervisor }
 
 func (onFile) hasPower() bool                                       { return false }
-func (onFile) tasks() []task                                        { return nil }
 func (onFile) bannedRemotes(context.Context) ([]string, error)      { return nil, nil }
 func (onFile) watchNode(context.Context, *evacuator, chan struct{}) {}
 

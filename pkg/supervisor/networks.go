@@ -13,12 +13,12 @@ import (
 // mustAwaitNetwork reports whether the claimed host stays disabled for its network agent. That takes evidence, and a
 // supervisor that will enable the host later, which none does for a host outside of the cluster.
 func (c *claim) mustAwaitNetwork(host string) bool {
-	if c.s.networks == nil || c.stored().Request == record.RequestAdmit {
+	if !c.s.does(Verifying) || c.stored().Request == record.RequestAdmit {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, hostnetwork.ListTimeout)
 	defer cancel()
-	if c.s.findings.Monitor != nil && c.s.findings.Monitor.AwaitFirstPoll(ctx) == nil && !c.s.findings.IsOurs(host) {
+	if c.s.does(Accounting) && c.s.monitor.AwaitFirstPoll(ctx) == nil && !c.s.findings.IsOurs(host) {
 		return false
 	}
 	agents, err := c.s.Nova.NetworkAgents(ctx)

@@ -10,34 +10,34 @@ func (s *Supervisor) onServices(services []nova.Service, err error) {
 	if err == nil {
 		s.windows.OnServices(services)
 	}
-	if s.findings.Monitor != nil {
-		s.findings.Monitor.OnServices(services, err)
+	if s.does(Accounting) {
+		s.monitor.OnServices(services, err)
 	}
 	if s.Observer != nil && err == nil {
 		s.Observer.OnServices(services)
 	}
-	if s.disabler != nil && err == nil {
+	if s.findings.DisablesHosts && err == nil {
 		s.disabler.OnServices(services)
 	}
-	if s.networks != nil && err == nil {
+	if s.does(Verifying) && err == nil {
 		s.networks.OnServices(services)
 	}
 }
 
 // OnFencingEnded handles an alert that a fencing has ended. The supervisor then queries the cluster for the outcome.
 func (s *Supervisor) OnFencingEnded() {
-	if s.findings.Monitor != nil {
-		s.findings.Monitor.OnFencingEnded()
+	if s.does(Accounting) {
+		s.monitor.OnFencingEnded()
 	}
 }
 
 // changed signals that the cluster's configuration or membership may have changed.
 func (s *Supervisor) changed() {
 	s.changes.Add(1)
-	if s.findings.Monitor != nil {
-		s.findings.Monitor.OnChange()
+	if s.does(Accounting) {
+		s.monitor.OnChange()
 	}
-	if s.keeper != nil {
+	if s.does(Accounting | Parking) {
 		s.keeper.OnChange()
 	}
 }

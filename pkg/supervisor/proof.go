@@ -22,7 +22,7 @@ func (e *evacuator) proveArrivals(ctx context.Context, host string) {
 		case <-e.arrived:
 		}
 		if subject := e.proofSubject(host); subject.Storage.HasMarked() {
-			if _, err := e.s.proofs.Prover.Prove(ctx, subject); ctx.Err() == nil {
+			if _, err := e.s.prover.Prove(ctx, subject); ctx.Err() == nil {
 				failures.Observe(err, e.log, "prove the disks of the instances that have arrived")
 			}
 		}
@@ -40,7 +40,7 @@ func (e *evacuator) proveAll(host string) bool {
 	subject.IsOver, subject.IsAboutToStart = true, !e.s.role.outlastsBoots() && e.s.proofs.KeepsOldDisks(e.current())
 	ctx, cancel := context.WithTimeout(e.ctx, proofs.Patience+writeTimeout)
 	defer cancel()
-	unproven, err := e.s.proofs.Prover.Prove(ctx, subject) // after an error, the watch and the verifier ask again
+	unproven, err := e.s.prover.Prove(ctx, subject) // after an error, the watch and the verifier ask again
 	return err == nil && len(unproven) == 0 || !e.s.proofs.KeepsOldDisks(e.current())
 }
 

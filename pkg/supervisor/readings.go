@@ -16,14 +16,14 @@ func (s *Supervisor) Unread() (u status.Unread) {
 	_, hasServices := s.findings.FreshServices()
 	hasHosts := len(s.findings.Account().Hosts) > 0
 	u = u.With(status.SourceRecords, !s.hasRecords.Load() || s.Healthy() != nil)
-	u = u.With(status.SourceCluster, s.findings.Monitor != nil && !s.findings.Monitor.HasObserved())
+	u = u.With(status.SourceCluster, s.does(Accounting) && !s.monitor.HasObserved())
 	u = u.With(status.SourceCluster, s.facts.HasLeaseLapsed())
 	u = u.With(status.SourceNova, !hasServices || s.facts.NovaHangs())
 	_, areVerificationsRead := s.findings.Verifications()
-	u = u.With(status.SourceVerifications, s.verifier != nil && !areVerificationsRead)
-	u = u.With(status.SourceMonitors, hasHosts && s.findings.Guests != nil && !s.findings.OfGuests().IsSettled)
-	u = u.With(status.SourceDisks, hasHosts && s.does(FindingDisks) && !s.findings.Monitor.HasJudgedDisks())
-	hasNetworks := s.networks != nil && (hasHosts || s.findings.Monitor == nil)
+	u = u.With(status.SourceVerifications, s.does(Verifying) && !areVerificationsRead)
+	u = u.With(status.SourceMonitors, hasHosts && s.does(AskingMonitors) && !s.findings.OfGuests().IsSettled)
+	u = u.With(status.SourceDisks, hasHosts && s.does(FindingDisks) && !s.monitor.HasJudgedDisks())
+	hasNetworks := s.does(Verifying) && (hasHosts || !s.does(Accounting))
 	return u.With(status.SourceNetworks, hasNetworks && !s.networks.IsSettled())
 }
 
@@ -31,8 +31,8 @@ func (s *Supervisor) Unread() (u status.Unread) {
 func (s *Supervisor) Site() warnings.Site {
 	services, _ := s.findings.FreshServices()
 	site := warnings.Site{Records: s.facts.CachedRecords(), Directory: s.facts.Directory(services)}
-	site.MismatchedBMCs = s.findings.BMCs.Findings().Mismatched
-	if s.findings.Monitor == nil {
+	site.MismatchedBMCs = s.findings.OfBMCs().Mismatched
+	if !s.does(Accounting) {
 		return site
 	}
 	account, view := s.findings.Account(), s.facts.Views.Last()

@@ -51,7 +51,7 @@ func (c *claim) powerOn(before record.Record, host string, ifOff record.Message)
 			*r = r.AfterFailedPowerOn(before)
 		} else { // planPowerOn has checked the conditions of a start
 			*r, _ = r.WithoutPowerOnRequest().WithPowerSeen(record.PowerOn, c.s.Now())
-			checksAgain := c.s.Broker != nil || c.s.proofs.KeepsOldDisks(*r) && c.s.proofs.Prover.HasProven(r.Host)
+			checksAgain := c.s.Broker != nil || c.s.proofs.KeepsOldDisks(*r) && c.s.prover.HasProven(r.Host)
 			keepsGate := r.Unreleased && checksAgain && c.s.role.outlastsBoots()
 			markReleased(r, purged)
 			r.Unreleased = keepsGate // a boot takes minutes, so a gate waits for one more purge, and for new proofs

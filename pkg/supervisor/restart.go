@@ -184,7 +184,7 @@ func (w *watch) downInstances(ctx context.Context, h *lifecycle.State) (lifecycl
 
 // verifyStart has a guest verified that this supervisor has started without an evacuation. host is the name in Nova.
 func (s *Supervisor) verifyStart(host, instance string) {
-	if s.verifier != nil {
+	if s.does(Verifying) {
 		s.verifier.OnStart(host, instance)
 	}
 }

@@ -35,14 +35,6 @@ func (w *watch) completeStorages(ctx context.Context, records []record.Stored) e
 	return nil
 }
 
-// monitors returns the engine's client of the instance monitors, or nil if they are not asked.
-func (e *evacuator) monitors() instancemonitor.Monitors {
-	if e.s.monitors == nil {
-		return nil
-	}
-	return notingMonitors{e.s.monitors, e.noteSharing}
-}
-
 // notingMonitors has each answer about disks noted before the engine acts on it.
 type notingMonitors struct {
 	instancemonitor.Monitors
@@ -67,8 +59,8 @@ func (e *evacuator) noteSharing(source string, answer instancemonitor.DiskAnswer
 	if !disks.ShowsSharing(answer, e.s.findings.StorageOf(r).LastMark) {
 		return nil
 	}
-	if e.s.findings.Marks != nil {
-		e.s.findings.Marks.Note(source, answer)
+	if e.s.does(ReadingMarks) {
+		e.s.marks.Note(source, answer)
 	}
 	if r.Storage.IsShared {
 		return nil

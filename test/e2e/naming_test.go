@@ -141,7 +141,7 @@ func evacuateWithFakeMonitors(ctx context.Context, client *nova.Client) error {
 			return instancemonitor.Report{}, instancemonitor.ErrSilent
 		}}
 	engine, owner := soleowner.New(failingHost, record.NovaMarker{Gen: 1, Since: died, Claim: "test/1"}, client, policy)
-	engine.Monitors, engine.Log = monitors, logrus.NewEntry(log)
+	engine.Monitors, engine.AsksMonitors, engine.Log = monitors, true, logrus.NewEntry(log)
 	owner.Share = func(destinations int) (slots, burst int) { return policy.Limit(destinations), evacuate.Burst }
 	owner.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: policy}).Of
 	owner.LastMark = func() (time.Time, bool) { return died, true }

@@ -20,7 +20,7 @@ import (
 func simulateMissingMount(t *testing.T, batches []novasim.Batch, test func(w *world)) {
 	t.Helper()
 	simulateSharedDisks(t, batches, func(w *world) {
-		w.engine.Monitors = nil
+		w.engine.AsksMonitors = false
 		w.declareAll("true")
 		test(w)
 	})

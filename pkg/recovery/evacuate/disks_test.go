@@ -38,7 +38,7 @@ func (w *world) askMonitors() {
 			return instancemonitor.DiskAnswer{}, ctx.Err()
 		}
 	}
-	w.engine.Monitors = w.monitors
+	w.engine.Monitors, w.engine.AsksMonitors = w.monitors, true
 	w.owner.LastMark = func() (time.Time, bool) { return died, true }
 }
 
@@ -140,7 +140,7 @@ func TestOneRuleChoosesTheDestinationOfADisk(t *testing.T) {
 		allSlow = func(w *world) { w.slowDown(9*time.Second, "d1"); w.slowDown(20*time.Second, "d2", "d3") }
 		// The owner has never heard the host's monitor.
 		unheard  = func(w *world) { w.owner.LastMark = func() (time.Time, bool) { return time.Now(), false } }
-		unasked  = func(w *world) { w.engine.Monitors = nil }
+		unasked  = func(w *world) { w.engine.AsksMonitors = false }
 		unmarked = func(w *world) {
 			w.changeHost(dead, novasim.HostChange{Monitor: novasim.MonitorAbsent})
 			w.owner.LastMark = func() (time.Time, bool) { return time.Now(), false }
@@ -394,7 +394,8 @@ func TestADiskThatWasSentIsNeverTakenForALocalOne(t *testing.T) {
 				w.must(w.nova.ForceDown(w.Context(), w.service("d1"), record.ReasonPrefix))
 				w.takeOver()
 				w.owner.LastMark = func() (time.Time, bool) { return time.Now().Add(-time.Minute), false }
-				w.engine.Monitors, w.owner.CanReturn = w.monitors, func() bool { return true }
+				w.engine.Monitors, w.engine.AsksMonitors = w.monitors, true
+				w.owner.CanReturn = func() bool { return true }
 				w.run(func() {
 					time.Sleep(12 * time.Minute)
 					w.expectAlert(dead + " stays off")

@@ -96,11 +96,11 @@ type Engine struct {
 
 	Owner Owner
 	Nova  Nova
-	// Monitors asks the other hosts for their disks and guests. It is nil if instance_monitor is off. RemovesGuests
-	// lets them remove leftover guests.
-	Monitors      instancemonitor.Monitors
-	RemovesGuests bool
-	Policy        settings.Policy
+	// Monitors asks the other hosts for their disks and guests. It is used if AsksMonitors, which is the parameter
+	// instance_monitor. RemovesGuests then lets them remove leftover guests.
+	Monitors                    instancemonitor.Monitors
+	AsksMonitors, RemovesGuests bool
+	Policy                      settings.Policy
 	// Ledger holds the requests that this process has submitted for the host.
 	Ledger *Ledger
 	// Throttle is shared by all evacuations of this process.
@@ -222,8 +222,8 @@ func (e *Engine) begin(ctx context.Context) (end func()) {
 	}
 	e.Ledger.begin()
 	e.log = newInstanceLog(e.Log)
-	e.reader = newReader(subject{host: e.Host, nova: e.Nova, cluster: e.Owner, monitors: e.Monitors, policy: e.Policy,
-		now: e.Now, log: e.log}, e.Earlier)
+	e.reader = newReader(subject{host: e.Host, nova: e.Nova, cluster: e.Owner, monitors: e.Monitors,
+		asksMonitors: e.AsksMonitors, policy: e.Policy, now: e.Now, log: e.log}, e.Earlier)
 	e.reader.timesSilences = true
 	e.liveness, e.arrivals, e.capacity = newLiveness(), newArrivals(), capacity{since: e.Now()}
 	e.tally, e.tiersBegun = tally{}, map[int]bool{}

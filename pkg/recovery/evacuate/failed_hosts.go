@@ -23,7 +23,7 @@ func (s Situation) failedHosts(inst history.Instance, dest string) []string {
 
 // findDomain returns one of Send.FailedHosts that has a domain of the instance, or "".
 func (e *Engine) findDomain(ctx context.Context, send Send) string {
-	if e.Monitors == nil {
+	if !e.AsksMonitors {
 		return ""
 	}
 	hasDomain := make([]bool, len(send.FailedHosts))

@@ -23,7 +23,7 @@ func TestADomainBindsARetryToItsHostWhateverTheFaultSays(t *testing.T) {
 			batches := []novasim.Batch{{Host: dead}, {Host: "d1", Count: 5}, {Host: "d2", Count: 5}}
 			simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
 				instance := func() novasim.InstanceState { return w.cloud.State().Instances[0] }
-				w.engine.Monitors = w.cloud.Monitors()
+				w.engine.Monitors, w.engine.AsksMonitors = w.cloud.Monitors(), true
 				w.changeHost("d2", novasim.HostChange{Capacity: new(5)})
 				w.changeHost("d3", novasim.HostChange{Fail: new("libvirtError"), FailCount: 1, Monitor: c.monitor})
 				w.run(func() {

@@ -36,7 +36,7 @@ func (r *reader) beginSightings(ctx context.Context, patience time.Duration) (en
 
 // beginHealing is beginSightings for an owner, who also has guests removed.
 func (e *Engine) beginHealing(ctx context.Context) (end func()) {
-	if e.Monitors == nil || !e.RemovesGuests {
+	if !e.AsksMonitors || !e.RemovesGuests {
 		return func() {}
 	}
 	end = e.reader.beginSightings(ctx, maxSilence)

@@ -276,7 +276,7 @@ func (l *looker) sight(looking, waiting context.Context, id, host string) disks.
 
 // beginLooks prepares the questions of one run or one observation. Calling end abandons those that are open.
 func (r *reader) beginLooks(ctx context.Context) (end func()) {
-	if r.monitors == nil {
+	if !r.asksMonitors {
 		return func() {}
 	}
 	r.looker = newLooker(r.host, r.monitors, r.now)

@@ -22,9 +22,9 @@ type Observation struct {
 	Cluster Cluster
 	// CanReturn is true if the host can be powered on after its evacuation.
 	CanReturn bool
-	// Monitors is nil if they are not asked. RemovesGuests is true if an owner has them remove leftover guests.
-	Monitors      instancemonitor.Monitors
-	RemovesGuests bool
+	// Monitors is used only if AsksMonitors. RemovesGuests is true if an owner has them remove leftover guests.
+	Monitors                    instancemonitor.Monitors
+	AsksMonitors, RemovesGuests bool
 	// IsPatient lets the monitors look for as long as they may. Otherwise they get answerWait.
 	IsPatient bool
 }
@@ -123,15 +123,15 @@ func (o Observation) wholeSituation(ctx context.Context, n Nova, p settings.Poli
 	}
 	r.addObstacles(ctx, &s, nil)
 	hasOwnerToHeal := o.Record.Unfinished() && !o.Record.IsPausedByOperator()
-	if hasOwnerToHeal && o.Monitors != nil && o.RemovesGuests {
+	if hasOwnerToHeal && o.AsksMonitors && o.RemovesGuests {
 		r.observeLeftovers(ctx, &s)
 	}
 	return s, nil
 }
 
 func (o Observation) newReader(n Nova, p settings.Policy, now func() time.Time) *reader {
-	return newObserver(subject{host: o.Host, nova: n, cluster: o.Cluster, monitors: o.Monitors, policy: p, now: now},
-		DiskHistory{HasHadYes: o.Record.Storage.IsShared})
+	return newObserver(subject{host: o.Host, nova: n, cluster: o.Cluster, monitors: o.Monitors,
+		asksMonitors: o.AsksMonitors, policy: p, now: now}, DiskHistory{HasHadYes: o.Record.Storage.IsShared})
 }
 
 // situation polls Nova, and adds what the record says. narrow may drop instances before the follow-up queries run.

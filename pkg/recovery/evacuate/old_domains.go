@@ -44,7 +44,7 @@ type domainKey struct{ instance, host string }
 
 // beginDomainQuestions prepares the questions of one run or one observation. Calling end abandons those that are open.
 func (r *reader) beginDomainQuestions(ctx context.Context) (end func()) {
-	if r.monitors == nil {
+	if !r.asksMonitors {
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)

@@ -19,7 +19,7 @@ const year = 365 * 24 * time.Hour
 func simulateOneInstance(t *testing.T, test func(w *world, id string)) {
 	batches := []novasim.Batch{{Host: dead}, {Host: "d1", Count: 5}, {Host: "d2", Count: 3}}
 	simulateCloud(t, novasim.Config{Instances: batches}, func(w *world) {
-		w.engine.Monitors = w.cloud.Monitors()
+		w.engine.Monitors, w.engine.AsksMonitors = w.cloud.Monitors(), true
 		test(w, w.cloud.State().Instances[0].ID)
 	})
 }
@@ -109,7 +109,7 @@ func (w *world) backdateDomains(isShutOff bool) {
 		}
 		return guests, err
 	}
-	w.engine.Monitors = monitors
+	w.engine.Monitors, w.engine.AsksMonitors = monitors, true
 }
 
 // The monitor's last answer about the domain is then out of date.
@@ -121,7 +121,7 @@ func TestAnOldDomainThatIsStartedBeforeTheRetryBindsIt(t *testing.T) {
 			once.Do(func() { w.cloud.StartBehindNova(id, "d3") })
 			return w.cloud.Monitor(node.Host)
 		}
-		w.engine.Monitors = monitors
+		w.engine.Monitors, w.engine.AsksMonitors = monitors, true
 		w.run(func() {
 			time.Sleep(2 * time.Minute)
 			if got := w.cloud.Instance(id).GuestsOn; !slices.Equal(got, []string{"d3"}) {

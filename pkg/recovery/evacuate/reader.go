@@ -24,11 +24,12 @@ type subject struct {
 	host    string
 	nova    Nova
 	cluster Cluster
-	// monitors is nil if they are not asked.
-	monitors instancemonitor.Monitors
-	policy   settings.Policy
-	now      func() time.Time
-	log      instanceLog
+	// monitors is used only if asksMonitors.
+	monitors     instancemonitor.Monitors
+	asksMonitors bool
+	policy       settings.Policy
+	now          func() time.Time
+	log          instanceLog
 }
 
 // reader gathers the Situation of one host, and caches what need not be asked at every poll. It changes nothing. The

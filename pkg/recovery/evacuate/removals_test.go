@@ -440,7 +440,8 @@ func TestANewOwnerAwaitsTheRetryAfterItsPredecessorsRemoval(t *testing.T) {
 		}
 		before := h.owner
 		h.takeOverAfter(40 * time.Second)
-		h.engine.Unconfirmed, h.engine.Monitors, h.engine.RemovesGuests = false, h.monitors, true
+		h.engine.Unconfirmed, h.engine.Monitors = false, h.monitors
+		h.engine.AsksMonitors, h.engine.RemovesGuests = true, true
 		*h.owner = *before
 		if n := len(h.cloud.Removals()); n != 1 {
 			t.Fatalf("the first owner has begun %d removals, want 1", n)
@@ -462,7 +463,7 @@ func TestAnObserverSeesWhetherALeftoverGuestHeals(t *testing.T) {
 		} {
 			r.Hold = hold
 			observation := evacuate.Observation{Host: dead, Record: r, Cluster: evacuate.NoCluster{Died: r.Since},
-				Monitors: h.monitors, RemovesGuests: true}
+				Monitors: h.monitors, AsksMonitors: true, RemovesGuests: true}
 			listing, err := observation.Run(h.Context(), h.nova, h.engine.Policy, time.Now)
 			h.must(err)
 			for _, i := range listing.Instances {

@@ -189,7 +189,7 @@ func engineFor(t *testing.T, cloud *novasim.Cloud, w way) *evacuate.Engine {
 	died := time.Now()
 	engine, owner := soleowner.New(failed, record.NovaMarker{Gen: 1, Since: died, Claim: "me/1"}, client, settings.DefaultPolicy)
 	owner.LastMark = func() (time.Time, bool) { return died, true }
-	engine.Monitors = cloud.Monitors()
+	engine.Monitors, engine.AsksMonitors = cloud.Monitors(), true
 	if w.hasForecast {
 		owner.Forecast = forecast.NewForecaster(client, settings.Settings{Policy: engine.Policy}).Of
 	}

@@ -43,8 +43,9 @@ type Commands struct {
 	// Node returns the cluster node of the host that has one of these names, or "" if the host is not a node. Node is
 	// nil if there is no cluster.
 	Node func(ctx context.Context, names ...string) (string, error)
-	// Monitors is nil if there is no cluster, or the monitors are not asked.
-	Monitors instancemonitor.Monitors
+	// Monitors is used only if AsksMonitors.
+	Monitors     instancemonitor.Monitors
+	AsksMonitors bool
 	// APITimeout is how long a request can remain inside Nova's API before it takes effect.
 	APITimeout time.Duration
 	// PurgeConfirmed has the hosts, by the names given to Admit or Forget, of which the operator has stated that their

@@ -88,7 +88,7 @@ func (o Commands) disksAtStake(
 	}
 	// An observer revises the verdicts on a finished record, and the question is what a new owner would do.
 	observation := evacuate.Observation{Host: host, Record: r.WithPhase(record.Evacuating),
-		Monitors: o.Monitors, Cluster: o.clusterOf(r)}
+		Monitors: o.Monitors, AsksMonitors: o.AsksMonitors, Cluster: o.clusterOf(r)}
 	listing, err := observation.Run(ctx, o.Nova, policy.For(r), o.Now)
 	if err != nil {
 		return nil, err

@@ -39,7 +39,7 @@ func TestDiskStakesAreOnlyTheDisksThatMayBeReplaced(t *testing.T) {
 			if c.isKnown {
 				f.must(f.records.ReplaceSharing(f.Context(), "", disks.KnownOf([]string{host, other}).Encode()))
 			}
-			f.commands.Monitors = f.cloud.Monitors()
+			f.commands.Monitors, f.commands.AsksMonitors = f.cloud.Monitors(), true
 			r, policy := record.NewlyFenced(host, "", record.Stamp{At: time.Now()}), settings.DefaultPolicy
 			policy.Rules.LocalDisks, r.Waiver.Given = c.localDisks, c.isWaived
 			got := 0

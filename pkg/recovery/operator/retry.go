@@ -43,7 +43,8 @@ func (o Commands) findOverdue(ctx context.Context, host string, ids []string) ([
 		return nil, fmt.Errorf("host %s: it is not being evacuated", host)
 	}
 	cluster := retryCluster{o.clusterOf(r.Record), o.fencedControllers(ctx), o.Now}
-	observation := evacuate.Observation{Host: service.Host, Record: r.Record, Cluster: cluster, Monitors: o.Monitors}
+	observation := evacuate.Observation{Host: service.Host, Record: r.Record, Cluster: cluster,
+		Monitors: o.Monitors, AsksMonitors: o.AsksMonitors}
 	overdue, err := observation.Overdue(ctx, o.Nova, o.Now, ids)
 	if err != nil {
 		return nil, err

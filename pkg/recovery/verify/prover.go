@@ -29,8 +29,9 @@ const ProofTimeout = 2 * time.Minute
 type Prover struct {
 	Nova  Nova
 	Store Store
-	// Monitors is nil if they are not asked. A record may still await proofs then, and all hosts count as silent.
-	Monitors instancemonitor.Monitors
+	// Monitors is used only if AsksMonitors. Otherwise a record may still await proofs, and all hosts count as silent.
+	Monitors     instancemonitor.Monitors
+	AsksMonitors bool
 	// PeersOf returns the hosts that have last reported a source's mark, all by their names in Nova.
 	PeersOf func(source string) []string
 	// IsOutside reports whether a host, by its name in Nova, is known to be no node of the cluster.
@@ -243,7 +244,7 @@ func (p *Prover) listing(ctx context.Context, due []Result, evacuations []nova.M
 
 // askHosts asks each host once whose answer an arrival needs.
 func (p *Prover) askHosts(ctx context.Context, s Subject, arrivals []arrival) map[string]disks.MarkAnswer {
-	if p.Monitors == nil {
+	if !p.AsksMonitors {
 		return nil
 	}
 	var hosts []string

@@ -20,9 +20,6 @@ type Findings struct {
 
 // Findings returns the failed proofs. It has those of the note as soon as Site has them, so that no restart ends an alert.
 func (p *Prover) Findings() (f Findings) {
-	if p == nil {
-		return f
-	}
 	p.follow()
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -88,7 +88,7 @@ func LocalCluster() Cluster {
 }
 
 // Prover proves the hosts' devices. Set its exported fields before calling Run. Its other methods send no query, are safe
-// for concurrent use, and know nothing if it is nil.
+// for concurrent use.
 type Prover struct {
 	// Node is this supervisor's controller.
 	Node string
@@ -133,9 +133,6 @@ type host struct {
 
 // Standing returns the standing of a node's power devices.
 func (p *Prover) Standing(node string) Standing {
-	if p == nil {
-		return Standing{}
-	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if h := p.hosts[node]; h != nil && p.entryOf(h).Fault == NoFault {

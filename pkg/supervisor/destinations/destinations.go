@@ -15,9 +15,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/findings"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/lifesign"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/queues"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/vetoes"
 	"github.com/nova-evac/nova-evac/pkg/util/lists"
 	"github.com/nova-evac/nova-evac/pkg/util/loop"
 )
@@ -29,12 +30,22 @@ const (
 	pollInterval, viewMaxAge = time.Second, 2 * time.Second
 )
 
+// Findings is the part of *findings.Latest that a Watcher uses.
+type Findings interface {
+	Account() hostmonitor.Account
+	Roster() parking.Roster
+	LastWrites() map[string]lifesign.Write
+	AvoidedHosts() []string
+	GuestReports() history.GuestReports
+}
+
 // Watcher watches the other hosts. It is safe for concurrent use.
 type Watcher struct {
 	Facts    *facts.Facts
-	Findings *findings.Latest
-	Vetoes   *vetoes.Reader
+	Findings Findings
 	Queues   *queues.Purger
+	// ControlsPower is that method of vetoes.Reader.
+	ControlsPower func(record.Record) bool
 	// HasClaims reports whether this supervisor has any claim, and IsClaimed whether it has that of a record.
 	HasClaims func() bool
 	IsClaimed func(host string) bool
@@ -132,7 +143,7 @@ func (w *Watcher) keptOffHosts(directory hostname.Directory) map[string]bool {
 
 // isKeptByPower reports whether a host is off, and only a supervisor will power it on.
 func (w *Watcher) isKeptByPower(r record.Stored) bool {
-	return !facts.MayStartSoon(r.Record) && w.powerWasCut(r) && w.Vetoes.ControlsPower(r.Record) &&
+	return !facts.MayStartSoon(r.Record) && w.powerWasCut(r) && w.ControlsPower(r.Record) &&
 		w.Facts.Probes.JustOff(r.Record, w.Now()) && w.Facts.Probes.IsOff(r.NodeName(), w.Now())
 }
 

@@ -2,8 +2,8 @@
 //
 //	hostmonitor, guests, lifesign, bmcproof, earshot, parking, verifier, each list of services --> Latest
 //
-// A loop that the supervisor does not run has no findings, so no caller asks which loops there are. Only Census sends a
-// query.
+// A loop that the supervisor's mode or settings leave out has no findings, so no caller asks which loops there are. Only
+// Census sends a query.
 package findings
 
 import (
@@ -14,10 +14,10 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/bmcproof"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/earshot"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
@@ -25,23 +25,52 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/parking"
 )
 
+// Monitor is the host monitor. *hostmonitor.Monitor implements it, and has the contracts.
+type Monitor interface {
+	Account() hostmonitor.Account
+	Refresh(ctx context.Context) hostmonitor.Account
+	AwaitFirstPoll(ctx context.Context) error
+}
+
+// Guests is the watcher of the guests. *guests.Watcher implements it, and has the contracts.
+type Guests interface {
+	Findings() *guests.Findings
+	AwaitFirstRound(ctx context.Context)
+	Locate(ctx context.Context, host string) instancemonitor.Node
+}
+
+// Mode says which loops a supervisor runs, and so which fields of Latest it has to set.
+type Mode struct {
+	// KeepsAccount is true if it runs Monitor.
+	KeepsAccount bool
+	// AsksMonitors is the parameter instance_monitor. With KeepsAccount, it runs Guests, BMCs and Earshot.
+	AsksMonitors bool
+	// ReadsMarks is true if it runs Marks.
+	ReadsMarks bool
+	// DisablesHosts is true if it runs Parking, and keeps the hosts in maintenance disabled.
+	DisablesHosts bool
+}
+
+// WatchesGuests reports whether the supervisor runs Guests, BMCs and Earshot.
+func (m Mode) WatchesGuests() bool { return m.KeepsAccount && m.AsksMonitors }
+
 // Latest gives access to the findings. Set its fields before any loop runs. It is then safe for concurrent use.
 type Latest struct {
+	Mode
 	Facts  *facts.Facts
 	Health settings.Health
-	// AsksMonitors is true unless the instance monitors are off.
-	AsksMonitors bool
 	// Began is when the supervisor has started.
 	Began time.Time
 	Now   func() time.Time
 
-	// Each of these is nil unless the supervisor runs that loop. Parking is nil too if no host is kept disabled.
-	Monitor *hostmonitor.Monitor
-	Guests  *guests.Watcher
-	Marks   *lifesign.Reader
+	Monitor Monitor
+	Guests  Guests
+	Marks   interface {
+		LastWrites() map[string]lifesign.Write
+	}
 	BMCs    *bmcproof.Prover
-	Earshot *earshot.Comparer
-	Parking *parking.Keeper
+	Earshot interface{ Better() string }
+	Parking interface{ Roster() parking.Roster }
 
 	services      services
 	verifications atomic.Pointer[[]verify.Verification]
@@ -49,7 +78,7 @@ type Latest struct {
 
 // Account returns the host monitor's latest result.
 func (l *Latest) Account() hostmonitor.Account {
-	if l.Monitor == nil {
+	if !l.KeepsAccount {
 		return hostmonitor.Account{}
 	}
 	return l.Monitor.Account()
@@ -57,7 +86,7 @@ func (l *Latest) Account() hostmonitor.Account {
 
 // Census has the monitor renew its result if that is old. It returns nil if there is no monitor.
 func (l *Latest) Census(ctx context.Context) *status.Census {
-	if l.Monitor == nil {
+	if !l.KeepsAccount {
 		return nil
 	}
 	census := l.Monitor.Refresh(ctx).Census
@@ -67,7 +96,7 @@ func (l *Latest) Census(ctx context.Context) *status.Census {
 
 // OfGuests returns the latest result of the guests' watcher.
 func (l *Latest) OfGuests() *guests.Findings {
-	if l.Guests == nil {
+	if !l.WatchesGuests() {
 		return &guests.Findings{}
 	}
 	return l.Guests.Findings()
@@ -78,7 +107,7 @@ func (l *Latest) GuestReports() history.GuestReports { return l.OfGuests().Guest
 
 // AwaitMonitors waits until GuestReports has the first reports, if there are instance monitors.
 func (l *Latest) AwaitMonitors(ctx context.Context) {
-	if l.Guests != nil {
+	if l.WatchesGuests() {
 		l.Guests.AwaitFirstRound(ctx)
 	}
 }
@@ -106,7 +135,7 @@ const firstPollTime = 15 * time.Second
 // set. Until then no host is avoided, and no second guest is known.
 func (l *Latest) AwaitHealth(ctx context.Context) {
 	l.AwaitMonitors(ctx)
-	if l.Monitor == nil || len(l.Health.Attributes) == 0 {
+	if !l.KeepsAccount || len(l.Health.Attributes) == 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, firstPollTime-l.Now().Sub(l.Began))
@@ -116,15 +145,31 @@ func (l *Latest) AwaitHealth(ctx context.Context) {
 
 // BetterSupervisor returns a controller that reaches the monitors while this one reaches none, or "".
 func (l *Latest) BetterSupervisor() string {
-	if l.Earshot == nil {
+	if !l.WatchesGuests() {
 		return ""
 	}
 	return l.Earshot.Better()
 }
 
+// OfBMCs returns what the proofs of the BMCs have found.
+func (l *Latest) OfBMCs() bmcproof.Findings {
+	if !l.WatchesGuests() {
+		return bmcproof.Findings{}
+	}
+	return l.BMCs.Findings()
+}
+
+// BMCStanding returns what is proven of a node's BMC.
+func (l *Latest) BMCStanding(node string) bmcproof.Standing {
+	if !l.WatchesGuests() {
+		return bmcproof.Standing{}
+	}
+	return l.BMCs.Standing(node)
+}
+
 // LastWrites returns the last mark that each silent host was seen to write, by its name in Nova.
 func (l *Latest) LastWrites() map[string]lifesign.Write {
-	if l.Marks == nil {
+	if !l.ReadsMarks {
 		return nil
 	}
 	return l.Marks.LastWrites()
@@ -133,7 +178,7 @@ func (l *Latest) LastWrites() map[string]lifesign.Write {
 // Roster returns the roster of a few seconds ago, whatever the state of Nova. It is empty if this supervisor
 // disables no hosts.
 func (l *Latest) Roster() parking.Roster {
-	if l.Parking == nil {
+	if !l.DisablesHosts {
 		return parking.Roster{}
 	}
 	return l.Parking.Roster()

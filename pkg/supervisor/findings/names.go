@@ -27,7 +27,7 @@ func (l *Latest) HostState(host string) hostmonitor.HostState {
 // Locate implements instancemonitor.Locate. The account lacks Nova's names while Nova is unavailable, and the watcher
 // of the guests remembers them.
 func (l *Latest) Locate(ctx context.Context, host string) instancemonitor.Node {
-	if h := l.HostState(host); h.Node != "" || l.Guests == nil {
+	if h := l.HostState(host); h.Node != "" || !l.WatchesGuests() {
 		return h.MonitorNode()
 	}
 	return l.Guests.Locate(ctx, host)
@@ -48,5 +48,5 @@ func (l *Latest) IsOutside(host string) bool {
 // The census may have the node under the short name of a service that a renaming has left.
 func (l *Latest) IsOurs(host string) bool {
 	isHost := func(name string) bool { return hostname.Matches(name, host) }
-	return l.Monitor == nil || slices.ContainsFunc(l.Account().Census.Names, isHost)
+	return !l.KeepsAccount || slices.ContainsFunc(l.Account().Census.Names, isHost)
 }

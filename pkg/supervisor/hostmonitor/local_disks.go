@@ -47,9 +47,7 @@ func (m *Monitor) WatchDisks(ctx context.Context) {
 
 // findDisks completes the request, renews the findings, and starts a poll if they have changed.
 func (m *Monitor) findDisks(ctx context.Context, hosts []HostState, r finder.Request) error {
-	if m.Marks != nil {
-		r.Reports = m.Marks(ctx, hosts, r.IsFinal)
-	}
+	r.Reports = m.Marks(ctx, hosts, r.IsFinal)
 	m.mu.Lock()
 	r.Services = m.listing.services
 	m.mu.Unlock()

@@ -105,7 +105,7 @@ type Options struct {
 	WhyNotMovable func(ctx context.Context, host string, unhealthy []string) (string, error)
 	// FindDisks is finder.Finder.Find.
 	FindDisks func(context.Context, finder.Request) (finder.Findings, error)
-	// Marks returns what the hosts' instance monitors report. It is nil without instance_monitor.
+	// Marks returns what the hosts' instance monitors report, or nil without instance_monitor.
 	Marks func(ctx context.Context, hosts []HostState, isSurvey bool) disks.Reports
 	// LastWrites returns the value of Facts.LastWrites.
 	LastWrites func() map[string]lifesign.Write

@@ -14,7 +14,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/findings"
 )
 
 // Nova is the part of the Nova API that an Inspector uses. *nova.Client implements it.
@@ -25,12 +24,18 @@ type Nova interface {
 	Stop(ctx context.Context, id string) error
 }
 
+// Findings is the part of *findings.Latest that an Inspector uses.
+type Findings interface {
+	AwaitMonitors(ctx context.Context)
+	GuestReports() history.GuestReports
+}
+
 // Inspector inspects instances. It is safe for concurrent use.
 type Inspector struct {
 	settings.Settings
 	Nova     Nova
 	Facts    *facts.Facts
-	Findings *findings.Latest
+	Findings Findings
 	Log      *logrus.Entry
 }
 

@@ -15,10 +15,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/recovery/remedy"
 	"github.com/nova-evac/nova-evac/pkg/status"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/inspection"
 	"github.com/nova-evac/nova-evac/pkg/util/parallel"
 )
 
@@ -29,12 +29,19 @@ const observeTimeout = 8 * time.Second
 // concurrentListings is how many hosts' instances are listed at once.
 const concurrentListings = 8
 
+// Inspector is the part of *inspection.Inspector that a Lister uses.
+type Inspector interface {
+	StillDown(
+		ctx context.Context, r record.Record, service nova.Service, settled map[string]bool,
+	) ([]remedy.Instance, error)
+}
+
 // Lister lists instances. It changes nothing, and is safe for concurrent use.
 type Lister struct {
 	Nova      evacuate.Nova
 	Records   store.Records
 	Facts     *facts.Facts
-	Inspector *inspection.Inspector
+	Inspector Inspector
 	Policy    settings.Policy
 	// Observation returns the means to judge a host's instances as its owner does. host is its name in Nova.
 	Observation func(r record.Record, host string) evacuate.Observation

@@ -19,20 +19,31 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/findings"
 )
 
 // Patience is how long the owner and the watch wait for the monitors. The verifier waits longer.
 const Patience = 3 * time.Second
 
+// Prover is the part of *verify.Prover that a Keeper uses.
+type Prover interface {
+	Prove(ctx context.Context, s verify.Subject) (unproven []verify.Result, err error)
+}
+
+// Findings is the part of *findings.Latest that a Keeper uses.
+type Findings interface {
+	StorageOf(r record.Record) record.Storage
+	AwaitMonitors(ctx context.Context)
+	Verifications() (all []verify.Verification, areRead bool)
+}
+
 // Keeper says what there is to prove, and answers the watch's queries. It is safe for concurrent use.
 type Keeper struct {
-	Prover *verify.Prover
+	Prover Prover
 	// ProvesDisks is false if the supervisor leaves that duty out.
 	ProvesDisks bool
 	Policy      settings.Policy
 	Facts       *facts.Facts
-	Findings    *findings.Latest
+	Findings    Findings
 	Now         func() time.Time
 
 	// checks has the watch's last check, by the name of each record.
@@ -83,7 +94,7 @@ func occasionOf(r record.Record) occasion {
 // Unproven runs QueryUnprovenDisks. A host may be off for months, so Nova is asked again only for a new occasion,
 // or while a proof is lacking.
 func (k *Keeper) Unproven(ctx context.Context, h *lifecycle.State) (lifecycle.Result, error) {
-	if !h.Storage.HasMarked() && h.Claim != "" && !h.IsColdStart() && k.Findings.AsksMonitors {
+	if !h.Storage.HasMarked() && h.Claim != "" && !h.IsColdStart() {
 		k.Findings.AwaitMonitors(ctx) // the owner may have been too old, or too young, to know
 	}
 	if !k.KeepsOldDisks(h.Record) {

@@ -13,8 +13,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/findings"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/windows"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 )
 
 // Cluster is the part of Pacemaker that a Reader queries.
@@ -22,12 +21,22 @@ type Cluster interface {
 	Coverage(ctx context.Context) (cluster.Coverage, error)
 }
 
+// Findings is the part of *findings.Latest that a Reader uses.
+type Findings interface {
+	Account() hostmonitor.Account
+}
+
+// Windows is the part of *windows.Keeper that a Reader uses.
+type Windows interface {
+	RepairWindow(ctx context.Context, r record.Record) (record.MaintenanceNote, error)
+}
+
 // Reader reads the vetoes. It is safe for concurrent use.
 type Reader struct {
 	Settings settings.Settings
 	Facts    *facts.Facts
-	Findings *findings.Latest
-	Windows  *windows.Keeper
+	Findings Findings
+	Windows  Windows
 	// Disarmed returns the windows that bind this supervisor.
 	Disarmed func(ctx context.Context) ([]record.Disarmed, error)
 	// Cluster is queried only if ChecksConnections.
