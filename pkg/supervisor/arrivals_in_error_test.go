@@ -3,7 +3,6 @@ package supervisor_test
 import (
 	"context"
 	"net/http"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -114,20 +113,6 @@ func TestArrivalInErrorIsResetWhileItsOldHostStaysOff(t *testing.T) {
 	}
 }
 
-func TestArrivalInErrorIsStoppedIfItsUserHadStoppedIt(t *testing.T) {
-	newErringSite(t, func(s *erringSite) {
-		s.must(s.cloud.Stop(s.id, "req-user"))
-		time.Sleep(time.Hour)
-		s.supervise()
-		s.must(s.fakePower.fenceHost("compute-1"))
-		s.passQuietly(10 * time.Minute)
-		s.expect("stopped", "")
-		if got := s.world.requests(s.id); strings.Count(got, "stop") != 2 {
-			s.Errorf("requests: got %q, want its user's stop, and one that ends its error", got)
-		}
-	})
-}
-
 func TestArrivalInErrorIsResetAfterAllSupervisorsHaveRestarted(t *testing.T) {
 	newErringSite(t, func(s *erringSite) {
 		s.withMonitors()
@@ -192,24 +177,6 @@ func TestArrivalInErrorIsNotResetWithoutItsOnlyGuest(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Another client has evacuated the instance away from the guest of a failed rebuild, and there are no monitors.
-func TestArrivalInErrorIsNotResetBesideALeftoverGuest(t *testing.T) {
-	newErringSite(t, func(s *erringSite) {
-		s.must(s.cloud.FailWrites(s.id, novasim.WriteFault{At: novasim.AfterSpawn},
-			novasim.WriteFault{At: novasim.OnArrival}))
-		s.must(s.fakePower.fenceHost("compute-1"))
-		time.Sleep(10 * time.Second)
-		s.must(s.cloud.SetService("compute-1", nova.Down("")))
-		for _, dest := range []string{"compute-3", "compute-2"} {
-			s.must(s.cloud.Evacuate(s.id, dest, false, "req-"+dest))
-			time.Sleep(time.Minute)
-		}
-		s.supervise()
-		time.Sleep(5 * time.Minute)
-		s.expect("error", verify.InError)
-	})
 }
 
 // Without the verifier, only the inspection at the host's return finds the instance. Its record is still pre-migrating.

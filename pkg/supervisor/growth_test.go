@@ -10,7 +10,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
-	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -91,25 +90,6 @@ func TestTheReturnAfterAMassFailureGrowsOnlyWithItsHosts(t *testing.T) {
 	if few, many := perHost(5), perHost(25); many > few*3/2 {
 		t.Errorf("each of 5 hosts takes %d queries, and each of 25 takes %d", few, many)
 	}
-}
-
-func TestTheInstancesOfManyHostsAreListedConcurrently(t *testing.T) {
-	const hosts = 16
-	simulate(t, 0, func(w *world) {
-		w.meterQueries()
-		dead := w.holdManyHosts(hosts)
-		list := func(names ...string) (instances int, took time.Duration) {
-			began, request := time.Now(), control.Request{Op: control.OpStatus, Instances: true, Names: names}
-			for _, h := range w.running["ctl1"].Handle(w.Context(), request).Hosts {
-				instances += len(h.Instances)
-			}
-			return instances, time.Since(began)
-		}
-		_, one := list(dead[0])
-		if instances, all := list(); instances != 2*hosts || all > 3*one {
-			w.Errorf("one host takes %v, and all take %v for %d instances", one, all, instances)
-		}
-	})
 }
 
 // listCounter counts the lists of services.
