@@ -26,7 +26,6 @@ func simulateUnfenceable(t *testing.T, n int, test func(w *world)) {
 			w.start(node)
 		}
 		time.Sleep(time.Minute)
-		synctest.Wait() // or a poll of this instant may see the host online, and then its failed fencing
 		test(w)
 	})
 }
@@ -292,4 +291,34 @@ func TestLostHostThatWasSparedDoesNotPage(t *testing.T) {
 			w.Errorf("%+v", h)
 		}
 	})
+}
+
+func TestAFailedFencingOutlastsAViewFromBeforeTheLoss(t *testing.T) {
+	simulateUnfenceable(t, 3, func(w *world) {
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Online: true} })
+		for _, p := range w.running {
+			p.OnClusterEvent(true)
+		}
+		time.Sleep(time.Minute)
+		w.pollHosts() // each supervisor has a new view, in which the host is online
+		w.members.set(func(v *cluster.View) { v.Nodes["compute-1"] = cluster.Node{Remote: true, Unclean: true} })
+		w.history.add(cluster.Fencing{Failed: true})
+		w.pollHosts() // the alert of the loss is late
+		for _, p := range w.running {
+			p.OnClusterEvent(true)
+		}
+		time.Sleep(time.Minute)
+		if h := w.shownHost(); h.Cause != status.FencingFailed {
+			w.Errorf("the cause: got %q, want %q: %s", h.Cause, status.FencingFailed, h.WaitingFor)
+		}
+	})
+}
+
+// pollHosts has each supervisor's monitor poll, although nothing has outdated its view of the cluster.
+func (w *world) pollHosts() {
+	for _, p := range w.running {
+		p.OnFencingEnded()
+	}
+	time.Sleep(time.Second)
+	synctest.Wait()
 }

@@ -175,6 +175,8 @@ type Monitor struct {
 	facts                      Facts
 	coverageReadAt, viewReadAt time.Time
 	failingSince               time.Time
+	// lastFencings has the end of each node's last fencing, as of the history that was read before the view.
+	lastFencings map[string]time.Time
 	// changesBeforePoll is the value of changes when the latest poll began.
 	changesBeforePoll uint64
 	// background tracks the requests to fence a host, and the queries of power devices.

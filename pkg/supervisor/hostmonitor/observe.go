@@ -14,6 +14,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/util/parallel"
+	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
 // This file gathers the Facts.
@@ -54,6 +55,9 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	}
 	before := m.facts.View
 	if err := m.readState(ctx, age); err != nil {
+		return nil, err
+	}
+	if err := m.renewViewAfter(ctx, fencings); err != nil {
 		return nil, err
 	}
 	// Only the connection shows whether a remote node has failed or left, and only one controller gets its alert.
@@ -102,6 +106,27 @@ func (m *Monitor) observe(ctx context.Context, age freshness) ([]cluster.Fencing
 	m.readMounts(ctx, hosts)
 	m.facts.noteHealth(hosts)
 	return fencings, nil
+}
+
+// renewViewAfter queries the cluster again if the view shows the target of a new fencing as live. A cached view may be
+// from before the node's loss, and settleFencings would then drop that fencing for good.
+func (m *Monitor) renewViewAfter(ctx context.Context, fencings []cluster.Fencing) error {
+	latest, isInDoubt := map[string]time.Time{}, false
+	for _, f := range fencings {
+		latest[f.Target] = timing.Later(latest[f.Target], f.Completed)
+		if f.Completed.After(m.lastFencings[f.Target]) && m.facts.View.Nodes[f.Target].Live() {
+			isInDoubt = true
+		}
+	}
+	if isInDoubt {
+		view, err := m.State.View(ctx, 0)
+		if err != nil {
+			return err
+		}
+		m.facts.View = view
+	}
+	m.lastFencings = latest
+	return nil
 }
 
 func hasLostRemoteNode(before, now cluster.View) bool {
