@@ -72,7 +72,7 @@ func (w *world) configure() {
 	c.reboot, c.broker = w.chance("kept off") >= 0.6, w.chance("broker") < 0.4
 	c.purge = w.chance("commands") < 0.15 && w.chance("purges") < 0.5 || w.chance("purge script") < 0.1
 	c.neverOn, c.manualReturn = w.chance("power_on") < 0.07, w.chance("manual_return") < 0.07
-	if forcedConfig+w.guards.config == "" && w == w.first() && w.chance("recommended") < 0.1 {
+	if forcedConfig+w.guards.config == "" && w == w.first() && w.chance("recommended") < 2.0/3 {
 		*c = recommendedConfig
 		return
 	}

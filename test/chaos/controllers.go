@@ -125,8 +125,8 @@ func (w *world) start(n *node) {
 		Policy: policy, EvacuateDelay: delay, Reserve: w.reserve,
 		Refence: w.config.refence, KeepOff: w.config.neverOn, ManualReturn: w.config.manualReturn,
 		Owner: n.name, Records: p.store(), Members: p, Nova: p.cloudByLoop(), Cluster: processCluster{process: p},
-		Without: w.omittedDuties(),
-		Now:     w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
+		Without: w.omittedDuties(), Forecast: p.forecast, Probe: probeNoAddress,
+		Now: w.clock(n.name), Machine: w.stampName(n.name), Log: logrus.NewEntry(logger)}
 	if w.config.defaults {
 		o.Settings = defaultSettings()
 	}

@@ -45,7 +45,7 @@ func (w *world) deviceDies(about string) {
 	w.mu.Lock()
 	w.fenced[host] = time.Now()
 	w.devices.dead[host] = true
-	m.connectedAt, m.disconnectedAt = time.Time{}, time.Time{}
+	m.connectedAt, m.disconnectedAt, m.droppedAt = time.Time{}, time.Time{}, time.Now()
 	w.mu.Unlock()
 	if runs {
 		w.count("a host runs, and the cluster can neither reach it nor cut its power")

@@ -35,6 +35,8 @@ type machine struct {
 	forgetMayFollow             bool      // the operator's last forget has failed, and may still be carried out
 	died                        bool      // the machine has died, and the cluster has not fenced it yet
 	unclean                     bool      // the cluster has noticed its death
+	droppedAt                   time.Time // when the machine last lost its power, or the cluster lost the machine
+	isAway                      bool      // see cluster.Coverage.Away
 	cutOff                      bool      // the machine runs and reaches Nova, but no controller reaches it
 	hungAt                      time.Time // when the machine stayed off, although the cluster said that it had powered it on
 }
@@ -420,7 +422,7 @@ func (w *world) losePower(host string) {
 	m, ran := w.machines[host], w.computeRuns(host)
 	w.mu.Lock()
 	m.bootCount++
-	m.reportedBoot = ""
+	m.reportedBoot, m.droppedAt = "", time.Now()
 	m.up, m.gateHolds, m.starting, m.connectedAt, m.disconnectedAt = false, false, false, time.Time{}, time.Time{}
 	if ran { // a new outage begins
 		m.admitted, m.forgotten = false, false

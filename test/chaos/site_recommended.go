@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -10,10 +9,8 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/broker"
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/forecast"
 	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
@@ -38,7 +35,7 @@ func (p *siteProcess) recommend(o *supervisor.Options) {
 	o.Policy.Rules.Hangs = p.s.hungGuests.rules
 	o.Broker, o.Forecast, o.Connections = p, p.forecast, siteConnections{p}
 	p.monitorWith(o)
-	o.Probe = func(context.Context, string) cluster.ProbeResult { return cluster.NotProbed } // Nova has no addresses
+	o.Probe = probeNoAddress
 }
 
 func (p *siteProcess) monitorWith(o *supervisor.Options) {
@@ -76,29 +73,13 @@ func (p *siteProcess) PurgeQueues(ctx context.Context, host string, scope broker
 	return p.s.cloud.PurgeQueues(ctx, host, scope)
 }
 
-// forecast gives the product's scheduler the cloud's allocations. Each host has room for all instances.
 func (p *siteProcess) forecast(ctx context.Context, source string) (evacuate.Forecast, error) {
 	services, err := p.Services(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cloud := forecast.Cloud{Services: forecast.ResultOf(services, nil), Aggregates: forecast.ResultOf(p.Aggregates(ctx)),
-		Instances: map[string]forecast.Result[[]nova.Server]{}}
-	cloud.Volumes.Err = errors.ErrUnsupported
-	placement := &cloud.Placement.Value
-	placement.Usage = map[string]nova.ProviderUsage{}
-	for _, h := range p.s.computes {
-		usage := nova.ProviderUsage{Inventories: map[string]nova.Inventory{"MEMORY_MB": {Total: 64 << 10, Ratio: 1}},
-			Allocations: map[string]map[string]int64{}}
-		for _, id := range p.s.cloud.AllocatedOn(h.name) {
-			usage.Allocations[id] = map[string]int64{"MEMORY_MB": 512}
-		}
-		placement.Hypervisors = append(placement.Hypervisors, nova.Hypervisor{ID: h.name, Host: h.name})
-		placement.Providers = append(placement.Providers, nova.Provider{ID: h.name, Root: h.name})
-		placement.Usage[h.name], cloud.Instances[h.name] = usage, forecast.ResultOf(p.Direct.Servers(ctx, h.name))
-	}
-	outlook := forecast.NewScheduler(forecast.Facts{Cloud: &cloud, Supervisor: defaultSettings()}).Forecast()
-	if slices.ContainsFunc(cloud.Instances[source].Value, func(i nova.Server) bool {
+	outlook := roomyForecast(ctx, p.Direct, services)
+	if instances, _ := p.Direct.Servers(ctx, source); slices.ContainsFunc(instances, func(i nova.Server) bool {
 		fit := outlook().Fit(i.ID, p.s.computes[0].name)
 		return !fit.Refused && fit.Free > 0
 	}) {

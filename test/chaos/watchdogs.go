@@ -37,7 +37,11 @@ func (p *process) Coverage(ctx context.Context) (cluster.Coverage, error) {
 			StaysOff:   p.w.staysOff() || p.w.guards.noStaysOff,
 			Connection: cluster.Connection{Banned: slices.Contains(banned, of.node)}}
 	}
-	return cluster.Coverage{Nodes: nodes}, err
+	coverage := cluster.Coverage{Nodes: nodes}
+	if p.w.config.defaults {
+		p.w.addConnections(&coverage)
+	}
+	return coverage, err
 }
 
 // watchdogsFence has the cluster lose hosts whose BMC does not answer. It waits for the watchdog's time, reports

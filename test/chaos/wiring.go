@@ -13,11 +13,13 @@ import (
 
 // ---- the store, the cluster and the cloud of a supervisor in TestChaos
 
-// omittedDuties returns what the supervisors of this world do not do. No host leaves its cluster cleanly, and none is a
-// full member: TestChaosOutages has those, and all duties.
+// omittedDuties returns what the supervisors of this world do not do. Detecting needs the rules for sparing, which only
+// TestChaosOutages models.
 func (w *world) omittedDuties() supervisor.Duties {
-	omitted := supervisor.Parking | supervisor.Disabling | supervisor.NotingGates | supervisor.JudgingCauses |
-		supervisor.Forecasting | supervisor.FindingDisks | supervisor.ProbingAddresses | supervisor.Detecting
+	omitted := supervisor.Detecting
+	if !w.config.defaults {
+		omitted |= recommendedDuties
+	}
 	if !w.config.gate {
 		omitted |= supervisor.WatchingGates
 	}
@@ -51,13 +53,7 @@ func (p *process) store() store.Store {
 	return processStore{records{p}, verifications{p}, sharings{p}, disarmings{p}, p.w.records}
 }
 
-// unmodelled has the methods that only the omitted duties call. A call panics.
-type unmodelled struct{ supervisor.Cluster }
-
-type processCluster struct {
-	*process
-	unmodelled
-}
+type processCluster struct{ *process }
 
 func (c processCluster) Attribute(ctx context.Context, name string) (map[string]string, error) {
 	switch cluster.Attribute(name) {
@@ -89,7 +85,7 @@ func isLoop(ctx context.Context, name string) bool {
 func (cloudByLoop) LoginRefused() error { return nil }
 
 func (c cloudByLoop) Servers(ctx context.Context, host string) ([]nova.Server, error) {
-	if isLoop(ctx, "guests") {
+	if isLoop(ctx, "guests") || isLoop(ctx, "disks") {
 		return c.guestCloud.Servers(ctx, host)
 	}
 	if isLoop(ctx, "verifier") {
@@ -117,4 +113,15 @@ func (c cloudByLoop) Evacuations(ctx context.Context, host string, since time.Ti
 		return c.evidence.Evacuations(ctx, host, since)
 	}
 	return c.process.Evacuations(ctx, host, since)
+}
+
+func (c cloudByLoop) ServersChangedSince(ctx context.Context, since time.Time) (servers []nova.Server, err error) {
+	if !isLoop(ctx, "disks") {
+		return c.evidence.ServersChangedSince(ctx, since)
+	}
+	err = c.guestCloud.request(ctx, "servers", "changes", func() (err error) {
+		servers, err = c.direct().ServersChangedSince(ctx, since)
+		return err
+	})
+	return servers, err
 }
