@@ -87,7 +87,11 @@ func (e *Engine) compareMarker(ctx context.Context, service nova.Service) error 
 	case lost:
 		err = e.openInFlightWindow(ctx, "the record has lost an earlier owner's claim ("+found.Claim+"), which Nova "+
 			"still shows: that owner may have requested evacuations")
-	case !e.compared && !e.Unconfirmed && !service.CanStore(e.disabledReason()):
+	case e.compared, e.Unconfirmed:
+	case service.ForcedDown && service.DisabledReason == nova.MasakariReason:
+		err = e.openInFlightWindow(ctx, "Masakari has overwritten the disabled_reason, so Nova no longer shows an "+
+			"earlier owner's claim: waiting as after a failover")
+	case !service.CanStore(e.disabledReason()):
 		err = e.openInFlightWindow(ctx, "the operator's disabled_reason is too long to append a claim to it, so Nova "+
 			"would not show an earlier owner's: waiting as after a failover")
 	}

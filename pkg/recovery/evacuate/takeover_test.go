@@ -26,11 +26,14 @@ func TestLostClaim(t *testing.T) {
 		name     string
 		gen      int    // of the next owner's record
 		disabled string // an operator's reason
+		// overwritten is the reason that has replaced the earlier owner's marker.
+		overwritten string
 	}{
 		{name: "same fencing", gen: 1},
 		{name: "after another fencing", gen: 2},
 		{name: "disabled by an operator", gen: 1, disabled: "draining"},
 		{name: "no room for a marker", gen: 1, disabled: strings.Repeat("draining ", 25)},
+		{name: "Masakari has overwritten the marker", gen: 1, overwritten: nova.MasakariReason},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			simulate(t, 1, func(w *world) {
@@ -40,6 +43,9 @@ func TestLostClaim(t *testing.T) {
 				w.engine.Marker.ID = "first"
 				disable, _ := w.deadService().ForceDownUpdate(w.engine.Marker.DisabledReason())
 				w.must(w.nova.ForceDown(w.Context(), w.deadService(), disable))
+				if c.overwritten != "" {
+					w.must(w.cloud.SetService(dead, nova.Disabled(c.overwritten)))
+				}
 
 				w.engine.Marker.Gen, w.engine.Marker.Claim = c.gen, "next/1"
 				id := w.cloud.Servers(dead)[0].ID
