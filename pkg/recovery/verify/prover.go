@@ -20,8 +20,12 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/util/timing"
 )
 
-// ProofTimeout is how long a new host may not answer before an operator is called.
-const ProofTimeout = 2 * time.Minute
+const (
+	// ProofTimeout is how long a proof may be awaited before an operator is called. Time without Nova counts.
+	ProofTimeout = 2 * time.Minute
+	// leastProofTime is how much of that a host gets that could not be asked before Nova was back.
+	leastProofTime = 30 * time.Second
+)
 
 // Prover asks the new hosts of evacuated instances for the marks of their old ones. Any supervisor may do so at any
 // time: proofs only advance, and merge in any order. A proof that the store loses is lacking, and is asked for again. A
@@ -44,6 +48,8 @@ type Prover struct {
 	// found has only the proofs, by the key of the old host's record. waits is by that key and the evacuation.
 	found map[string]Verification
 	waits map[string]map[int]proofWait
+	// blockedSince has, by that key, since when the polls of Nova have failed.
+	blockedSince map[string]time.Time
 }
 
 // proofWait is the wait for the answer that decides about an arrival.
@@ -362,7 +368,11 @@ func (p *Prover) timeVerdict(host string, r Result, verdict disks.Verdict) disks
 	if isProven && !wait.isInDoubt { // another supervisor has ended that wait
 		wait = proofWait{}
 	}
-	wait = proofWait{since: cmp.Or(wait.since, p.Now()), isInDoubt: wait.isInDoubt || verdict.IsInDoubt}
+	began := p.Now()
+	if blocked := p.blockedSince[host]; !blocked.IsZero() && !verdict.IsInDoubt {
+		began = timing.Later(blocked, began.Add(leastProofTime-ProofTimeout))
+	}
+	wait = proofWait{since: cmp.Or(wait.since, began), isInDoubt: wait.isInDoubt || verdict.IsInDoubt}
 	p.waits[host][r.Evacuation] = wait
 	switch {
 	case p.Now().Sub(wait.since) < ProofTimeout:
@@ -371,6 +381,28 @@ func (p *Prover) timeVerdict(host string, r Result, verdict disks.Verdict) disks
 		return disks.ProofMissing
 	}
 	return disks.ProofUnanswered
+}
+
+// NotePoll takes the result of a poll of Nova for v's arrivals, including that of Prove. No host is asked while those
+// polls fail, and a guest may be writing to a blank disk meanwhile. So the waits run on, and Found has those that end.
+func (p *Prover) NotePoll(v Verification, err error) {
+	p.mu.Lock()
+	if err == nil {
+		delete(p.blockedSince, v.Host)
+	} else if p.blockedSince[v.Host].IsZero() {
+		if p.blockedSince == nil {
+			p.blockedSince = map[string]time.Time{}
+		}
+		p.blockedSince[v.Host] = p.Now()
+	}
+	p.mu.Unlock()
+	var waited []Result
+	for _, r := range v.Results {
+		if err != nil && r.Proof == disks.ProofAwaited {
+			waited = append(waited, r.withProof(p.timeVerdict(v.Host, r, disks.Verdict{Proof: disks.ProofAwaited})))
+		}
+	}
+	p.remember(v, waited)
 }
 
 // isInDoubt returns the value of disks.Arrival.WasInDoubt.
@@ -414,6 +446,7 @@ func (p *Prover) Forget(host string) {
 	defer p.mu.Unlock()
 	delete(p.found, host)
 	delete(p.waits, host)
+	delete(p.blockedSince, host)
 }
 
 // load returns a host's stored verification, which is zero if there is none, and the number of all.

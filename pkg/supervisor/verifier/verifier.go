@@ -250,6 +250,7 @@ func (v *Verifier) poll(ctx context.Context) error {
 		if failed[name] == nil {
 			failed[name] = v.prove(ctx, name)
 		}
+		v.Prover.NotePoll(v.tracker.Get(name), failed[name])
 		if h := v.hosts[name]; failed[name] == nil {
 			h.listed = h.stage
 		}
