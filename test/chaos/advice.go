@@ -33,7 +33,8 @@ var (
 	leftoverGuest = regexp.MustCompile(`[Oo]n (\S+?)(?:, remove the leftover guest: virsh destroy|: virsh shutdown) ([0-9a-f-]{36})`)
 	purgeWanted   = regexp.MustCompile(`rabbitmqctl purge_queue compute\.(\S+)`)
 
-	evacuationNotEnded = regexp.MustCompile(`its evacuation has not ended|is not forgotten`)
+	// forgetAdvisesAdmit matches the refusals of forget that a repetition does not end.
+	forgetAdvisesAdmit = regexp.MustCompile(`its evacuation has not ended|is not forgotten|may need its old disk`)
 )
 
 var adviceTable = []advice{

@@ -69,7 +69,7 @@ func (w *world) intervene(about string) {
 	} else if kind < 0.7 {
 		w.repeatCommand(about, host, "forgets", func(o operator.Commands) error {
 			err := w.forget(o, host)
-			if err != nil && evacuationNotEnded.MatchString(err.Error()) {
+			if err != nil && forgetAdvisesAdmit.MatchString(err.Error()) {
 				w.count("forget is refused during an evacuation")
 				return nil // the refusal advises admit
 			}
