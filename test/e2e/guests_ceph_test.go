@@ -19,6 +19,7 @@ import (
 func TestGuestsOnCeph(t *testing.T) {
 	c := startLabWithGuests(t, lab.Ceph, true)
 	c.scenario("guests without a disk or a network are named", brokenGuests)
+	c.scenario("the commands of status work as copied", adviceIsCopied)
 	c.scenario("none of twenty healthy guests is a suspect", healthyGuests)
 	c.scenario("our client finds root disks, ports and attachments", clientOnCinder)
 	c.scenario("ceph-locks.sh removes the locks that nova-compute may not break", cephLocks)

@@ -63,7 +63,7 @@ func brokenGuests(c *cluster) {
 		return nil
 	}))
 	c.restartSupervisors()
-	found := c.awaitFindings(host, want, len(guests)-len(want))
+	c.awaitFindings(host, want, len(guests)-len(want))
 	shown, err := c.execOnAnyController("nova-evac", "status", "--instances")
 	c.must(err)
 	c.Log(shown)
@@ -71,22 +71,12 @@ func brokenGuests(c *cluster) {
 		c.Error("a broken port does not page")
 	}
 
-	// The commands of the findings lead to the faults, and a repair resolves them.
-	for _, f := range found {
-		_, command, _ := strings.Cut(f.Commands[1], ": ")
-		switch f.ID {
-		case locked.ID:
-			if c.ceph(strings.Fields(strings.Replace(command, "POOL", "vms", 1))...) == "" {
-				c.Errorf("%s shows no lock", command)
-			}
-			c.breakLock(locked)
-		case unbound.ID:
-			// If OVN claims the port before Neutron has finished the request, Neutron 21 leaves its status DOWN.
-			c.ovnController(fuller, "debug/pause")
-			c.runAsOperator(strings.Fields(command)...)
-			c.ovnController(fuller, "debug/resume")
-		}
-	}
+	// A repair resolves a finding.
+	c.breakLock(locked)
+	// If OVN claims the port before Neutron has finished the request, Neutron 21 leaves its status DOWN.
+	c.ovnController(fuller, "debug/pause")
+	c.runAsOperator("openstack", "port", "set", "--host", fuller, unbound.Port)
+	c.ovnController(fuller, "debug/resume")
 	uplink(c.Context(), "add-port")
 	c.awaitFindings(host, map[string]verify.Cause{unwired.ID: verify.PortDown}, len(guests)-1)
 	c.mustRun("nova-evac", "forget", "--findings", host)
@@ -171,18 +161,17 @@ func (c *cluster) awaitArrival(g guest, from string) (host string) {
 }
 
 // awaitFindings waits until status has exactly the wanted causes, by instance, and at least so many working instances.
-func (c *cluster) awaitFindings(host string, want map[string]verify.Cause, working int) (found []status.Finding) {
+func (c *cluster) awaitFindings(host string, want map[string]verify.Cause, working int) {
 	c.Helper()
 	c.must(lab.Wait(c.Context(), 6*time.Minute, fmt.Sprint("the findings ", want), func(context.Context) error {
 		h, err := c.hostStatus(host)
-		found = h.Arrivals.Findings
+		found := h.Arrivals.Findings
 		wrong := slices.ContainsFunc(found, func(f status.Finding) bool { return want[f.ID] != f.Cause })
 		if err == nil && (wrong || len(found) != len(want) || h.Arrivals.Working < working) {
 			err = fmt.Errorf("%+v", h.Arrivals)
 		}
 		return err
 	}))
-	return found
 }
 
 // findingEvents returns the events needs_look in a controller's journal.
