@@ -19,7 +19,8 @@ type leftoverFacts struct {
 	sighter  *sighter
 	sighting context.Context
 	proofs   Proofs
-	// interrupted says whether each has a volume, by instance; see Verdict.IsInterrupted.
+	// interrupted says whether each has a volume, by the instances whose guests this process has seen go. What had
+	// vanished earlier may have been a mere definition, so its retry proves no removal.
 	interrupted map[string]bool
 }
 
@@ -93,7 +94,7 @@ func (e *Engine) heal(plan Plan, s Situation) (isHastened bool) {
 	}
 	r.interrupted = map[string]bool{}
 	for n, i := range plan.Instances {
-		if i.IsInterrupted {
+		if i.IsInterrupted && !s.Leftovers.Sightings[i.ID].Interrupted.IsZero() {
 			r.interrupted[i.ID] = len(s.History.Instances[n].Server.Volumes) > 0
 		}
 	}

@@ -453,6 +453,24 @@ func TestANewOwnerAwaitsTheRetryAfterItsPredecessorsRemoval(t *testing.T) {
 	})
 }
 
+func TestAGuestThatVanishedBeforeTheOwnerLookedIsNoFirstRemoval(t *testing.T) {
+	simulateLostResults(t, volumes(4), func(h *healing) {
+		before := h.owner
+		h.engine.RemovesGuests = false
+		h.takeOverAfter(40 * time.Second)
+		h.engine.Unconfirmed, h.engine.Monitors = false, h.monitors
+		h.engine.AsksMonitors, h.engine.RemovesGuests = true, true
+		*h.owner = *before
+		vanished := h.cloud.Instance(h.ids()[0])
+		h.cloud.DestroyGuest(vanished.Name, vanished.GuestsOn[0])
+		h.run(nil)
+		all := h.cloud.Removals()
+		if len(all) != 3 || all[1].Began.Before(h.movedAt[all[0].Instance]) {
+			t.Errorf("got the removals %+v, want three, and the second after the first one's retry", all)
+		}
+	})
+}
+
 func TestAnObserverSeesWhetherALeftoverGuestHeals(t *testing.T) {
 	simulateLostResults(t, volumes(2), func(h *healing) {
 		h.freshVetoes.Store(uint64(permit.Standby))
