@@ -15,7 +15,7 @@ func TestScenariosLoseASharedDiskWithoutTheNote(t *testing.T) {
 }
 
 func TestOutagesLoseASharedDiskWithoutTheNote(t *testing.T) {
-	const known = 8
+	const known = 40
 	for n := range *search + 1 {
 		seed := known + n
 		off := runSiteOf(t, seed, recommendedSite, func(s *site) { s.guards.noSharingNote = true }, false)
