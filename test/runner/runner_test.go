@@ -123,6 +123,20 @@ func TestScheduleKeepsItsLimits(t *testing.T) {
 	})
 }
 
+func TestSchedulePreparesSideBySideAndBeforeAllElse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		parts := []part{{topic: prepare, load: heavy}, {topic: prepare, load: heavy}, {load: light}}
+		began, starts := time.Now(), make([]float64, len(parts))
+		schedule(t.Context(), parts, func(n int, _ part) {
+			starts[n] = time.Since(began).Minutes()
+			time.Sleep(time.Duration(len(parts)-n) * time.Minute)
+		})
+		if want := []float64{0, 0, 3}; !slices.Equal(starts, want) {
+			t.Errorf("the parts start at the minutes %v, want %v", starts, want)
+		}
+	})
+}
+
 func TestJudge(t *testing.T) {
 	check, lab := part{place: inCheck}, part{place: inE2E, name: "TestA", steps: []string{"one"}}
 	const whole = "--- PASS: TestA (1s)\n    --- PASS: TestA/one_step (1s)"

@@ -16,7 +16,7 @@ func schedule(ctx context.Context, parts []part, run func(n int, p part)) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for n, p := range parts {
-		if p.load == alone || n > 0 && parts[n-1].load == alone {
+		if p.load == alone || n > 0 && parts[n-1].isAwaitedBy(p) {
 			running.Wait()
 		}
 		room[p.load] <- struct{}{}
@@ -28,4 +28,9 @@ func schedule(ctx context.Context, parts []part, run func(n int, p part)) {
 			<-room[p.load]
 		})
 	}
+}
+
+// isAwaitedBy reports whether the part that follows p has to wait until p and all before it have ended.
+func (p part) isAwaitedBy(next part) bool {
+	return p.load == alone || p.topic == prepare && next.topic != prepare
 }
