@@ -100,8 +100,6 @@ type Options struct {
 	Suite string
 	// Deploy gives those machines Ansible, Podman and a container image with Pacemaker.
 	Deploy bool
-	// Source is another version's directory, after make build. The lab then has that version's scripts and programs.
-	Source string
 	// Keep leaves the lab up when this process ends, and uses a lab that is already up as it is.
 	// With Systemd, Up refuses a lab that is up without it.
 	Keep bool
@@ -142,9 +140,6 @@ func Up(ctx context.Context, o Options) (*Lab, error) {
 	dir, err := scripts()
 	if err != nil {
 		return nil, err
-	}
-	if o.Source != "" {
-		dir = filepath.Join(o.Source, "test/lab")
 	}
 	l := &Lab{dir: dir, name: getenv("NOVA_EVAC_LAB", "nevac"), net: getenv("NOVA_EVAC_NET", "10.77.0"), cloud: o.Cloud}
 	switch l.cloud {
