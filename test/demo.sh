@@ -27,7 +27,7 @@ wait_for() {  # wait_for WHAT COMMAND...
 echo "A simulated cloud has 4 compute hosts. Two controllers, ctl1 and ctl2, run the real nova-evac."
 bin/novasim --listen 127.0.0.1:0 --hosts compute-1,compute-2,compute-3,compute-4 \
     --instances compute-1=1:disk_locked --instances compute-1=1:port_unbound --instances "compute-1=$((n-2))" \
-    --rebuild-time 3s --ready-file "$dir/url" >"$dir/novasim.log" 2>&1 & pids+=($!)
+    --rebuild-time 2s --report-interval 2s --ready-file "$dir/url" >"$dir/novasim.log" 2>&1 & pids+=($!)
 wait_for "the simulated cloud" test -s "$dir/url"
 url=$(cat "$dir/url")
 export OS_AUTH_URL=$url/v3 OS_USERNAME=admin OS_PASSWORD=secret OS_PROJECT_NAME=admin \
