@@ -61,7 +61,7 @@ func TestShrinkingKeepsToTheRuleThatWasBroken(t *testing.T) {
 
 func TestAScheduleInjectsOnlyTheNamedFaults(t *testing.T) {
 	for name, replay := range map[string]func(only ...string) failure{
-		"TestChaos":        func(only ...string) failure { return run(t, 1, guards{}, false, only...).failure },
+		"TestChaos":        func(only ...string) failure { return run(t, 2, guards{}, false, only...).failure },
 		"TestChaosOutages": func(only ...string) failure { return runOutages(t, 1, false, only...).failure },
 	} {
 		whole := replay()
