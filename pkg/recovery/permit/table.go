@@ -5,11 +5,11 @@ type Action string
 
 // The actions. docs/automatic-actions.md is generated from their values, their comments and the table.
 const (
-	// PowerOn: the cluster has cut its power, its evacuation is over, and its nova-compute may start. With one success
-	// for each fencing.
+	// PowerOn: the cluster has cut its power, its evacuation is over, and its nova-compute may start. A power-on that
+	// has succeeded is not repeated.
 	PowerOn Action = "power a host on"
-	// PowerOnUncut: likewise, if it is a controller or running instances wait for it, or if it is unknown whether it
-	// was off.
+	// PowerOnUncut: its evacuation is over, and it is a controller, or running instances wait for it, or it is unknown
+	// whether it was off.
 	PowerOnUncut Action = "power on a host that was already off"
 	// ColdStart: the cluster has fenced it at its own start, and it was not off before the rest of the site.
 	ColdStart Action = "power a host on at a cold start"
