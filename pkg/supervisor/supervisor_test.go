@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,13 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/control"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
+
+// TestMain uses one CPU. Under a simulated clock most goroutines run for microseconds, so a second CPU only costs the
+// time to wake it up.
+func TestMain(m *testing.M) {
+	runtime.GOMAXPROCS(1)
+	m.Run()
+}
 
 // world is a cloud, a CIB and a cluster, all simulated, under a simulated clock.
 type world struct {
@@ -321,8 +329,8 @@ func simulate(t *testing.T, n int, test func(w *world), configure ...func(*novas
 }
 
 func (w *world) must(err error) {
-	w.Helper()
 	if err != nil {
+		w.Helper()
 		w.Fatal(err)
 	}
 }
@@ -381,7 +389,6 @@ func (w *world) fence() {
 }
 
 func (w *world) record() record.Record {
-	w.Helper()
 	all, err := w.records.Query(w.Context())
 	w.must(err)
 	r, _ := store.Find(all, "compute-1")
