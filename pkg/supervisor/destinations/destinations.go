@@ -46,8 +46,9 @@ type Watcher struct {
 	Queues   *queues.Purger
 	// ControlsPower is that method of vetoes.Reader.
 	ControlsPower func(record.Record) bool
-	// HasClaims reports whether this supervisor has any claim, and IsClaimed whether it has that of a record.
-	HasClaims func() bool
+	// HasClaims returns a channel that is closed while this supervisor has any claim.
+	HasClaims func() <-chan struct{}
+	// IsClaimed reports whether it has that of a record.
 	IsClaimed func(host string) bool
 	Now       func() time.Time
 }
@@ -55,10 +56,7 @@ type Watcher struct {
 // Run keeps the view of the cluster and the probes of fenced hosts current while this supervisor has
 // claims, until ctx ends. It ignores errors: its callers then work with older facts, and the other loops log them.
 func (w *Watcher) Run(ctx context.Context) {
-	for range loop.Every(ctx, pollInterval, loop.AfterInterval) {
-		if !w.HasClaims() {
-			continue
-		}
+	for range loop.EveryWhile(ctx, pollInterval, w.HasClaims) {
 		_, _ = w.Facts.View(ctx, w.Facts.Views.Affordable(viewMaxAge))
 		w.Facts.ObserveGates(ctx)
 		unseen := lists.Without(w.Facts.CachedRecords(), func(r record.Stored) bool {

@@ -24,20 +24,22 @@ const dest = "compute-2"
 // site has a Watcher, and the findings that it reads.
 type site struct {
 	*onecontroller.Site
-	watcher                  *Watcher
-	account                  hostmonitor.Account
-	roster                   parking.Roster
-	writes                   map[string]lifesign.Write
-	hasClaims, controlsPower bool
+	watcher       *Watcher
+	account       hostmonitor.Account
+	roster        parking.Roster
+	writes        map[string]lifesign.Write
+	hasClaims     chan struct{}
+	controlsPower bool
 }
 
 func onSite(t *testing.T, name string, test func(s *site)) {
 	onecontroller.Run(t, name, func(plain *onecontroller.Site) {
-		s := &site{Site: plain, hasClaims: true, controlsPower: true}
+		s := &site{Site: plain, hasClaims: make(chan struct{}), controlsPower: true}
+		close(s.hasClaims)
 		s.watcher = &Watcher{
 			Facts: s.Facts, Findings: s, Queues: queues.New(queues.Options{}), Now: time.Now,
 			ControlsPower: func(record.Record) bool { return s.controlsPower },
-			HasClaims:     func() bool { return s.hasClaims }, IsClaimed: func(string) bool { return false },
+			HasClaims:     func() <-chan struct{} { return s.hasClaims }, IsClaimed: func(string) bool { return false },
 		}
 		test(s)
 	})
@@ -124,7 +126,7 @@ func TestFencedPromisesOnlyOfSomeHostsThatTheyStayOff(t *testing.T) {
 		"somebody else may power it on":     {func(s *site, _ *record.Record) { s.controlsPower = false }, false, false},
 		"it is about to be admitted":        {func(_ *site, r *record.Record) { r.Request = record.RequestAdmit }, false, false},
 		"it answers":                        {func(s *site, _ *record.Record) { s.Machines[dest] = cluster.Reachable }, false, true},
-		"this supervisor evacuates no host": {func(s *site, _ *record.Record) { s.hasClaims = false }, false, true},
+		"this supervisor evacuates no host": {func(s *site, _ *record.Record) { s.hasClaims = nil }, false, true},
 		"it is on, and its gate holds":      {behind(cluster.GateHolds), true, false},
 		"it is on without a gate":           {behind(cluster.GateState(0)), false, true},
 		"its mark advances": {func(s *site, _ *record.Record) {

@@ -72,7 +72,7 @@ type Options struct {
 	// ProbeAddress probes a machine of which the cluster has no address, if ProbesAddresses is true.
 	ProbeAddress    func(ctx context.Context, address string) cluster.ProbeResult
 	ProbesAddresses bool
-	// Claims returns the number of the supervisor's claims. The lease is renewed only while there is one.
+	// Claims returns the number of the supervisor's claims.
 	Claims func() int
 	// OnServices receives the result of each request that Services makes. It must not block.
 	OnServices func([]nova.Service, error)

@@ -103,12 +103,10 @@ func (f *Facts) RevokeLease(ctx context.Context, why error) {
 }
 
 // RenewLease queries quorum every second while this supervisor has claims. The main loop cannot do that, because it may
-// block for longer than a lease lasts.
-func (f *Facts) RenewLease(ctx context.Context) {
-	for range loop.Every(ctx, leaseRenewInterval, loop.AfterInterval) {
-		if f.Claims() > 0 {
-			_ = f.ConfirmQuorum(ctx) // CheckQuorum reports the result
-		}
+// block for longer than a lease lasts. hasClaims is as in loop.EveryWhile.
+func (f *Facts) RenewLease(ctx context.Context, hasClaims func() <-chan struct{}) {
+	for range loop.EveryWhile(ctx, leaseRenewInterval, hasClaims) {
+		_ = f.ConfirmQuorum(ctx) // CheckQuorum reports the result
 	}
 }
 

@@ -22,17 +22,46 @@ func Every(ctx context.Context, interval time.Duration, first bool) func(func() 
 		tick := time.NewTicker(interval)
 		defer tick.Stop()
 		for now := first; ; now = false {
-			if !now {
-				select {
-				case <-ctx.Done():
-					return
-				case <-tick.C:
-				}
+			if !now && !receive(ctx, tick.C) {
+				return
 			}
 			if !yield() {
 				return
 			}
 		}
+	}
+}
+
+// EveryWhile is like Every with AfterInterval, but skips the rounds that are not needed, and sleeps through them. needed
+// returns a channel that is closed while they are. A round that was skipped is not made up for.
+func EveryWhile(ctx context.Context, interval time.Duration, needed func() <-chan struct{}) func(func() bool) {
+	return func(yield func() bool) {
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for receive(ctx, tick.C) {
+			select {
+			case <-needed():
+				if !yield() {
+					return
+				}
+			default:
+				receive(ctx, needed())
+				select {
+				case <-tick.C:
+				default:
+				}
+			}
+		}
+	}
+}
+
+// receive waits for a channel. It returns false if ctx has ended instead.
+func receive[T any](ctx context.Context, from <-chan T) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-from:
+		return true
 	}
 }
 
