@@ -53,20 +53,16 @@ func (f *Facts) Probe(ctx context.Context, nodes map[string]string) (map[string]
 	if f.Cluster == nil {
 		return nil, cluster.ErrUnavailable
 	}
-	results := map[string]cluster.ProbeResult{}
-	if len(nodes) <= 1 { // as at most polls, where a goroutine would cost more than the probe
-		var err error
-		for node, host := range nodes {
-			results[node], err = f.probeAndObserve(ctx, node, host)
-		}
-		return results, err
-	}
 	var mu sync.Mutex
+	results := map[string]cluster.ProbeResult{}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(probeConcurrency)
 	for _, node := range slices.Sorted(maps.Keys(nodes)) {
 		group.Go(func() error {
-			outcome, err := f.probeAndObserve(ctx, node, nodes[node])
+			outcome, err := f.ProbeNode(ctx, node, nodes[node])
+			if err == nil {
+				f.Probes.observe(node, f.orMembership(node, outcome), f.Now())
+			}
 			mu.Lock()
 			defer mu.Unlock()
 			results[node] = outcome
@@ -74,14 +70,6 @@ func (f *Facts) Probe(ctx context.Context, nodes map[string]string) (map[string]
 		})
 	}
 	return results, group.Wait()
-}
-
-func (f *Facts) probeAndObserve(ctx context.Context, node, host string) (cluster.ProbeResult, error) {
-	outcome, err := f.ProbeNode(ctx, node, host)
-	if err == nil {
-		f.Probes.observe(node, f.orMembership(node, outcome), f.Now())
-	}
-	return outcome, err
 }
 
 // orMembership returns the result of a probe. For a full member that has no address, the cluster's view stands in.

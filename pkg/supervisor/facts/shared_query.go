@@ -64,21 +64,10 @@ func (q *SharedQuery[T]) inFlight(ctx context.Context) *sharedResult[T] {
 	q.last = res
 	q.f.queries.Go(func() {
 		defer close(res.done)
-		res.value, res.err = q.run(sharedContext{q.f.queryCtx, context.WithoutCancel(ctx)})
+		queryCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		defer cancel()
+		defer context.AfterFunc(q.f.queryCtx, cancel)()
+		res.value, res.err = q.run(queryCtx)
 	})
 	return res
-}
-
-// sharedContext ends with the Facts, and has the values of a query's first caller.
-type sharedContext struct {
-	context.Context
-	caller context.Context
-}
-
-// Value also asks the embedded context, which package context finds that way to pass its end on without a goroutine.
-func (c sharedContext) Value(key any) any {
-	if value := c.caller.Value(key); value != nil {
-		return value
-	}
-	return c.Context.Value(key)
 }
