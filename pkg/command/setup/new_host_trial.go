@@ -27,27 +27,41 @@ func CheckedOptions(ctx context.Context, agent string, given map[string]string) 
 	if err != nil {
 		return nil, fmt.Errorf("find the fence agent %s, which every controller needs: %w", agent, err)
 	}
-	metadata, err := cib.ParseElement(out)
+	known, err := ParseAgentParameters(out)
 	if err != nil {
 		return nil, fmt.Errorf("read the metadata of %s: %w", agent, err)
 	}
-	known := map[string]*cib.Element{}
-	for _, p := range metadata.Find("parameters", "parameter") {
-		known[bmc.PresentName(p.Attr("name"))] = p.Child("content")
-	}
 	checked := maps.Clone(given)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
-		content, exists := known[name]
-		if !exists && !strings.HasPrefix(name, "pcmk_") {
+		if _, exists := known[name]; !exists && !strings.HasPrefix(name, "pcmk_") {
 			return nil, fmt.Errorf("%s has no parameter %s", agent, name)
 		}
-		// An agent takes a switch without a default for true if it has any value, even 0.
-		isBareSwitch := content.Attr("type") == "boolean" && content.Attr("default") == ""
-		if on, isValid := config.ParseSwitch(given[name]); isBareSwitch && isValid && !on {
+		if known.MustOmit(name, given[name]) {
 			delete(checked, name)
 		}
 	}
 	return checked, nil
+}
+
+// AgentParameters has the element content of each parameter of a fence agent, by its bmc.PresentName.
+type AgentParameters map[string]*cib.Element
+
+// ParseAgentParameters reads a fence agent's metadata.
+func ParseAgentParameters(metadata []byte) (AgentParameters, error) {
+	agent, err := cib.ParseElement(metadata)
+	known := AgentParameters{}
+	for _, p := range agent.Find("parameters", "parameter") {
+		known[bmc.PresentName(p.Attr("name"))] = p.Child("content")
+	}
+	return known, err
+}
+
+// MustOmit reports whether a value turns a switch off that has no default. An agent takes such a switch for true if it
+// has any value, even 0.
+func (known AgentParameters) MustOmit(name, value string) bool {
+	isBareSwitch := known[name].Attr("type") == "boolean" && known[name].Attr("default") == ""
+	on, isValid := config.ParseSwitch(value)
+	return isBareSwitch && isValid && !on
 }
 
 // UUIDSource returns the UUID of a new host's machine, or zero if it has none.

@@ -108,26 +108,26 @@ func AskPower(ctx context.Context, c cib.Config, node string) cluster.PowerStatu
 	if whyNone != "" {
 		return cluster.AskPower(ctx, c, node)
 	}
+	_, power := askPower(ctx, c, device, node)
+	return power
+}
+
+// askPower returns a device's report of the power, and the access with which it was asked.
+func askPower(ctx context.Context, c cib.Config, device cib.Primitive, node string) (access, cluster.PowerStatus) {
 	own, err := connect(ctx, c, device)
 	if err != nil {
-		return cluster.PowerSilent
+		return own, cluster.PowerSilent
 	}
-	return own.ipmiStatus(ctx)
+	own.options["ip"] = own.addressFor(device, node)
+	power, _ := own.power(ctx, func() (cluster.PowerStatus, error) { // the status tells a failure
+		return cluster.AskDevice(ctx, c, device, node), nil
+	})
+	return own, power
 }
 
 // askDevice returns a device's report of the power, and the machine that it would switch, or zero.
 func askDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) (cluster.PowerStatus, UUID) {
-	own, err := connect(ctx, c, device)
-	if err != nil {
-		return cluster.PowerSilent, UUID{}
-	}
-	own.options["ip"] = own.addressFor(device, node)
-	var power cluster.PowerStatus
-	if own.isIPMI() { // its agent would pass the password to ipmitool as an argument
-		power = own.ipmiStatus(ctx)
-	} else {
-		power = cluster.AskDevice(ctx, c, device, node)
-	}
+	own, power := askPower(ctx, c, device, node)
 	if !power.IsReport() {
 		return power, UUID{}
 	}

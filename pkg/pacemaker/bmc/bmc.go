@@ -43,24 +43,29 @@ func localUUID() UUID {
 // Try asks the device that is to fence a node, and the power devices of all other nodes. c is the configuration with
 // that node and that device.
 func Try(ctx context.Context, c cib.Config, device cib.Primitive, node string) Trial {
-	t := Trial{Node: node, Address: device.Parameters["ip"], Known: map[string][]UUID{}}
+	t := TryAlone(ctx, c, device, node)
 	t.Shared = sharedUnderAnotherName(ctx, c, device, node)
+	if t.Err == nil {
+		t.Known, t.Here = knownMachines(ctx, c, node), localUUID()
+	}
+	return t
+}
+
+// TryAlone asks only the device that is to fence a node: for the power, and then for its machines. c need not have that
+// device.
+func TryAlone(ctx context.Context, c cib.Config, device cib.Primitive, node string) Trial {
+	t := Trial{Node: node, Address: device.Parameters["ip"]}
 	own, err := connect(ctx, c, device)
 	if err != nil {
 		t.Err = err
 		return t
 	}
 	began := time.Now()
-	if own.isIPMI() { // its agent would pass the password to ipmitool as an argument
-		t.IsOn, t.Err = own.ipmiPower(ctx)
-	} else {
-		t.IsOn, t.Err = cluster.TryDevice(ctx, c, device, node)
+	power, err := own.power(ctx, func() (cluster.PowerStatus, error) { return cluster.TryDevice(ctx, c, device, node) })
+	t.IsOn, t.Err, t.Took = power == cluster.ReportedOn, err, time.Since(began)
+	if err == nil {
+		t.Systems = own.systems(ctx)
 	}
-	t.Took = time.Since(began)
-	if t.Err != nil {
-		return t
-	}
-	t.Systems, t.Known, t.Here = own.systems(ctx), knownMachines(ctx, c, node), localUUID()
 	return t
 }
 
@@ -158,6 +163,15 @@ func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, e
 		return access{}, fmt.Errorf("run the password script %s: %w", script, err)
 	}
 	return a, nil
+}
+
+// power asks an IPMI device with ipmitool, because its agent would pass the password on as an argument. For any other
+// device it calls askAgent.
+func (a access) power(ctx context.Context, askAgent func() (cluster.PowerStatus, error)) (cluster.PowerStatus, error) {
+	if a.isIPMI() {
+		return a.ipmiPower(ctx)
+	}
+	return askAgent()
 }
 
 // systems returns the machines of the BMC, or none if it does not tell.

@@ -62,27 +62,17 @@ func (a access) ipmitool(ctx context.Context, request ...string) (string, error)
 	return "", err
 }
 
-func (a access) ipmiPower(ctx context.Context) (isOn bool, err error) {
+func (a access) ipmiPower(ctx context.Context) (cluster.PowerStatus, error) {
 	out, err := a.ipmitool(ctx, "chassis", "power", "status")
 	switch {
 	case err != nil:
-		return false, err
+		return cluster.PowerSilent, err
 	case strings.Contains(out, "Power is on"):
-		return true, nil
+		return cluster.ReportedOn, nil
 	case strings.Contains(out, "Power is off"):
-		return false, nil
+		return cluster.ReportedOff, nil
 	}
-	return false, errors.New("ipmitool has reported no status")
-}
-
-func (a access) ipmiStatus(ctx context.Context) cluster.PowerStatus {
-	switch isOn, err := a.ipmiPower(ctx); {
-	case err != nil:
-		return cluster.PowerSilent
-	case isOn:
-		return cluster.ReportedOn
-	}
-	return cluster.ReportedOff
+	return cluster.PowerSilent, errors.New("ipmitool has reported no status")
 }
 
 // ipmiSystems sends Get System GUID.

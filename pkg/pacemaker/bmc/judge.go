@@ -54,14 +54,12 @@ func (t Trial) Judge(want UUID) (isProven bool, err error) {
 	case len(t.Systems) == 0:
 		return false, nil
 	}
-	system := chosen(t.Systems)
+	system, right := t.Choice(want)
 	identity, owners := Identify(system.UUID, want, t.Known)
-	right := slices.IndexFunc(t.Systems, func(s System) bool { return s.UUID.IsSameMachine(want) })
-	isRight := system.UUID.IsSameMachine(want)
 	switch {
-	case right >= 0 && !isRight:
+	case right != "":
 		return refuse("has several systems, and its agent would switch %s. Set its option systems_uri to %s",
-			system.URI, t.Systems[right].URI)
+			system.URI, right)
 	case system.LacksSwitch:
 		return refuse("offers no way to switch %s, which its agent would choose. Set its option systems_uri, or use "+
 			"another agent", system.URI)
@@ -76,6 +74,20 @@ func (t Trial) Judge(want UUID) (isProven bool, err error) {
 			"their own, give the UUID as unknown, and drill the host", system.UUID, t.Node, want)
 	}
 	return identity == OwnMachine, nil
+}
+
+// Choice returns the system that the agent would switch, or zero if the BMC tells none. If that is not the machine want,
+// and another of the BMC's systems is, right is the URI of that one.
+func (t Trial) Choice(want UUID) (system System, right string) {
+	if len(t.Systems) == 0 {
+		return System{}, ""
+	}
+	system = chosen(t.Systems)
+	n := slices.IndexFunc(t.Systems, func(s System) bool { return s.UUID.IsSameMachine(want) })
+	if n >= 0 && !system.UUID.IsSameMachine(want) {
+		right = t.Systems[n].URI
+	}
+	return system, right
 }
 
 // Identity is whose machine a BMC has.

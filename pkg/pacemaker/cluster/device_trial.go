@@ -17,18 +17,18 @@ func DeviceParameters(ctx context.Context, c cib.Config, device cib.Primitive) (
 	return device.Parameters, err
 }
 
-// TryDevice asks a device that the cluster does not have yet whether a node is on. Its error quotes no secret.
-func TryDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) (isOn bool, err error) {
+// TryDevice asks a device that the cluster does not have yet for a node's power. Its error quotes no secret.
+func TryDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) (PowerStatus, error) {
 	input, usable := agentRequest(ctx, device, node)
 	if !usable {
-		return false, fmt.Errorf("%s cannot be run with these parameters", device.Type)
+		return PowerUnknown, fmt.Errorf("%s cannot be run with these parameters", device.Type)
 	}
-	out, stderr, code := tools.RunAgent(ctx, deviceTime(c, device), device.Type, input)
+	out, stderr, code := tools.RunAgent(ctx, DeviceTime(c, device), device.Type, input)
 	if status := reportOf(out, code); status.IsReport() {
-		return status == ReportedOn, nil
+		return status, nil
 	}
 	said := agentError(string(stderr), secretsOf(ctx, device))
-	return false, fmt.Errorf("%s: %s", device.Type, cmp.Or(said, "it has reported no status"))
+	return PowerUnknown, fmt.Errorf("%s: %s", device.Type, cmp.Or(said, "it has reported no status"))
 }
 
 // FailureOf returns the failure of a fence device that works on no controller, or else the zero value.

@@ -134,7 +134,7 @@ func (Recovery) AgentError(ctx context.Context, id, node string) string {
 	if !usable {
 		return ""
 	}
-	_, stderr, _ := tools.RunAgent(ctx, deviceTime(c, device), device.Type, input)
+	_, stderr, _ := tools.RunAgent(ctx, DeviceTime(c, device), device.Type, input)
 	return agentError(string(stderr), append(secrets, secretsOf(ctx, device)...))
 }
 

@@ -35,9 +35,9 @@ func (s PowerStatus) IsReport() bool { return s == ReportedOn || s == ReportedOf
 // default timeout of a device's monitor, which asks the same.
 const UsualDeviceTime = timing.OperationTimeout
 
-// deviceTime returns how long a device may take to report the power: as long as Pacemaker lets it monitor, report or cut.
+// DeviceTime returns how long a device may take to report the power: as long as Pacemaker lets it monitor, report or cut.
 // stonith-timeout does not count, because its default is a minute on every cluster.
-func deviceTime(c cib.Config, device cib.Primitive) time.Duration {
+func DeviceTime(c cib.Config, device cib.Primitive) time.Duration {
 	monitor, _ := device.Operation("monitor")
 	limit, _ := cib.Duration(cmp.Or(monitor.Timeout, c.OpDefaults["timeout"]))
 	for _, parameter := range []string{"pcmk_monitor_timeout", "pcmk_status_timeout", "pcmk_off_timeout"} {
@@ -52,7 +52,7 @@ func PowerTime(c cib.Config, node string) (longest time.Duration) {
 	devices, _ := c.PowerDevices(node)
 	for _, device := range devices {
 		if c.KnowsPower(device) {
-			longest = max(longest, deviceTime(c, device))
+			longest = max(longest, DeviceTime(c, device))
 		}
 	}
 	return longest
@@ -135,7 +135,7 @@ func AskDevice(ctx context.Context, c cib.Config, device cib.Primitive, node str
 	if !usable {
 		return PowerUnknown
 	}
-	out, _, code := tools.RunAgent(ctx, deviceTime(c, device), device.Type, input)
+	out, _, code := tools.RunAgent(ctx, DeviceTime(c, device), device.Type, input)
 	switch status := reportOf(out, code); {
 	case status.IsReport():
 		return status
