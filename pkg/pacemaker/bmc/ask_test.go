@@ -2,6 +2,7 @@ package bmc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -80,5 +81,36 @@ func TestAskerAsksEachLevelAndReadsOnlyAChangedConfiguration(t *testing.T) {
 	}
 	if got, err := asker.Ask(t.Context(), Question{"n", "of other devices", 1}); err == nil || reads != 3 {
 		t.Errorf("other devices have answered after %d reads: %v", reads, got)
+	}
+}
+
+func TestTryAloneLogsInAsTheAgentWould(t *testing.T) {
+	bin := t.TempDir()
+	for name, script := range map[string]string{
+		"ipmitool": `read -r password; case "$password $*" in
+			'"own" '*"-A md5 chassis"*) echo Chassis Power is on;;
+			'"own" '*"-A md5 raw"*) echo 01020000000000000000000000000000;;
+			*) exit 1;;
+			esac`,
+		"fence_ipmilan":    `while read -r line; do [ "$line" = hexadecimal_kg=ab ] && echo Status: ON && exit; done; exit 1`,
+		"fence_heuristics": "exit 0",
+	} {
+		if err := os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Setenv("PATH", bin) // it has no stonith_admin, like a machine that is yet to be installed
+	try := func(agent string, parameters map[string]string) Trial {
+		return TryAlone(t.Context(), cib.Config{}, cib.Primitive{Type: agent, Parameters: parameters}, "n")
+	}
+	got := try("fence_ipmilan", map[string]string{"ip": "bmc", "auth": "md5", "password": `""own""`})
+	if !got.IsOn || len(got.Systems) != 1 {
+		t.Errorf("with auth and a password in quotes: got %+v, want the power and a machine", got)
+	}
+	if got := try("fence_ipmilan", map[string]string{"ip": "bmc", "hexadecimal_kg": "ab"}); !got.IsOn {
+		t.Errorf("with a key: got %+v, want the agent's report", got)
+	}
+	if got := try("fence_heuristics", nil); !errors.Is(got.Err, cluster.ErrNoStatus) {
+		t.Errorf("without a status: got %v, want %v", got.Err, cluster.ErrNoStatus)
 	}
 }

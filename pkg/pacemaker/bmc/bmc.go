@@ -1,12 +1,13 @@
 // Package bmc proves that a fence device would switch its own machine, and reads event logs. It never changes a BMC.
 //
 //	Try      asks a new device for the power, and every node's BMC for its machine's UUID
+//	TryAlone asks only that device, for the playbooks, which know the machines' UUIDs
 //	Trial    holds the answers; Judge is the pure verdict
 //	Asker    asks the devices that a node has, for package bmcproof
-//	Identify says whose machine a BMC has, for both
+//	Identify says whose machine a BMC has, for all of them
 //	ReadLog  reads the end of the event log, and HasCrashed looks for a fatal entry there
 //
-// A password comes from the device's parameters or its script, and reaches no program's arguments.
+// A password comes from the device's parameters or its script, and this package puts it into no program's arguments.
 package bmc
 
 import (
@@ -16,6 +17,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -60,6 +62,8 @@ func TryAlone(ctx context.Context, c cib.Config, device cib.Primitive, node stri
 		t.Err = err
 		return t
 	}
+	own.options["ip"] = own.addressFor(device, node)
+	own.limit, own.needsAgent = cluster.DeviceTime(c, device), own.options["hexadecimal_kg"] != ""
 	began := time.Now()
 	power, err := own.power(ctx, func() (cluster.PowerStatus, error) { return cluster.TryDevice(ctx, c, device, node) })
 	t.IsOn, t.Err, t.Took = power == cluster.ReportedOn, err, time.Since(began)
@@ -126,7 +130,13 @@ type access struct {
 	// options are the agent's parameters, under their present names.
 	options  map[string]string
 	password string
+	// limit is how long a request may take, if not cluster.UsualDeviceTime.
+	limit time.Duration
+	// needsAgent is set for the trial of an IPMI device with a key Kg, which ipmitool takes only as an argument.
+	needsAgent bool
 }
+
+func (a access) requestTime() time.Duration { return max(a.limit, cluster.UsualDeviceTime) }
 
 // presentNames maps the older names of the agents' parameters to the present ones.
 var presentNames = map[string]string{
@@ -139,6 +149,9 @@ func PresentName(name string) string {
 	return cmp.Or(presentNames[name], name)
 }
 
+// quoted matches a parameter in quotes. An agent removes that pair, but none from what a password script prints.
+var quoted = regexp.MustCompile(`^"(.*)"$`)
+
 // connect finds a device's password as its agent does.
 func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, error) {
 	parameters, err := cluster.DeviceParameters(ctx, c, device)
@@ -149,7 +162,7 @@ func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, e
 	for name, value := range parameters {
 		a.options[PresentName(name)] = value
 	}
-	a.password = a.options["password"]
+	a.password = quoted.ReplaceAllString(a.options["password"], "$1")
 	script := a.options["password_script"]
 	if script == "" {
 		return a, nil
@@ -168,7 +181,7 @@ func connect(ctx context.Context, c cib.Config, device cib.Primitive) (access, e
 // power asks an IPMI device with ipmitool, because its agent would pass the password on as an argument. For any other
 // device it calls askAgent.
 func (a access) power(ctx context.Context, askAgent func() (cluster.PowerStatus, error)) (cluster.PowerStatus, error) {
-	if a.isIPMI() {
+	if a.isIPMI() && !a.needsAgent {
 		return a.ipmiPower(ctx)
 	}
 	return askAgent()

@@ -44,7 +44,7 @@ func (a access) loginOptions(passwordFile string) []string {
 
 // ipmitool sends a request, and returns the answer. The password is on the program's standard input.
 func (a access) ipmitool(ctx context.Context, request ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, cluster.UsualDeviceTime)
+	ctx, cancel := context.WithTimeout(ctx, a.requestTime())
 	defer cancel()
 	command := exec.CommandContext(ctx, "ipmitool", append(a.loginOptions("/dev/stdin"), request...)...)
 	command.Env, command.Stdin, command.WaitDelay = tools.Environ(), strings.NewReader(a.password+"\n"), time.Second
@@ -54,7 +54,7 @@ func (a access) ipmitool(ctx context.Context, request ...string) (string, error)
 	case err == nil:
 		return string(out), nil
 	case ctx.Err() != nil:
-		return "", fmt.Errorf("ipmitool: no answer within %v", cluster.UsualDeviceTime)
+		return "", fmt.Errorf("ipmitool: no answer within %v", a.requestTime())
 	case hasExited:
 		said := strings.Join(strings.Fields(string(exit.Stderr)), " ")
 		return "", fmt.Errorf("ipmitool: %s", cmp.Or(said, exit.Error()))

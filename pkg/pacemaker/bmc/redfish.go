@@ -10,8 +10,6 @@ import (
 	"net"
 	"net/http"
 	"strings"
-
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 )
 
 // The limits of one request.
@@ -72,7 +70,7 @@ func (a access) get(ctx context.Context, path string) (r resource, err error) {
 	request.SetBasicAuth(a.options["username"], a.password)
 	request.Header.Set("Accept", "application/json")
 	client := http.Client{
-		Timeout: cluster.UsualDeviceTime,
+		Timeout: a.requestTime(),
 		Transport: &http.Transport{DisableKeepAlives: true,
 			TLSClientConfig: &tls.Config{InsecureSkipVerify: a.options["ssl_insecure"] != ""}}, // as the agent does
 		CheckRedirect: func(next *http.Request, earlier []*http.Request) error {

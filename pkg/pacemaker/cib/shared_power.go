@@ -129,6 +129,15 @@ func (p Primitive) isSelector(name string) bool {
 	return !accessParameter.MatchString(name)
 }
 
+// Switches returns a key for each thing that the device turns off to fence a node. Two devices that have a key in
+// common share their power, as SharedPower sees it.
+func (p Primitive) Switches(node string) (keys []string) {
+	for _, s := range p.switchesFor(node) {
+		keys = append(keys, fmt.Sprintf("%q", s))
+	}
+	return keys
+}
+
 // switchesFor returns what the device turns off to fence a node. It returns nothing if that is unknown.
 func (p Primitive) switchesFor(node string) (switches []powerSwitch) {
 	if p.refuses(node) || p.hasUnknownSelector() {

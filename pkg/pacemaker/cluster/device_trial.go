@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
@@ -17,9 +18,18 @@ func DeviceParameters(ctx context.Context, c cib.Config, device cib.Primitive) (
 	return device.Parameters, err
 }
 
+// ErrNoStatus is the failure of an agent whose action status succeeds, but prints no power status.
+var ErrNoStatus = errors.New("it has reported no status")
+
+// AgentMetadata runs a fence agent for its metadata, which needs no Pacemaker. It returns nothing if that fails.
+func AgentMetadata(ctx context.Context, agent string) []byte {
+	metadata, _, _ := tools.RunAgent(ctx, UsualDeviceTime, agent, "action=metadata\n")
+	return metadata
+}
+
 // TryDevice asks a device that the cluster does not have yet for a node's power. Its error quotes no secret.
 func TryDevice(ctx context.Context, c cib.Config, device cib.Primitive, node string) (PowerStatus, error) {
-	input, usable := agentRequest(ctx, device, node)
+	input, usable := statusRequest(device, node, hostArgument(AgentMetadata(ctx, device.Type)))
 	if !usable {
 		return PowerUnknown, fmt.Errorf("%s cannot be run with these parameters", device.Type)
 	}
@@ -27,8 +37,11 @@ func TryDevice(ctx context.Context, c cib.Config, device cib.Primitive, node str
 	if status := reportOf(out, code); status.IsReport() {
 		return status, nil
 	}
+	if code == 0 {
+		return PowerUnknown, fmt.Errorf("%s: %w", device.Type, ErrNoStatus)
+	}
 	said := agentError(string(stderr), secretsOf(ctx, device))
-	return PowerUnknown, fmt.Errorf("%s: %s", device.Type, cmp.Or(said, "it has reported no status"))
+	return PowerUnknown, fmt.Errorf("%s: %s", device.Type, cmp.Or(said, fmt.Sprint("it has exited with ", code)))
 }
 
 // FailureOf returns the failure of a fence device that works on no controller, or else the zero value.
