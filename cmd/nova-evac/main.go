@@ -149,7 +149,7 @@ const servicesGroup = "Services and agents (started automatically)"
 
 // commands returns all commands, in the groups of the help text. urfave/cli sorts the groups by name.
 func commands() []*cli.Command {
-	all := []*cli.Command{versionCommand(), documentationCommand()}
+	all := []*cli.Command{versionCommand(), documentationCommand(), playbookCommand()}
 	add := func(group string, commands ...*cli.Command) {
 		for _, command := range commands {
 			command.Category, command.CustomHelpTemplate = group, helpTemplate(command)

@@ -7,8 +7,9 @@ from typing import Any, Iterable
 
 from jinja2 import pass_context
 
-from ansible_collections.nova_evac.ha.plugins.module_utils.bmc import IPMI_AGENTS
-
+# The names under which fence_ipmilan is installed.
+IPMI_AGENTS = ("fence_ipmilan", "fence_ipmilanplus", "fence_idrac", "fence_imm", "fence_ilo3", "fence_ilo4",
+               "fence_ilo5")
 ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
 
 

@@ -35,7 +35,7 @@ def why_not_reserve(site: Any) -> str:
         return f"only a first installation writes the rule unasked. To reserve them, {FORCE}"
     cloud = site["cloud"]
     if "outside" not in cloud:
-        return f"Nova's services are unknown: {cloud['msg']}. Then {FORCE}"
+        return f"Nova's services are unknown: {cloud['msg'].rstrip('.')}. Then {FORCE}"
     if cloud["has_masakari"]:
         return f"the catalogue lists Masakari, which the rule would refuse. Once it is retired, {FORCE}"
     if cloud["outside"]:
@@ -57,7 +57,7 @@ def first_failure(results: list[Any]) -> str:
     """Returns the message of the first task that has failed, or of its first item that has."""
     for result in (r for task in results for r in task.get("results") or [task]):
         if result.get("failed") or result.get("unreachable"):
-            return f"{result.get('item', 'the role')}: {result['msg'].strip()}. Correct that, and {FORCE}"
+            return f"{result.get('item', 'the role')}: {result['msg'].strip().rstrip('.')}. Correct that, and {FORCE}"
     return ""
 
 

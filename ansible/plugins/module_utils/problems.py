@@ -7,8 +7,7 @@ from typing import TypedDict
 class Problem(TypedDict):
     # One line, with the machine, the cause and the remedy.
     text: str
-    # Whether a site that has nova-evac only gets a warning. That holds for the checks that 0.5.0 lacked, unless going
-    # on could cost a healthy machine its power.
+    # Whether a site that has nova-evac only gets a warning. Never if a healthy machine could lose its power.
     is_tolerable: bool
 
 

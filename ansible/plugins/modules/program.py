@@ -11,6 +11,7 @@ from xml.etree.ElementTree import fromstring
 from ansible.module_utils.basic import AnsibleModule  # type: ignore
 from ansible_collections.nova_evac.ha.plugins.module_utils.command import last_lines, run
 from ansible_collections.nova_evac.ha.plugins.module_utils.problems import Problem, problem
+from ansible_collections.nova_evac.ha.plugins.module_utils.steps import Failure, in_variables, take_step
 from ansible_collections.nova_evac.ha.plugins.module_utils.suggest import advice
 
 DOCUMENTATION = """
@@ -19,19 +20,19 @@ short_description: Ask nova-evac whether a login, a transport_url and parameters
 description: Runs on a controller, and changes nothing but the directory of I(file).
 author: nova-evac
 options:
-  file: {description: The program or its Debian package. It is in a temporary directory., type: path, required: true}
+  file: {description: The program. It is in a temporary directory., type: path, required: true}
   node: {description: This machine's name., type: str, required: true}
   login: {description: As in the module nova., type: dict, required: true}
   password: {description: The password of that user., type: str, required: true}
   cacert: {description: The text of the CA certificate., type: str}
   transport_url: {description: RabbitMQ's URL. The one that is in use is not tried., type: str}
   parameters: {description: Parameters of the resource nova-evacuate., type: dict, default: {}}
+  shared_disks: {description: As in the module nova., type: dict, default: {}}
   refuse_masakari: {description: Whether a Masakari that may evacuate hosts is a problem., type: bool, default: false}
 """
 
 RETURN = """
 problems: {description: What does not work., type: list, returned: success}
-can_log_in: {description: Whether the login works., type: bool, returned: success}
 """
 
 TRANSPORT_IN_USE = Path("/etc/nova-evac/transport.conf")
@@ -44,24 +45,10 @@ RULES = ("instance_rules", "instance_tiers", "restart_rules", "hang_rules")
 RUN_TOGETHER = re.compile(rf"(?:{'|'.join(RULES)}): .* is read as a part of the rule before it.*")
 
 
-def unpack(file: Path) -> Path:
-    if file.suffix != ".deb":
-        return file
-    run(["dpkg-deb", "--extract", str(file), str(file.parent)])
-    return file.parent / "usr/sbin/nova-evac"
-
-
 def new_transport(url: str | None) -> str:
     """Returns the file for a URL, or an empty text if there is nothing to try."""
     conf = f"[DEFAULT]\ntransport_url = {url}".rstrip()
     return "" if not url or TRANSPORT_IN_USE.exists() and TRANSPORT_IN_USE.read_text().rstrip() == conf else conf
-
-
-def in_variables(text: str) -> str:
-    """Names the program's parameters as an inventory does."""
-    text = re.sub(r"\b(region_name|endpoint_type|insecure)\b", r"nova_evac_parameters.\1", text)
-    text = re.sub(r"(?<![\w/])(cacert|auth_url)\b", r"nova_evac_\1", text)
-    return text.replace("its password", "nova_evac_password")
 
 
 def login_problems(node: str, findings: list[Any]) -> list[Problem]:
@@ -119,10 +106,11 @@ def main() -> None:
         "cacert": {"type": "str"},
         "transport_url": {"type": "str", "no_log": True},
         "parameters": {"type": "dict", "default": {}},
+        "shared_disks": {"type": "dict", "default": {}},
         "refuse_masakari": {"type": "bool", "default": False},
     }, supports_check_mode=True)
     params, node = module.params, module.params["node"]
-    program, transport = unpack(Path(params["file"])), new_transport(params["transport_url"])
+    program, transport = Path(params["file"]), new_transport(params["transport_url"])
     if (started := run([str(program), "version"])).returncode != 0:
         module.fail_json(msg=f"the new nova-evac does not run: {last_lines(started.stderr, 1)}. Build it again.")
     with TemporaryDirectory(dir="/dev/shm") as directory:  # the secrets never reach a disk
@@ -145,9 +133,15 @@ def main() -> None:
             problems += broker_problems(node, findings, options["transport_url_file"])
         if params["refuse_masakari"] and can_log_in:
             problems += masakari_problems(findings)
+        if any(params["shared_disks"].values()) and can_log_in:
+            request = {"dry_run": True, "login": options, "shared_disks": params["shared_disks"]}
+            try:
+                take_step("declare", request, str(program))
+            except Failure as error:
+                problems.append(problem(node, in_variables(str(error))))
         if params["parameters"]:
             problems += parameter_problems(module, program, options)
-    module.exit_json(changed=False, problems=problems, can_log_in=can_log_in)
+    module.exit_json(changed=False, problems=problems)
 
 
 if __name__ == "__main__":

@@ -28,6 +28,8 @@ type session struct {
 	halfLife time.Time
 	// userID is the ID of the token's user. It is empty if Keystone's response lacks it.
 	userID string
+	// hasMasakari is true if the catalogue has that service, even without an endpoint for us.
+	hasMasakari bool
 }
 
 // unpooled returns the session with a transport that opens a new connection for each request.
@@ -119,6 +121,7 @@ func (c *Client) requestToken(ctx context.Context, a *access) (*session, error) 
 	s.endpoints[network] = trailingVersion.ReplaceAllString(find(network), "/")
 	s.endpoints[blockStorage] = cmp.Or(find("volumev3"), find(blockStorage))
 	s.endpoints[instanceHA] = find(instanceHA)
+	s.hasMasakari = slices.ContainsFunc(catalog.Entries, func(e tokens.CatalogEntry) bool { return e.Type == instanceHA })
 	return s, nil
 }
 

@@ -3,16 +3,21 @@
 package collection
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/nova-evac/nova-evac/pkg/command/playbook"
 	"github.com/nova-evac/nova-evac/test/novasim"
 	"github.com/nova-evac/nova-evac/test/novasim/api"
 	"github.com/nova-evac/nova-evac/test/support/suite"
@@ -27,11 +32,33 @@ const (
 
 type object = map[string]any
 
+// compiledSources is the cache of testdata/sitecustomize.py, which all tests share.
+var compiledSources string
+
+// TestMain lets this binary stand in for 'nova-evac playbook', so that `make test` need not link the program again.
+func TestMain(m *testing.M) {
+	var err error
+	if len(os.Args) == 3 && os.Args[1] == "playbook" {
+		err = playbook.Run(context.Background(), os.Args[2], "test", os.Stdin, os.Stdout)
+	} else if compiledSources, err = os.MkdirTemp("", "nova-evac-compiled-"); err == nil {
+		defer os.RemoveAll(compiledSources)
+		m.Run()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
 // site is a directory with a copy of the collection, in which Ansible runs.
 type site struct {
 	*testing.T
 	dir string
 	env []string
+	// steps is this binary, which the module fencing runs in place of nova-evac.
+	steps string
+	// limit is the --limit of the method play, if any.
+	limit string
 }
 
 func newSite(t *testing.T) *site {
@@ -41,10 +68,15 @@ func newSite(t *testing.T) *site {
 	for _, part := range []string{"meta", "plugins", "playbooks", "roles"} {
 		s.must(os.CopyFS(s.path(collection+part), os.DirFS("../../../ansible/"+part)))
 	}
+	var err error
+	s.steps, err = os.Executable()
+	s.must(err)
+	s.edit("plugins/modules/fencing.py", `"/usr/sbin/nova-evac"`, strconv.Quote(s.steps))
+	s.write("sitecustomize.py", s.read("testdata/sitecustomize.py"))
 	s.env = []string{
 		"PATH=/usr/sbin:/usr/bin", "LC_ALL=C.UTF-8", "HOME=" + s.dir, "PYTHONPATH=" + s.dir, "CIB_file=" + s.path("cib.xml"),
 		"ANSIBLE_COLLECTIONS_PATH=" + s.dir, "ANSIBLE_REMOTE_TMP=" + s.path("tmp"), "ANSIBLE_PIPELINING=1",
-		"ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS=ignore",
+		"ANSIBLE_TRANSFORM_INVALID_GROUP_CHARS=ignore", "COMPILED_SOURCES=" + compiledSources,
 	}
 	return s
 }
@@ -120,7 +152,10 @@ type result struct {
 	Changed, Failed bool
 	Msg, Lacks      string
 	Notes           []string
-	Problems        []struct{ Text string }
+	Problems        []struct {
+		Text        string
+		IsTolerable bool `json:"is_tolerable"`
+	}
 }
 
 // module runs a module. It must fail with a message that contains why, or succeed if why is empty.
@@ -149,9 +184,13 @@ func (s *site) play(playbook, release string, variables object, without ...strin
 		}
 		lines = slices.Delete(lines, n, n+1)
 	}
+	if !*slow { // all hosts have the same facts
+		s.edit("roles/site/tasks/main.yml", "distribution]\n", "distribution]\n      run_once: true\n")
+	}
 	s.write("inventory.yml", strings.Join(lines, ""))
 	s.writeJSON("variables.json", variables)
 	out, err := s.command("/usr/bin/ansible-playbook", "-i", "inventory.yml", "nova_evac.ha."+playbook, "-e", "@variables.json",
+		"--limit", cmp.Or(s.limit, "all"),
 		"-e", "ansible_connection=local ansible_host=127.0.0.1 ansible_become=false ansible_python_interpreter="+python).CombinedOutput()
 	return string(out), err
 }

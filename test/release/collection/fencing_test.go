@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
@@ -182,5 +183,45 @@ func TestOtherZerosStay(t *testing.T) {
 	s.module("fencing", step("configure", device(623, object{"agent": "fence_ilo4", "lanplus": false, "cipher": 0})), "")
 	if cib := s.cib(); !strings.Contains(cib, `"lanplus" value="0"`) || !strings.Contains(cib, `"cipher" value="0"`) {
 		t.Error(cib)
+	}
+}
+
+func TestAMistakeInOneMachineHidesNoneInAnother(t *testing.T) {
+	s := newSite(t)
+	args := step("try", device(623, object{"agent": "fence_misspelt"}))
+	args["machines"] = append(args["machines"].([]object),
+		object{"node": "compute-2", "uuid": "", "bmc": device(623, object{"password": ""}), "levels": []object{}})
+	s.writeJSON("args.json", object{"ANSIBLE_MODULE_ARGS": args})
+	out, _ := s.command(python, "-m", "ansible_collections.nova_evac.ha.plugins.modules.fencing", "args.json").Output()
+	for _, want := range []string{"compute-2 has no nova_evac_bmc_password", "the agent fence_misspelt is missing"} {
+		if !strings.Contains(string(out), want) {
+			t.Errorf("got %s, want the problem %q", out, want)
+		}
+	}
+}
+
+// env stands in for the container engine.
+func TestTheTrialTakesTheProgramIntoTheContainerAndOutAgain(t *testing.T) {
+	s := newSite(t)
+	s.write("program", `#!/bin/sh
+		grep -q bmc-secret && echo '{"problems": [], "notes": ["'$0'", "'"$* $WHERE"'"]}'`)
+	args := step("try", device(623, nil))
+	args["program"], args["agent_prefix"] = s.path("program"), []string{"env", "WHERE=inside"}
+	notes := s.module("fencing", args, "").Notes
+	if _, err := os.Stat(notes[0]); !os.IsNotExist(err) || notes[1] != "playbook try inside" {
+		t.Errorf("got the call %q, and %v for the copy", notes, err)
+	}
+}
+
+func TestAMachineMayHaveNoDevice(t *testing.T) {
+	s := newSite(t)
+	s.require("/usr/sbin/cibadmin")
+	s.writeCIB()
+	none := device(623, object{"ip": "", "password": ""})
+	if r := s.module("fencing", step("try", none), "compute-1: no device could fence it"); !r.Problems[0].IsTolerable {
+		t.Errorf("got %+v, want only a warning on a site that has nova-evac", r.Problems)
+	}
+	if s.module("fencing", step("configure", none), "").Changed {
+		t.Errorf("it has got a device:\n%s", s.cib())
 	}
 }

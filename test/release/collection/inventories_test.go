@@ -2,6 +2,7 @@ package collection
 
 import (
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
@@ -38,10 +39,19 @@ func upgrade(t *testing.T, release string) {
 		installed("compute-1", "fence_ipmilan", ports["operator"], "privlvl=operator", "pcmk_off_retries=1"))
 	s.cut("roles/install/tasks/main.yml", "- name: Write the secrets", configure)
 
+	if !*slow {
+		s.limit = "all:!compute-4" // TestAMachineMayHaveNoDevice has that case
+		// No port is open on this machine, so the probes would show nothing.
+		s.write(collection+"roles/install/tasks/ports.yml",
+			"- {ansible.builtin.set_fact: {nova_evac_opened: {ports: []}, nova_evac_probed: {ports: []}}, run_once: true}")
+	}
 	variables := object{"keystone": keystone, "ports": ports, "nova_evac_dist": "dist"}
 	out, err := s.play("install", release, variables)
 	if err != nil || strings.Contains(out, "has no effect") || strings.Contains(out, "-secret") {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	if left, _ := filepath.Glob(s.path(".nova-evac-*")); len(left) > 0 {
+		t.Errorf("the preflight has left %v behind", left)
 	}
 	for _, want := range []string{
 		`"privlvl" value="operator"`, `"pcmk_off_retries" value="1"`, "compute-1-1-1-password",
@@ -54,14 +64,21 @@ func upgrade(t *testing.T, release string) {
 }
 
 // pretendInstalled makes this machine look like each node of a site that has nova-evac, and these fence devices. Its
-// packages are empty, so no program is asked.
+// packages are empty. The new program takes the playbooks' steps, and finds nothing else.
 func (s *site) pretendInstalled(devices ...string) {
 	s.writeCIB(append(devices, `<primitive id="nova-evacuate" class="ocf" provider="openstack" type="nova-evacuate"/>`,
 		onLoopback("compute-1"), onLoopback("compute-2"), onLoopback("compute-3"), onLoopback("compute-4"))...)
 	s.write("cib.xml", strings.Replace(s.cib(), "<nodes/>", `<nodes><node id="1" uname="ctl1"/></nodes>`, 1))
 	s.edit("roles/site/tasks/main.yml", "/var/lib/pacemaker/cib/cib.xml", s.path("cib.xml"))
 	s.write(collection+"roles/site/tasks/debs.yml", "- ansible.builtin.set_fact: {nova_evac_debs: {ipmitool: '1'}}")
-	s.edit("roles/install/tasks/trial.yml", "nova_evac_new_program is file", "false")
+	s.edit("roles/install/tasks/trial.yml", "nova_evac_temporary.path ~ '/usr/sbin/nova-evac'", "'"+s.path("new")+"'")
+	s.write("new", `#!/bin/sh
+		case $1 in
+		playbook) exec `+s.steps+` "$@";;
+		check) echo '{"findings": [{"check": "queues", "severity": "fine"}]}';;
+		meta-data) echo '<parameter name="endpoint_type"/>';;
+		esac`)
+	s.must(os.Chmod(s.path("new"), 0o700))
 	for _, name := range []string{"nova-evac", "nova-evac-common", "nova-evac-compute"} {
 		s.write("dist/"+name+"_1_"+runtime.GOARCH+".deb", "")
 	}

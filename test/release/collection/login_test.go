@@ -39,8 +39,7 @@ func TestThePreflightRefusesMasakariWithoutTheOperatorsWord(t *testing.T) {
 	}
 }
 
-// The module nova has its own client, for the requests that the program does not offer.
-func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
+func TestThePreflightTriesTheLoginAndTheParameters(t *testing.T) {
 	skipUnlessSlow(t)
 	s := newSite(t)
 	s.buildProgram()
@@ -77,9 +76,11 @@ func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
 	} {
 		login := maps.Clone(account)
 		maps.Copy(login, c.more)
-		ask(object{"login": login, "password": c.password, "cacert": c.cacert}, c.want)
-		s.module("nova", object{"login": login, "try_password": c.password, "try_cacert": c.cacert}, c.want)
+		ask(object{"login": login, "password": c.password, "cacert": c.cacert,
+			"shared_disks": object{"compute-1": "ceph"}}, c.want)
 	}
+	ask(object{"login": account, "password": "secret", "cacert": ca, "shared_disks": object{"compute-9": "ceph"}},
+		"compute-9 matches 0 of Nova's compute hosts")
 	closed := httptest.NewServer(nil)
 	closed.Close()
 	ask(object{"login": account, "password": "secret", "cacert": ca,
@@ -98,8 +99,8 @@ func TestTheProgramAndTheModuleAcceptTheSameLogins(t *testing.T) {
 func TestTheVariableForSharedDisksWritesTheAggregate(t *testing.T) {
 	s := newSite(t)
 	cloud, keystone := s.startCloud()
-	s.write("password", "secret\n")
-	s.edit("plugins/modules/nova.py", "/etc/nova-evac/password", s.path("password"))
+	s.storePassword()
+	s.edit("plugins/modules/nova.py", "/usr/sbin/nova-evac", s.steps)
 	args := object{"shared_disks": object{"compute-1": "ceph", "compute-2": "ceph", "compute-3": ""},
 		"login": object{"auth_url": keystone, "username": "admin", "project_name": "admin", "user_domain": "Default",
 			"project_domain": "Default"}}

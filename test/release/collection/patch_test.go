@@ -27,7 +27,8 @@ func (s *site) buildProgram() {
 // installProgram has the module nova run this tree's nova-evac, on a cloud without a cluster.
 func (s *site) installProgram(keystone string) {
 	s.buildProgram()
-	s.write("program", fmt.Sprintf("#!/bin/sh\nshift; OS_AUTH_URL=%s OS_USERNAME=admin OS_PASSWORD=secret OS_PROJECT_NAME=admin "+
+	s.write("program", fmt.Sprintf("#!/bin/sh\ntest $1 = playbook && exec %[2]s \"$@\"\n"+
+		"shift; OS_AUTH_URL=%[1]s OS_USERNAME=admin OS_PASSWORD=secret OS_PROJECT_NAME=admin "+
 		`exec %s maintenance --records %s "$@"`, keystone, s.path("nova-evac"), s.path("records")))
 	s.must(os.Chmod(s.path("program"), 0o700))
 	s.edit("plugins/modules/nova.py", "/usr/sbin/nova-evac", s.path("program"))
@@ -141,8 +142,7 @@ func TestPatchMovesBackOnlyAfterTheChecks(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, roles := newSite(t), collection+"roles/"
-			s.fakeProgram("plugins/modules/nova.py", `case $2 in --help) echo --move-back --copy-local-disks; exit;; esac
-				echo "$*" >>`+s.path("calls")+`
+			s.fakeProgram("plugins/modules/nova.py", `echo "$*" >>`+s.path("calls")+`
 				echo '{"notes": [], "failing_hosts": [], "instances": [{"state": "moved"}]}'`)
 			for _, file := range []string{"survey", "controllers", "reboot"} {
 				s.write(roles+"patch/tasks/"+file+".yml", "[]")
@@ -192,8 +192,11 @@ func (s *site) patch(variables object) (string, error) {
 		"compute-3", "compute-4", "nova_evac_patch_host_checks", "nova_evac_patch_migrate")
 }
 
-// survey runs the defused playbook without a cloud.
+// survey runs the defused playbook without a cloud. Without -slow, it has one host: the others only repeat its tasks.
 func (s *site) survey(variables object) (string, error) {
+	if !*slow {
+		s.limit = "ctl1"
+	}
 	s.defusePatch()
 	s.write(collection+"roles/patch/tasks/own_machine.yml", "[]")
 	all := object{"keystone": "", "ports": object{"first": 1, "second": 2, "operator": 3, "redfish": 4}}

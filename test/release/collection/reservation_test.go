@@ -64,6 +64,7 @@ func newReservationSite(t *testing.T, program string, hosts ...string) reservati
 	}
 	s.edit("plugins/modules/policy.py", `"/etc/nova/nova.conf"`, `__import__("os").environ.get("MACHINE", ""), "nova.conf"`)
 	s.edit("plugins/modules/nova.py", "/etc/nova-evac/password", s.path("password"))
+	s.edit("plugins/modules/nova.py", "/usr/sbin/nova-evac", program)
 	s.edit("roles/site/vars/main.yml", "/etc/nova-evac/first-install", s.path("first-install"))
 	s.edit("roles/install/tasks/reserve.yml", "/usr/sbin/nova-evac", "nova-evac")
 	s.edit("roles/install/tasks/read_policy.yml", "/etc/kolla/nova-api", s.path("deployed"))
@@ -72,6 +73,7 @@ func newReservationSite(t *testing.T, program string, hosts ...string) reservati
 	s.write(collection+"roles/install/tasks/main.yml", beforeReserving+lastTasks+rest)
 	s.write(collection+"roles/uninstall/tasks/main.yml",
 		"- {ansible.builtin.include_tasks: policy.yml, when: inventory_hostname == nova_evac_leader}")
+	s.write(collection+"roles/uninstall/tasks/ask.yml", "[]") // there is no cluster
 	s.write(collection+"roles/monitoring/tasks/remove.yml", "[]")
 	return s
 }
@@ -89,7 +91,9 @@ func (s reservationSite) cloudWithRoles(hosts []string) http.Handler {
 	mux.Handle("POST /v3/roles", answer(`{"role": {"id": "r-evacuator"}}`))
 	mux.HandleFunc("PUT /v3/projects/{project}/users/u-admin/roles/r-evacuator", func(w http.ResponseWriter, _ *http.Request) {
 		if s.refusesGrants.Load() {
-			http.Error(w, "identity:create_grant", http.StatusForbidden)
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusForbidden)
+			fmt.Fprint(w, `{"error": {"code": 403, "message": "Not authorized: identity:create_grant.", "title": "Forbidden"}}`)
 			return
 		}
 		isGranted.Store(!s.losesGrants.Load())
@@ -161,7 +165,7 @@ func TestInstallReservesEvacuations(t *testing.T) {
 		}},
 		"not without the role": {run: func(s reservationSite) {
 			s.refusesGrants.Store(true)
-			s.expect("install", "403 identity:create_grant", 0)
+			s.expect("install", "403: Not authorized: identity:create_grant. Correct", 0)
 			s.refusesGrants.Store(false)
 			s.losesGrants.Store(true)
 			s.expect("install", "a fresh token of admin lacks evacuator", 0)

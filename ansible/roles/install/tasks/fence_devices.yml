@@ -6,7 +6,6 @@
     machines: "{{ nova_evac_fenced | default(ansible_play_hosts_all) | map('extract', hostvars, 'nova_evac_fencing') | list }}"
     broken: "{{ nova_evac_broken_bmcs }}"
     confirmed: "{{ nova_evac_correct_fencing }}"
-    prefix: "{{ nova_evac_prefix }}"
   register: nova_evac_devices
   failed_when: false
   when: inventory_hostname == nova_evac_leader or nova_evac_step == 'store' and nova_evac_is_controller

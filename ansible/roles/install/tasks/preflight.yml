@@ -21,7 +21,7 @@
   ansible.builtin.set_fact:
     nova_evac_problems: >-
       {{ query('vars', 'nova_evac_built', 'nova_evac_switched', 'nova_evac_kolla_trial', 'nova_evac_asked',
-               'nova_evac_declared', 'nova_evac_trial', default={}) | nova_evac.ha.problems_in(nova_evac_machine.node) }}
+               'nova_evac_trial', default={}) | nova_evac.ha.problems_in(nova_evac_machine.node) }}
 
 - name: Judge the site
   run_once: true

@@ -34,7 +34,6 @@
 # A failure of any task above ends the playbook first. Without --end, this leaves an operator's new maintenance alone.
 - name: Migrate the instances back
   nova_evac.ha.nova:
-    login: "{{ nova_evac_login }}"
     move_back: "{{ nova_evac_machine.node }}"
     copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"
     timeout: "{{ nova_evac_patch_timeout | default(omit) }}"

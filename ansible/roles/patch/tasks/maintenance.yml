@@ -8,7 +8,6 @@
     # The host is protected meanwhile, so this needs no time limit.
     - name: Migrate the instances away
       nova_evac.ha.nova: &drain
-        login: "{{ nova_evac_login }}"
         drain: "{{ nova_evac_machine.node }}"
         allow_down: "{{ nova_evac_patch_allow_down }}"
         copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"

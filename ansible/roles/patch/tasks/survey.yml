@@ -57,7 +57,6 @@
 
 - name: Name the instances that probably cannot migrate
   nova_evac.ha.nova:
-    login: "{{ nova_evac_login }}"
     drain: "{{ nova_evac_machine.node }}"
     allow_down: "{{ nova_evac_patch_allow_down }}"
     copy_local_disks: "{{ nova_evac_patch_copy_local_disks }}"
@@ -67,10 +66,13 @@
   when: nova_evac_is_compute and nova_evac_patch_migrate | bool
   delegate_to: "{{ nova_evac_leader }}"
 
-- name: Require a nova-evac that moves instances back
+# That is the last step for a host whose drain has failed. It needs a login, and this release's nova-evac.
+- name: Require that a drained host could be enabled again
   nova_evac.ha.nova:
     login: "{{ nova_evac_login }}"
-    move_back: "{{ nova_evac_machine.node }}"
+    enable: "{{ nova_evac_machine.node }}"
   check_mode: true
-  when: nova_evac_moves_back | bool
+  changed_when: false
+  throttle: 2
+  when: nova_evac_is_compute and nova_evac_patch_migrate | bool
   delegate_to: "{{ nova_evac_leader }}"
