@@ -57,7 +57,7 @@ func TestThePreflightTriesTheLoginAndTheParameters(t *testing.T) {
 		s.must(os.Symlink(s.path("nova-evac"), args["file"].(string)))
 		got := s.module("program", args, "").Problems
 		if len(got) != min(len(want), 1) || !strings.Contains(fmt.Sprint(got), want) {
-			t.Errorf("%v: want the problem %q, got %q", args, want, got)
+			t.Errorf("%v: want the problem %q, got %+v", args, want, got)
 		}
 	}
 	account := object{"auth_url": server.URL, "username": "admin", "project_name": "admin", "user_domain": "Default",

@@ -10,7 +10,7 @@
   when: not ansible_check_mode
 
 # Without that file, the survey has found a problem.
-- name: Ask the new program
+- name: Ask the new program  # noqa: jinja[invalid]
   when: nova_evac_new_program is file
   vars:
     nova_evac_new_program: >-
