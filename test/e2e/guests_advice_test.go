@@ -40,7 +40,7 @@ func adviceIsCopied(c *cluster) {
 	}))
 	for _, g := range locked {
 		_, advice, _ := strings.Cut(screen, "openstack console log show "+g.ID)
-		disks := c.hypervisorShell(on[g.ID], c.find(advice, `(virsh domblklist .*)`)[0])
+		disks := c.hypervisorShell(on[g.ID], "%s", c.find(advice, `(virsh domblklist .*)`)[0])
 		pool := c.find(disks, `vda +(\S+)/`)[0]
 		locks := c.ceph("sh", "-c", strings.Replace(c.find(advice, `(rbd lock ls .*)`)[0], "POOL", pool, 1))
 		lock := c.find(locks, `(client\.\d+) +(auto \d+)`)
