@@ -109,7 +109,7 @@ func (f Facts) nodes() []host {
 		}
 		h := host{
 			Memory: f.memoryOf(node), name: node, node: f.View.Nodes[node], cover: cover,
-			nova: f.Directory.Named(cover.Plug), novaAnswered: f.NovaErr == nil, clock: f.Directory.Clock, now: f.Now,
+			nova: f.matchOf(node, cover.Plug), novaAnswered: f.NovaErr == nil, clock: f.Directory.Clock, now: f.Now,
 			quorum: f.View.Quorum, fencingOff: f.Coverage.FencingOff, clusterStarts: clusterStarts,
 			controllerLost: controllerLost, controllerLoss: f.ControllerLoss, acts: f.Acts, final: f.Final,
 			absenceTimeout: f.AbsenceTimeout, away: slices.Contains(f.Coverage.Away, node),
@@ -131,6 +131,15 @@ func (f Facts) nodes() []host {
 		all = append(all, h)
 	}
 	return all
+}
+
+// matchOf finds a node in Nova. One that runs is matched as its evacuation would be, so a service that a renaming has
+// left does not pass for its own. The service of any other node may rightly have been down for long.
+func (f Facts) matchOf(node, plug string) hostname.Match {
+	if f.View.Nodes[node].Live() {
+		return f.Directory.Fenced(plug, f.Now)
+	}
+	return f.Directory.Named(plug)
 }
 
 // memoryOf returns a node's Memory, or a new one that is not stored yet.

@@ -6,6 +6,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
 
@@ -15,6 +16,7 @@ type HostState struct {
 	// Address is where the cluster connects to a remote node, as host:port. It is empty for a full member.
 	Address string
 	// Service is the host's nova-compute. It is zero if Nova is unavailable, or has no single host of that name.
+	// Of a stale service and one that lives, it is the latter.
 	Service nova.Service
 	// Connected is true if the cluster is connected to the host.
 	Connected bool
@@ -49,8 +51,11 @@ func (h host) state() HostState {
 		InTrial: h.isInTrial(), PowerFingerprint: h.cover.PowerFingerprint,
 	}
 	s.IsBeingEvacuated = h.record != nil && h.record.Err == nil && h.record.Unfinished() && !h.record.OnHold()
-	if h.novaKnows() {
+	switch {
+	case h.novaKnows():
 		s.Service = h.nova.Service
+	case h.novaAnswered && h.nova.State == hostname.Stale && len(h.nova.Candidates) == 2:
+		s.Service = h.nova.Candidates[1] // under the old name, each of its guests would count as a second one
 	}
 	return s
 }
