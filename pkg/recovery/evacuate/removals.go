@@ -7,6 +7,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/permit"
 )
@@ -113,7 +114,8 @@ func (l leftover) hasVolume() bool { return len(l.inst.Server.Volumes) > 0 }
 func (l leftover) isInterrupted() bool {
 	isBeingRebuilt := !l.guest.Interrupted.IsZero() && l.State != record.InstanceFailed &&
 		l.State != record.InstanceWaiting
-	return l.isGone() || l.guest.IsBeingRemoved || l.guest.IsRequested || isBeingRebuilt
+	isHalfRemoved := !l.guest.Interrupted.IsZero() && l.guest.State == instancemonitor.ShutOff // its monitor has ended
+	return l.isGone() || l.guest.IsBeingRemoved || l.guest.IsRequested || isBeingRebuilt || isHalfRemoved
 }
 
 // isGone reports whether a guest that has existed no longer does.

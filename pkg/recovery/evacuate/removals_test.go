@@ -471,6 +471,23 @@ func TestAGuestThatVanishedBeforeTheOwnerLookedIsNoFirstRemoval(t *testing.T) {
 	})
 }
 
+func TestNoOtherGuestIsRemovedAfterARemovalThatAPowerCutHasEnded(t *testing.T) {
+	simulateLostResults(t, volumes(4), func(h *healing) {
+		for _, id := range h.ids() {
+			h.must(h.cloud.SetShutdownTime(id, novasim.IgnoresPowerButton))
+		}
+		time.AfterFunc(40*time.Second, func() {
+			first := h.cloud.Removals()[0]
+			h.changeHost(first.Host, novasim.HostChange{Power: "off"})
+			h.changeHost(first.Host, novasim.HostChange{Power: "on", Refusal: new(instancemonitor.KeepsGuests)})
+		})
+		h.runFor(5 * time.Minute)
+		if all := h.cloud.Removals(); len(all) != 1 || h.firstAlert == "" {
+			t.Errorf("got the removals %+v and the alert %q, want only the first, and an alert", all, h.firstAlert)
+		}
+	})
+}
+
 func TestAnObserverSeesWhetherALeftoverGuestHeals(t *testing.T) {
 	simulateLostResults(t, volumes(2), func(h *healing) {
 		h.freshVetoes.Store(uint64(permit.Standby))
