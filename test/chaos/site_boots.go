@@ -42,6 +42,7 @@ func (s *site) noteEnd(h *siteHost) {
 	isSettled = isSettled && s.recordOfHost(h.name).Gen == 0
 	isParked, hasJustLeft := h.parked != cluster.NotParked, h.leftAt.Equal(time.Now())
 	next := siteBoot{endedAt: time.Now(), wasParked: isParked, hasLeftNoticed: hasJustLeft && h.noticed}
+	next.wasWorkedOn = h.link != connected && h.armedAt.After(h.connectedAt) // it has been away since a window
 	switch {
 	case (isParked || hasJustLeft) && (isSettled || h.ending == cleanEnding):
 		next.ending = cleanEnding
