@@ -11,9 +11,9 @@ import (
 // commandStart matches where a command begins: at a line that continues none, in a pipe or list, or in a substitution.
 var commandStart = regexp.MustCompile(`^|[^\\]\n|[;|]|&&|\$\(`)
 
-// clusterParts prints the configuration without the note of who shares disks. That has all of Nova's hosts, whether or
-// not the cluster has them.
-const clusterParts = `cibadmin --query --scope configuration | grep -vE 'name="(shared-disks|departures)"'`
+// clusterParts prints the configuration without the supervisors' notes. Those may name a host for a while after the
+// cluster has lost it.
+const clusterParts = `cibadmin --query --scope configuration | grep -vE 'name="(shared-disks|departures|bmc-proofs)"'`
 
 // expectAtMost fails if some blocks of the manual have more commands than it promises.
 func (s *site) expectAtMost(limit int, blocks ...string) {
@@ -73,8 +73,7 @@ func removeHost(s *site) {
 	for command := range strings.Lines(s.manual.takeHostOut) {
 		s.follow(command)
 	}
-	// The note of the BMCs' proofs keeps the host's UUID until its next write.
-	out := s.run("ctl1", "{ "+clusterParts+"; } | grep -v bmc-proofs; crm_mon -1r --fence-history=0; nova-evac status")
+	out := s.run("ctl1", clusterParts+"; crm_mon -1r --fence-history=0; nova-evac status")
 	if strings.Contains(out, newHost) || s.host(newHost).Name != "" {
 		s.Errorf("the cluster or Nova still knows %s:\n%s", newHost, out)
 	}
