@@ -90,9 +90,10 @@ func TestTryAloneLogsInAsTheAgentWould(t *testing.T) {
 		"ipmitool": `read -r password; case "$password $*" in
 			'"own" '*"-A md5 chassis"*) echo Chassis Power is on;;
 			'"own" '*"-A md5 raw"*) echo 01020000000000000000000000000000;;
+			*" -K "*chassis*) [ "$IPMI_KGKEY" = key ] && echo Chassis Power is on;;
 			*) exit 1;;
 			esac`,
-		"fence_ipmilan":    `while read -r line; do [ "$line" = hexadecimal_kg=ab ] && echo Status: ON && exit; done; exit 1`,
+		"fence_ipmilan":    `while read -r line; do [ "$line" = hexadecimal_kg=00ab ] && echo Status: ON && exit; done; exit 1`,
 		"fence_heuristics": "exit 0",
 	} {
 		if err := os.WriteFile(filepath.Join(bin, name), []byte("#!/bin/sh\n"+script), 0o700); err != nil {
@@ -107,8 +108,10 @@ func TestTryAloneLogsInAsTheAgentWould(t *testing.T) {
 	if !got.IsOn || len(got.Systems) != 1 {
 		t.Errorf("with auth and a password in quotes: got %+v, want the power and a machine", got)
 	}
-	if got := try("fence_ipmilan", map[string]string{"ip": "bmc", "hexadecimal_kg": "ab"}); !got.IsOn {
-		t.Errorf("with a key: got %+v, want the agent's report", got)
+	for key, asked := range map[string]string{"6b6579": "ipmitool", "6B65790000": "ipmitool", "00ab": "the agent"} {
+		if got := try("fence_ipmilan", map[string]string{"ip": "bmc", "hexadecimal_kg": key}); !got.IsOn {
+			t.Errorf("with the key %s: got %+v, want the report of %s", key, got, asked)
+		}
 	}
 	if got := try("fence_heuristics", nil); !errors.Is(got.Err, cluster.ErrNoStatus) {
 		t.Errorf("without a status: got %v, want %v", got.Err, cluster.ErrNoStatus)

@@ -63,7 +63,7 @@ func TryAlone(ctx context.Context, c cib.Config, device cib.Primitive, node stri
 		return t
 	}
 	own.options["ip"] = own.addressFor(device, node)
-	own.limit, own.needsAgent = cluster.DeviceTime(c, device), own.options["hexadecimal_kg"] != ""
+	own.limit, own.needsAgent = cluster.DeviceTime(c, device), own.keyFitsNoEnvironment()
 	began := time.Now()
 	power, err := own.power(ctx, func() (cluster.PowerStatus, error) { return cluster.TryDevice(ctx, c, device, node) })
 	t.IsOn, t.Err, t.Took = power == cluster.ReportedOn, err, time.Since(began)
@@ -132,7 +132,7 @@ type access struct {
 	password string
 	// limit is how long a request may take, if not cluster.UsualDeviceTime.
 	limit time.Duration
-	// needsAgent is set for the trial of an IPMI device with a key Kg, which ipmitool takes only as an argument.
+	// needsAgent is set for the trial of an IPMI device whose key Kg ipmitool takes only as an argument.
 	needsAgent bool
 }
 

@@ -3,6 +3,7 @@ package bmc
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -28,11 +29,31 @@ var ipmitoolOptions = [][2]string{
 
 func (a access) isIPMI() bool { return defaultLanplus[a.agent] != "" }
 
-// loginOptions returns the options with which ipmitool logs in. It reads the password from a file.
+// key returns the BMC's key Kg, without the zeros that pad it. A malformed key fails the login, as the agent's does.
+func (a access) key() string {
+	key, _ := hex.DecodeString(a.options["hexadecimal_kg"])
+	return strings.TrimRight(string(key), "\x00")
+}
+
+// keyFitsNoEnvironment reports whether the key has a zero byte, at which a variable would end.
+func (a access) keyFitsNoEnvironment() bool { return strings.Contains(a.key(), "\x00") }
+
+// environ returns the environment of ipmitool, which has the key.
+func (a access) environ() []string {
+	if a.keyFitsNoEnvironment() {
+		return tools.Environ()
+	}
+	return append(tools.Environ(), "IPMI_KGKEY="+a.key())
+}
+
+// loginOptions returns the options with which ipmitool logs in. It reads the password from a file, and needs environ.
 func (a access) loginOptions(passwordFile string) []string {
 	args := []string{"-I", "lan", "-f", passwordFile}
 	if cib.IsTrue(cmp.Or(a.options["lanplus"], defaultLanplus[a.agent])) {
 		args[1] = "lanplus"
+	}
+	if a.key() != "" {
+		args = append(args, "-K")
 	}
 	for _, option := range ipmitoolOptions {
 		if value := a.options[option[0]]; value != "" {
@@ -47,7 +68,7 @@ func (a access) ipmitool(ctx context.Context, request ...string) (string, error)
 	ctx, cancel := context.WithTimeout(ctx, a.requestTime())
 	defer cancel()
 	command := exec.CommandContext(ctx, "ipmitool", append(a.loginOptions("/dev/stdin"), request...)...)
-	command.Env, command.Stdin, command.WaitDelay = tools.Environ(), strings.NewReader(a.password+"\n"), time.Second
+	command.Env, command.Stdin, command.WaitDelay = a.environ(), strings.NewReader(a.password+"\n"), time.Second
 	out, err := command.Output()
 	exit, hasExited := errors.AsType[*exec.ExitError](err)
 	switch {

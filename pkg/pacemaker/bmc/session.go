@@ -15,8 +15,6 @@ import (
 	"strings"
 	"syscall"
 	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/pacemaker/tools"
 )
 
 // session is a running 'ipmitool shell'. It logs in once, for all requests.
@@ -47,7 +45,7 @@ func (a access) openSession(ctx context.Context) (*session, error) {
 	}()
 	command := exec.CommandContext(ctx, "ipmitool", append(a.loginOptions("/dev/fd/3"), "shell")...)
 	// readline must not write escape sequences, or follow anybody's key bindings.
-	command.Env = append(tools.Environ(), "TERM=dumb", "INPUTRC=/dev/null")
+	command.Env = append(a.environ(), "TERM=dumb", "INPUTRC=/dev/null")
 	command.ExtraFiles = []*os.File{password}
 	// After SIGINT, ipmitool logs out. A BMC has few sessions, and the fence agent is about to need one.
 	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(os.Interrupt) }, time.Second
