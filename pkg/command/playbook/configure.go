@@ -5,7 +5,6 @@ import (
 	"encoding/xml"
 	"fmt"
 	"maps"
-	"os/exec"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,13 +49,8 @@ func (s *step) write(ctx context.Context, operation string, change *cib.Element)
 	if s.DryRun {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, tools.Timeout)
-	defer cancel()
-	command := exec.CommandContext(ctx, "cibadmin", operation, "--scope", "configuration", "--xml-pipe")
-	command.Env, command.Stdin = tools.Environ(), strings.NewReader(change.String())
-	if said, err := command.CombinedOutput(); err != nil {
-		why, _, _ := strings.Cut(string(said), "\n") // the rest may be the whole CIB
-		return fmt.Errorf("write the fence devices: %s (%w)", why, err)
+	if err := tools.Feed(ctx, change.String(), "cibadmin", operation, "--scope", "configuration", "--xml-pipe"); err != nil {
+		return fmt.Errorf("write the fence devices: %w", err)
 	}
 	return nil
 }

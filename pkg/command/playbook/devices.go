@@ -15,6 +15,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/bmc"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cib"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
+	"github.com/nova-evac/nova-evac/pkg/pacemaker/store"
 	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
 
@@ -166,8 +167,7 @@ func (s *step) readSite(ctx context.Context, p peers, text []byte) (*site, error
 		}
 	})
 	t.resources = lists.Filter(t.config.Primitives, func(p cib.Primitive) bool {
-		isHook := strings.HasPrefix(p.Type, "fence_nova_") || p.Type == "fence_compute" || p.Type == "fence_evacuate"
-		return p.IsFenceDevice() && !isHook
+		return p.IsFenceDevice() && !p.IsOurs() && p.Type != "fence_compute" && p.Type != "fence_evacuate"
 	})
 	for n, d := range t.Devices {
 		t.Devices[n] = t.completed(ctx, d.normalized())
@@ -275,16 +275,9 @@ func (s *site) levelsOf(node string) []cib.Level {
 
 func (s *site) isWorking(d Device) bool { return !slices.Contains(s.Broken, d.Node) }
 
-// hasRecord reports whether a node is being recovered. A record is named after the host in Nova, and has the key node
-// if the cluster's name differs.
+// hasRecord reports whether a node is being recovered.
 func (s *site) hasRecord(node string) bool {
-	for name, value := range s.config.Notes {
-		host, isRecord := strings.CutPrefix(name, "host-")
-		if isRecord && (host == node || slices.Contains(strings.Fields(value), "node="+node)) {
-			return true
-		}
-	}
-	return false
+	return len(store.Plugged(store.RecordsOf(s.config), node, "")) > 0
 }
 
 func first[T any](items []T, matches func(T) bool) (item T, isFound bool) {

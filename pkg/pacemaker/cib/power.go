@@ -10,6 +10,9 @@ const Patience = "fence_nova_patience"
 // lost member, and fails its level if the member is back.
 const Rejoin = "fence_nova_rejoin"
 
+// IsOurs reports whether a resource is one of nova-evac's fence devices: a hook, or a device that waits.
+func (p Primitive) IsOurs() bool { return p.Type == Hook || p.Type == Patience || p.Type == Rejoin }
+
 // SilenceTimeout is the parameter of Patience and Rejoin that says how long they wait for a single silent host. Only with
 // it does Patience follow the rules of package sparing.
 const SilenceTimeout = "silence_timeout"

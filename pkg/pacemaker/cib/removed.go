@@ -36,10 +36,10 @@ func (c Config) OrphanedLevels() []Level {
 	})
 }
 
-// HasOurDevice reports whether a fencing level has one of nova-evac's devices: a hook, or a device that waits.
+// HasOurDevice reports whether a fencing level has one of nova-evac's devices.
 func (c Config) HasOurDevice(l Level) bool {
 	return slices.ContainsFunc(l.Devices, func(id string) bool {
 		device, _ := c.Primitive(id)
-		return device.Type == "fence_nova_evac" || device.Type == Patience || device.Type == Rejoin
+		return device.IsOurs()
 	})
 }

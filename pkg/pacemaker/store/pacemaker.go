@@ -92,6 +92,17 @@ func parsePairs(pairs []*cib.Element) (records []record.Stored, disarmed []recor
 	return records, sorted(disarmed)
 }
 
+// RecordsOf returns the records in a configuration that was read for another purpose.
+func RecordsOf(c cib.Config) (records []record.Stored) {
+	for name, value := range c.Notes {
+		if host, isRecord := strings.CutPrefix(name, namePrefix); isRecord {
+			records = append(records, record.ParseStored(host, value))
+		}
+	}
+	sortByHost(records)
+	return records
+}
+
 // Create adds the record's nvpair, or fails with ErrExists. It uses --modify with an XPath that matches only while
 // the nvpair does not exist, because cibadmin --create cannot add to an existing set.
 func (p Pacemaker) Create(ctx context.Context, r record.Record) (record.Stored, error) {

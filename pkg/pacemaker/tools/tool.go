@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"slices"
@@ -33,8 +34,14 @@ const (
 // Run calls a tool, and returns its output and its exit code, or -1 if there is none. The
 // error has the first line of the tool's standard error. A timeout of 0 means Timeout.
 func Run(ctx context.Context, timeout time.Duration, name string, args ...string) (out []byte, code int, err error) {
-	out, _, code, err = run(ctx, timeout, name, args...)
+	out, _, code, err = run(ctx, timeout, nil, name, args...)
 	return out, code, err
+}
+
+// Feed calls a tool with input that must not be among its arguments. The error is that of Run.
+func Feed(ctx context.Context, input, name string, args ...string) error {
+	_, _, _, err := run(ctx, Timeout, strings.NewReader(input), name, args...)
+	return err
 }
 
 // RunAgent runs a fence agent as the fencer does, with its parameters on standard input. It returns the agent's output and
@@ -60,7 +67,7 @@ const verifyTime = time.Minute
 // Verify has crm_verify check the CIB in a file, and gives its errors and
 // warnings, one line each. The exit code does not tell errors from warnings.
 func Verify(ctx context.Context, file string) (findings []string, err error) {
-	_, said, code, err := run(ctx, verifyTime, "crm_verify", "-VV", "--xml-file", file)
+	_, said, code, err := run(ctx, verifyTime, nil, "crm_verify", "-VV", "--xml-file", file)
 	if code != ExitConfig {
 		return nil, err
 	}
@@ -70,7 +77,7 @@ func Verify(ctx context.Context, file string) (findings []string, err error) {
 	return append(findings, "crm_verify: not valid"), nil
 }
 
-func run(ctx context.Context, timeout time.Duration, name string,
+func run(ctx context.Context, timeout time.Duration, input io.Reader, name string,
 	args ...string) (out, said []byte, code int, err error) {
 	if timeout == 0 {
 		timeout = Timeout
@@ -82,7 +89,7 @@ func run(ctx context.Context, timeout time.Duration, name string,
 		timeout = time.Until(deadline).Round(10 * time.Millisecond)
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Env = Environ()
+	cmd.Env, cmd.Stdin = Environ(), input
 	cmd.WaitDelay = time.Second
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
