@@ -222,7 +222,7 @@ func endMaintenance(c *cli.Context, out io.Writer, m maintenance.Command, names 
 		switch roster, err := parking.ReadRoster(c.Context, m.Disarmings, m.Coverage); {
 		case err != nil:
 			return fmt.Errorf("maintenance: %w", err)
-		case len(roster.InMaintenance(m.Directory(services))) > 0:
+		case len(roster.InMaintenance(m.Directory(services), m.Now())) > 0:
 			return refused("maintenance: %s is in maintenance under its node's name: see 'nova-evac status'", name)
 		}
 		drained = append(drained, services[0])

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/instancemonitor"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -55,7 +56,7 @@ func (conn connections) computeHosts(ctx context.Context) (hosts []hostmonitor.H
 	directory := directoryOf(conn.cfg, conn.nova)(services)
 	for _, covers := range []map[string]cluster.Cover{coverage.Nodes, coverage.OtherMembers} {
 		for node, cover := range covers {
-			if service := directory.Named(cover.Plug).Service; service.Host != "" {
+			if service, found := directory.RanAt(cover.Plug, time.Now()).Current(); found {
 				hosts = append(hosts, hostmonitor.HostState{Node: node, Address: cover.Address, Service: service})
 			}
 		}

@@ -20,5 +20,5 @@ func (s *Supervisor) readMaintenance(ctx context.Context, services []nova.Servic
 		return nil, nil
 	}
 	roster, err := s.readRoster(ctx)
-	return roster.InMaintenance(s.facts.Directory(services)), err
+	return roster.InMaintenance(s.facts.Directory(services), s.Now()), err
 }

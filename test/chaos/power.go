@@ -363,7 +363,7 @@ func (w *world) switchOff(about, host string) (broken bool) {
 	if w.chance("told "+about) < 0.7 && w.guards.requiredFaults() != stoppedAtBoot { // the hook's marker dates the fencing
 		cloud := w.nova(at)
 		services, _ := cloud.Services(context.Background())
-		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).Fenced(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {
+		if m := hostname.NewDirectory(services, "", history.ClockOf(cloud.Skew())).RanAt(plug, w.clock(at)()); m.State == hostname.Unique && !m.LongDown {
 			told, _ := record.ParseMarker(m.Service.DisabledReason)
 			clock := history.ClockOf(cloud.Skew())
 			witness := clock.RecordedFencing(s.Record, told, w.stampName(at), history.FirstSeen{Before: w.clock(at)()}).AddTo(s.NovaMarker())

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
+	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
@@ -118,7 +119,21 @@ func (s *site) agentListing(coverage cluster.Coverage) sparing.Listing {
 		return sparing.Listing{}
 	}
 	services, _ := novasim.Direct{Cloud: s.cloud}.Services(context.Background())
-	return sparing.ListingOf(hostname.NewDirectory(services, "", history.ClockOf(s.skew("ctl3", 0))), coverage)
+	if s.wasRenamed {
+		services = renamed(services)
+	}
+	directory := hostname.NewDirectory(services, "", history.ClockOf(s.skew("ctl3", 0)))
+	return sparing.ListingOf(directory, coverage, s.clock("ctl3")())
+}
+
+// renamed returns the services of hosts that have had their full names for a month. Nobody has deleted the old ones.
+func renamed(services []nova.Service) (all []nova.Service) {
+	for _, service := range services {
+		old := nova.Service{Host: service.Host, Enabled: true, Updated: service.Updated.AddDate(0, -1, 0)}
+		service.Host += ".x.org"
+		all = append(all, old, service)
+	}
+	return all
 }
 
 // probe returns what the port of the host's pacemaker_remote answers.

@@ -103,6 +103,7 @@ type site struct {
 	// packaged: the hosts park themselves. keepsParked: the cluster spares parked hosts at its start.
 	packaged, keepsParked bool
 	noUptime              bool
+	wasRenamed            bool // for the fence agent, Nova has a stale service of each host
 	gated                 bool
 
 	// hungGuests: see story_hangs.go.

@@ -355,7 +355,7 @@ func (c *call) forceDown(ctx context.Context, stored record.Stored) error {
 	if err != nil {
 		return err
 	}
-	match := hosts.Fenced(c.host, c.Now())
+	match := hosts.RanAt(c.host, c.Now())
 	switch {
 	case match.State != hostname.Unique:
 		return match.Err()

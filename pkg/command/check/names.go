@@ -51,7 +51,7 @@ func computeNodes(f Facts) computeHosts {
 		}
 		known := h.directory == nil && remote
 		if h.directory != nil {
-			n.match = h.directory.Fenced(n.plug, f.Now)
+			n.match = h.directory.RanAt(n.plug, f.Now)
 			known = n.match.State != hostname.Unknown
 		}
 		if known || slices.ContainsFunc(hooks, func(p cib.Primitive) bool { return p.HasTarget(name) }) {

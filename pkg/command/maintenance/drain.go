@@ -26,9 +26,9 @@ func (m Command) ServicesOf(ctx context.Context, names []string) ([]nova.Service
 	}
 	var services []nova.Service
 	for _, name := range names {
-		match := directory.Named(name)
+		match := directory.RanAt(name, m.Now()) // a stale service has no instances, and would count as drained
 		if node := hostname.NodeOf(slices.Sorted(maps.Keys(coverage.Nodes)), name); node != "" {
-			match = directory.Named(coverage.PlugOf(node))
+			match = directory.RanAt(coverage.PlugOf(node), m.Now())
 		}
 		if err := match.ArgumentErr(); err != nil {
 			return nil, err

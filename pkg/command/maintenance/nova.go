@@ -59,7 +59,7 @@ func (m Command) eachService(
 	}
 	group := parallel.Limited(novaConcurrency)
 	for n, host := range hosts {
-		match := directory.Named(coverage.PlugOf(host))
+		match := directory.RanAt(coverage.PlugOf(host), m.Now())
 		results[n].Service, results[n].name = match.Service, host
 		switch {
 		case err != nil:

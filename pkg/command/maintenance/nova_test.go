@@ -105,6 +105,30 @@ func TestMaintenanceWorksWhileNovaHangs(t *testing.T) {
 	})
 }
 
+// The service of the old name has no instances, so the host would count as empty.
+func TestMaintenanceRefusesTheServiceOfAnOldName(t *testing.T) {
+	simulate(t, func(f *fake) {
+		m := f.maintenance()
+		m.Directory = func([]nova.Service) hostname.Directory {
+			return directory([]nova.Service{
+				{Host: host, Enabled: true, Updated: time.Now().AddDate(0, -1, 0)},
+				{Host: host + ".example.org", Enabled: true, Up: true, Updated: time.Now()},
+			})
+		}
+		f.probe = cluster.Unreachable
+		f.setState(cluster.Closed)
+		_, drainErr := m.ServicesOf(f.Context(), []string{host})
+		inNova, err := m.Begin(f.Context(), record.Disarmed{}, map[string]string{host: host})
+		f.must(err)
+		for _, err := range []error{drainErr, inNova[host].Err} {
+			if err == nil || !strings.Contains(err.Error(), "delete the stale service") {
+				t.Errorf("got %v, want the advice to delete the service", err)
+			}
+		}
+		f.expectWrites(0, "park")
+	})
+}
+
 func TestMaintenanceNamesTheGuests(t *testing.T) {
 	simulate(t, func(f *fake) {
 		for _, batch := range []novasim.Batch{

@@ -120,14 +120,14 @@ func NewDirectory(services []nova.Service, domain string, clock history.Clock) D
 	return c
 }
 
-// Named resolves a name without a fencing time, so the result is never Stale.
-func (c Directory) Named(name string) Match { return c.Fenced(name, time.Time{}) }
+// Named resolves the name of a host that may have been off for any time, so the result is never Stale.
+func (c Directory) Named(name string) Match { return c.RanAt(name, time.Time{}) }
 
 // Of resolves the host of a record. It matches the plug, because only the fence device's host map translates a node
 // name to Nova's name. A candidate whose Nova marker names the same node and the same fencing takes precedence. The
 // fencing time alone would not do: in a storm, several hosts are fenced within a second.
 func (c Directory) Of(r record.Record) Match {
-	m := c.Fenced(r.Host, r.Since)
+	m := c.RanAt(r.Host, r.Since)
 	if r.NameConfirmed && (m.State == Stale || m.State == Unique) {
 		m.State, m.LongDown = Unique, false
 	}
@@ -144,9 +144,9 @@ func (c Directory) Of(r record.Record) Match {
 	return m
 }
 
-// Fenced resolves the name of a host that was fenced at the given time. The zero time disables the check for stale
-// services.
-func (c Directory) Fenced(name string, at time.Time) Match {
+// RanAt resolves the name of a host that ran at about the given time: it was fenced then, or runs now. The zero time
+// disables the check for stale services.
+func (c Directory) RanAt(name string, at time.Time) Match {
 	m := Match{Name: name, all: c.Services}
 	rankOf := func(s nova.Service) matchRank { return compare(name, s.Host, c.domain) }
 	for _, n := range c.byShort[strings.ToLower(Short(name))] {
@@ -205,6 +205,19 @@ func Distinct(services []nova.Service) []nova.Service {
 		}
 	}
 	return distinct
+}
+
+// Current returns the service that has the host's heartbeats: that of a Unique match, or the only other candidate of a
+// Stale one. The latter may be another machine's, so it is for watching, sparing and avoiding a host. A caller that
+// changes a service or moves its instances needs a Unique match.
+func (m Match) Current() (_ nova.Service, found bool) {
+	switch {
+	case m.State == Unique:
+		return m.Service, true
+	case m.State == Stale && len(m.Candidates) == 2:
+		return m.Candidates[1], true
+	}
+	return nova.Service{}, false
 }
 
 // Err returns nil if the match is Unique. Otherwise it returns an error that wraps nova.ErrNotFound and lists the

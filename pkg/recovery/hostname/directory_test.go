@@ -91,7 +91,7 @@ func TestTheErrorNamesWhatNovaKnows(t *testing.T) {
 		{"one is of the past", "c1~24h c1.b.org", "c1", "c1, which has sent no heartbeat since 2026-02-28T03:00:00Z, and c1.b.org"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if err := NewDirectory(services(t, c.known), "", history.Clock{}).Fenced(c.host, t0).Err(); !strings.Contains(fmt.Sprint(err), c.want) {
+			if err := NewDirectory(services(t, c.known), "", history.Clock{}).RanAt(c.host, t0).Err(); !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Error(err)
 			}
 		})
@@ -135,7 +135,7 @@ func TestSilentLongBeforeTheFencing(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := nova.Service{Host: "a"}
 			c.change(&s)
-			if m := NewDirectory([]nova.Service{s}, "", history.Clock{}).Fenced("a", c.fenced); m.LongDown != c.want {
+			if m := NewDirectory([]nova.Service{s}, "", history.Clock{}).RanAt("a", c.fenced); m.LongDown != c.want {
 				t.Errorf("silent: %v", m.LongDown)
 			}
 		})

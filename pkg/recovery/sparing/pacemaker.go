@@ -40,15 +40,16 @@ func NewPacemaker(cloud ListServices) *Pacemaker {
 // Services implements Cluster.
 func (p *Pacemaker) Services(ctx context.Context) Listing {
 	config := *p.config.Load()
-	return ListingOf(p.cloud(ctx, config), cluster.CoverageOf(config))
+	return ListingOf(p.cloud(ctx, config), cluster.CoverageOf(config), time.Now())
 }
 
-// ListingOf finds the services of the cluster's compute hosts.
-func ListingOf(directory hostname.Directory, coverage cluster.Coverage) Listing {
+// ListingOf finds the services of the cluster's compute hosts. It passes over those that a renaming has left, whose
+// silence says nothing about a host.
+func ListingOf(directory hostname.Directory, coverage cluster.Coverage, now time.Time) Listing {
 	l := Listing{Services: map[string]nova.Service{}, Clock: directory.Clock}
 	for node, cover := range coverage.Nodes {
-		if m := directory.Named(cover.Plug); m.State == hostname.Unique && !m.Service.Partial {
-			l.Services[node] = m.Service
+		if service, found := directory.RanAt(cover.Plug, now).Current(); found && !service.Partial {
+			l.Services[node] = service
 		}
 	}
 	return l

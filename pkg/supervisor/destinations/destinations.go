@@ -85,8 +85,8 @@ func (w *Watcher) Lost(services []nova.Service) []string {
 	recent := func(since time.Time) bool { return now.Sub(since) < facts.LostHostTimeout }
 	var hosts []string
 	add := func(m hostname.Match) {
-		if m.State == hostname.Unique && history.Usable(m.Service) {
-			hosts = append(hosts, m.Service.Host)
+		if service, found := m.Current(); found && history.Usable(service) {
+			hosts = append(hosts, service.Host)
 		}
 	}
 	for _, r := range w.Facts.CachedRecords() {
@@ -100,15 +100,16 @@ func (w *Watcher) Lost(services []nova.Service) []string {
 		if !recent(since) || !recent(cmp.Or(account.SparedAt[node], since)) || account.Heard[node] {
 			continue
 		}
-		m := directory().Named(cmp.Or(account.Plugs[node], node))
+		m := directory().RanAt(cmp.Or(account.Plugs[node], node), since)
+		service, _ := m.Current()
 		// Pacemaker shows even a dead remote node as online while it tries to connect.
-		heardSince := directory().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(m.Service.Updated))
+		heardSince := directory().Clock.LocalFencing(since).PossiblyBefore(history.Stamp(service.Updated))
 		if !view.Nodes[node].Live() || !heardSince {
 			add(m)
 		}
 	}
 	if roster := w.Findings.Roster(); roster.HasMaintenance() { // the disabler has seen these services, and is about to act
-		for host, service := range roster.InMaintenance(directory()) {
+		for host, service := range roster.InMaintenance(directory(), now) {
 			if history.Usable(service) {
 				hosts = append(hosts, host)
 			}

@@ -104,6 +104,20 @@ func TestLostNamesTheHostsThatNovaWouldChooseInVain(t *testing.T) {
 	}
 }
 
+func TestLostPassesOverTheServiceOfAnOldName(t *testing.T) {
+	onSite(t, "renamed", func(s *site) {
+		s.lose()
+		want := []string{dest + ".example.org"}
+		got := s.watcher.Lost([]nova.Service{
+			{Host: dest, Enabled: true, Updated: time.Now().AddDate(0, -1, 0)},
+			{Host: want[0], Enabled: true, Up: true, Updated: time.Now()},
+		})
+		if !slices.Equal(got, want) {
+			s.Errorf("got %v, want %v", got, want)
+		}
+	})
+}
+
 func TestFencedPromisesOnlyOfSomeHostsThatTheyStayOff(t *testing.T) {
 	cut := func(f cluster.Fencing, ago time.Duration) func(*site, *record.Record) {
 		return func(s *site, _ *record.Record) {

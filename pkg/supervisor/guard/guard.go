@@ -21,7 +21,6 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
@@ -252,7 +251,7 @@ func (g *Guard) probeOtherHosts(ctx context.Context, now facts.Snapshot) undetec
 		unreachable++
 		now.View.Nodes[name] = cluster.Node{Remote: true}
 		// A host whose name in Nova is unknown counts as up there.
-		if m := now.Directory.Named(name); m.State != hostname.Unique || m.Service.Up {
+		if service, found := now.Directory.RanAt(name, g.Now()).Current(); !found || service.Up {
 			upInNova++
 		}
 	}

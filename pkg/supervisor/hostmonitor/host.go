@@ -137,7 +137,7 @@ func (f Facts) nodes() []host {
 // left does not pass for its own. The service of any other node may rightly have been down for long.
 func (f Facts) matchOf(node, plug string) hostname.Match {
 	if f.View.Nodes[node].Live() {
-		return f.Directory.Fenced(plug, f.Now)
+		return f.Directory.RanAt(plug, f.Now)
 	}
 	return f.Directory.Named(plug)
 }

@@ -51,11 +51,8 @@ func (h host) state() HostState {
 		InTrial: h.isInTrial(), PowerFingerprint: h.cover.PowerFingerprint,
 	}
 	s.IsBeingEvacuated = h.record != nil && h.record.Err == nil && h.record.Unfinished() && !h.record.OnHold()
-	switch {
-	case h.novaKnows():
-		s.Service = h.nova.Service
-	case h.novaAnswered && h.nova.State == hostname.Stale && len(h.nova.Candidates) == 2:
-		s.Service = h.nova.Candidates[1] // under the old name, each of its guests would count as a second one
+	if h.novaKnows() || h.novaAnswered && h.nova.State == hostname.Stale {
+		s.Service, _ = h.nova.Current() // under an old name, each of its guests would count as a second one
 	}
 	return s
 }

@@ -125,7 +125,7 @@ func (d *Disabler) plan(roster Roster, services []nova.Service) (disable, enable
 		return nil, nil
 	}
 	directory, now := d.Directory(services), d.Now()
-	inMaintenance, nodes := roster.InMaintenance(directory), servicesOf(roster.nodes, directory)
+	inMaintenance, nodes := roster.InMaintenance(directory, now), servicesOf(roster.nodes, directory, now)
 	for _, service := range directory.Services {
 		_, hasWindow := inMaintenance[service.Host]
 		_, isNode := nodes[service.Host]

@@ -50,3 +50,14 @@ func TestEndOfMaintenanceEnablesNoFencedHost(t *testing.T) {
 		}
 	}
 }
+
+func TestDisablerLeavesTheServiceOfAnOldNameAlone(t *testing.T) {
+	d := NewDisabler(DisablerOptions{Directory: directory, Now: time.Now, LastRecords: noRecords})
+	disable, _ := d.plan(Roster{inMaintenance: []string{host}}, []nova.Service{
+		{Host: host, Enabled: true, Updated: time.Now().AddDate(0, -1, 0)},
+		{Host: host + ".example.org", Enabled: true, Up: true, Updated: time.Now()},
+	})
+	if len(disable) > 0 {
+		t.Errorf("it disables %s", disable[0].Host)
+	}
+}

@@ -3,6 +3,7 @@ package parking
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/pacemaker/cluster"
@@ -48,15 +49,16 @@ func ReadRoster(
 func (r Roster) HasMaintenance() bool { return len(r.inMaintenance) > 0 }
 
 // InMaintenance returns the services of the hosts in maintenance, by their names in Nova.
-func (r Roster) InMaintenance(directory hostname.Directory) map[string]nova.Service {
-	return servicesOf(r.inMaintenance, directory)
+func (r Roster) InMaintenance(directory hostname.Directory, now time.Time) map[string]nova.Service {
+	return servicesOf(r.inMaintenance, directory, now)
 }
 
-// servicesOf omits the names that match no single host.
-func servicesOf(names []string, directory hostname.Directory) map[string]nova.Service {
+// servicesOf omits the names that match no single host. A stale service that nova-evac had disabled would pass for the
+// host's own from then on.
+func servicesOf(names []string, directory hostname.Directory, now time.Time) map[string]nova.Service {
 	services := map[string]nova.Service{}
 	for _, name := range names {
-		if m := directory.Named(name); m.State == hostname.Unique {
+		if m := directory.RanAt(name, now); m.State == hostname.Unique {
 			services[m.Service.Host] = m.Service
 		}
 	}
