@@ -138,9 +138,7 @@ func (o *engineOwner) Forecast(ctx context.Context) (evacuate.Forecast, error) {
 func (o *engineOwner) OnRemoval(r evacuate.Removal) {
 	o.e.log.WithField("instance", r.ID).WithField("project", r.Project).
 		Warnf("its leftover guest on %s is shut down: Nova cannot adopt it", r.Host)
-	if o.s.Observer != nil {
-		o.s.Observer.OnRemoval(o.record(), r)
-	}
+	o.s.Observer.OnRemoval(o.record(), r)
 }
 
 func (o *engineOwner) PurgeQueues(ctx context.Context, host string) error {

@@ -114,16 +114,10 @@ func (s *Supervisor) newVerifier() *verifier.Verifier {
 		Prover: s.prover, StorageOf: s.proofs.StorageToProve, Reset: s.inspector.ResetArrival,
 		OnResults: func(all []verify.Verification) {
 			s.findings.OnVerifications(all)
-			if s.Observer != nil {
-				s.Observer.OnVerifications(all)
-			}
+			s.Observer.OnVerifications(all)
 		},
-		OnRestartWorks: func(r verify.Result) {
-			if s.Observer != nil {
-				s.Observer.OnRestartWorks(r)
-			}
-		},
-		Now: s.Now, Log: s.Log,
+		OnRestartWorks: s.Observer.OnRestartWorks,
+		Now:            s.Now, Log: s.Log,
 	})
 }
 

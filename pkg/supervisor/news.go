@@ -13,13 +13,14 @@ func (s *Supervisor) onServices(services []nova.Service, err error) {
 	if s.does(Accounting) {
 		s.monitor.OnServices(services, err)
 	}
-	if s.Observer != nil && err == nil {
-		s.Observer.OnServices(services)
+	if err != nil {
+		return
 	}
-	if s.findings.DisablesHosts && err == nil {
+	s.Observer.OnServices(services)
+	if s.findings.DisablesHosts {
 		s.disabler.OnServices(services)
 	}
-	if s.does(Verifying) && err == nil {
+	if s.does(Verifying) {
 		s.networks.OnServices(services)
 	}
 }

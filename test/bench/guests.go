@@ -23,6 +23,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks"
 	"github.com/nova-evac/nova-evac/pkg/recovery/disks/finder"
+	"github.com/nova-evac/nova-evac/pkg/status/event"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/guests"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/hostmonitor"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -127,7 +128,8 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 	})
 	before := liveHeap()
 	watcher := guests.New(guests.Options{State: cloud, Nova: cloud, OnStart: func(string, string) {},
-		Now: time.Now, Log: log})
+		Observer: &event.Observer{Now: time.Now},
+		Now:      time.Now, Log: log})
 	watcher.Monitors = (&novasim.Monitors{OnReport: ask}).Connect(watcher.Locate)
 	watcher.Round(ctx)
 	first := cloud.requests.Swap(0)

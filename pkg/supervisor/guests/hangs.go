@@ -24,7 +24,7 @@ func (w *Watcher) noteHangs() {
 	for _, h := range m.hosts {
 		h.hangs = found[h.name]
 		for _, hang := range h.hangs.Hangs {
-			if hang.IsNew && w.Observer != nil {
+			if hang.IsNew {
 				w.Observer.OnHang(status.Crash{Host: h.name, Node: h.Node, Instance: hang.Server.ID, Name: hang.Server.Name,
 					Project: hang.Server.Project, Run: hang.Progress, Preexisting: !m.isSettled() && !m.areHangsSettled})
 			}

@@ -71,10 +71,9 @@ type Options struct {
 	OnStart func(host, instance string)
 	// DeleteMarks receives the result of disks.View.Abandoned, and deletes the marks of the hosts that are gone.
 	DeleteMarks func(ctx context.Context, abandoned map[string][]string) error
-	// Observer is optional.
-	Observer Observer
-	Now      func() time.Time
-	Log      *logrus.Entry
+	Observer    Observer
+	Now         func() time.Time
+	Log         *logrus.Entry
 }
 
 // Watcher watches the guests. Create one with New, and call Run once.
@@ -208,9 +207,7 @@ func (w *Watcher) nextToStart(ctx context.Context, h *host) *crash {
 		if !c.preexisting {
 			w.logAbout(h, c).Warn("the instance's guest has crashed")
 		}
-		if w.Observer != nil {
-			w.Observer.OnCrash(describe(h, c))
-		}
+		w.Observer.OnCrash(describe(h, c))
 	}
 	for _, c := range h.openCrashes() {
 		c.settled = c.isCurrent(m.now) && m.decide(h, c).outcome == settled
@@ -248,9 +245,7 @@ func (w *Watcher) start(ctx context.Context, h *host, c *crash) {
 		return
 	}
 	log.Info("Nova restarts the crashed guest")
-	if w.Observer != nil {
-		w.Observer.OnRestart(describe(h, c))
-	}
+	w.Observer.OnRestart(describe(h, c))
 }
 
 func (w *Watcher) logAbout(h *host, c *crash) *logrus.Entry {

@@ -115,8 +115,7 @@ type Options struct {
 	Recovery Recovery
 	// AbsenceTimeout is the parameter absence_timeout.
 	AbsenceTimeout time.Duration
-	// Observer is optional.
-	Observer Observer
+	Observer       Observer
 	// Machine is the name of this machine, whose clock Now reads.
 	Machine string
 	Now     func() time.Time
@@ -519,9 +518,7 @@ func (m *Monitor) publish(a Account, polledAt time.Time) {
 		m.notify(news[text])
 	}
 	m.reported = reported
-	if m.Observer != nil {
-		m.Observer.OnCensus(a.Census)
-	}
+	m.Observer.OnCensus(a.Census)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	close(m.polled)
@@ -544,11 +541,9 @@ func (m *Monitor) notify(hosts []status.Host) {
 		h.Host, h.Node, h.Total = record.AllHosts, "", h.Total+other.Total
 	}
 	m.Log.WithField("host", h.Host).Warn(h.WaitingFor)
-	switch {
-	case m.Observer == nil:
-	case h.Phase == status.Unfenced: // if the outage stopped all supervisors, none has reported it yet
+	if h.Phase == status.Unfenced { // if the outage stopped all supervisors, none has reported it yet
 		m.Observer.Unfenced(h, m.reported == nil && h.Cause == status.FencingFailed)
-	default:
+	} else {
 		m.Observer.Unprotected(h)
 	}
 }

@@ -196,9 +196,7 @@ func (m *Monitor) readVerdicts(ctx context.Context, hosts []host) {
 		}
 		m.Log.WithField("host", h.novaName()).Warnf("the host was silent, and is back after a wait of %v: it keeps its power",
 			v.At.Sub(v.Since))
-		if m.Observer != nil {
-			m.Observer.OnSpared(h.novaName(), h.nodeUnlessPlug(), v.Since)
-		}
+		m.Observer.OnSpared(h.novaName(), h.nodeUnlessPlug(), v.Since)
 	}
 }
 
