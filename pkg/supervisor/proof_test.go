@@ -2,7 +2,9 @@ package supervisor_test
 
 import (
 	"context"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/recovery/operator"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/status"
+	"github.com/nova-evac/nova-evac/pkg/supervisor"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -279,6 +282,32 @@ func TestASilentDestinationCallsAnOperatorAfterTwoMinutes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// awayNova fails the request with which each poll of the arrivals begins.
+type awayNova struct {
+	supervisor.Nova
+	isAway *atomic.Bool
+}
+
+func (n awayNova) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+	if n.isAway.Load() {
+		return nil, nova.Refusal("list the evacuations", http.StatusServiceUnavailable, nil)
+	}
+	return n.Nova.Evacuations(ctx, host, since)
+}
+
+func TestTheAlertForAnUnprovenDiskDoesNotWaitForNova(t *testing.T) {
+	simulateWithStorage(t, instancemonitor.Files, func(w *world, _ *fakePower) {
+		var isAway atomic.Bool
+		options := w.options
+		w.options = func(o *fakes) { options(o); o.Nova = awayNova{o.Nova, &isAway} }
+		id := w.evacuateWhile(silenced)
+		time.Sleep(verify.ProofTimeout / 4)
+		isAway.Store(true)
+		time.Sleep(verify.ProofTimeout)
+		w.requireAlert(id)
+	})
 }
 
 func TestADiskThatWasGivenUpHoldsNoHost(t *testing.T) {

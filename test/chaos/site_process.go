@@ -151,11 +151,23 @@ func (p *siteProcess) inCluster(what string, do func(s *site)) error {
 
 // inNova is call for a request to Nova.
 func inNova[T any](p *siteProcess, what string, request func() (T, error)) (none T, _ error) {
+	if p.call(what) != nil {
+		return none, connectionRefused(what)
+	}
+	return whileNovaRuns(p, what, request)
+}
+
+// whileNovaRuns is inNova for a request that takes no time.
+func whileNovaRuns[T any](p *siteProcess, what string, request func() (T, error)) (none T, _ error) {
 	runs := false
-	if err := p.inCluster(what, func(s *site) { runs = s.novaRuns() }); err != nil || !runs {
-		return none, &nova.Error{Op: what, Kind: nova.ErrNotSent, Message: "connection refused"}
+	if p.s.locked(func() { runs = p.s.novaRuns() }); !runs {
+		return none, connectionRefused(what)
 	}
 	return request()
+}
+
+func connectionRefused(what string) error {
+	return &nova.Error{Op: what, Kind: nova.ErrNotSent, Message: "connection refused"}
 }
 
 func (p *siteProcess) change(what string, request func() error) error {
@@ -171,6 +183,16 @@ func (p *siteProcess) Services(ctx context.Context) ([]nova.Service, error) {
 
 func (p *siteProcess) Servers(ctx context.Context, host string) ([]nova.Server, error) {
 	return inNova(p, "servers "+host, func() ([]nova.Server, error) { return p.Direct.Servers(ctx, host) })
+}
+
+func (p *siteProcess) Server(ctx context.Context, id string) (nova.Server, error) {
+	return whileNovaRuns(p, "server "+id, func() (nova.Server, error) { return p.Direct.Server(ctx, id) })
+}
+
+func (p *siteProcess) Evacuations(ctx context.Context, host string, since time.Time) ([]nova.Migration, error) {
+	return whileNovaRuns(p, "evacuations "+host, func() ([]nova.Migration, error) {
+		return p.Direct.Evacuations(ctx, host, since)
+	})
 }
 
 func (p *siteProcess) Uptime(ctx context.Context, host string) (time.Duration, error) {

@@ -48,7 +48,7 @@ type Prover struct {
 	// found has only the proofs, by the key of the old host's record. waits is by that key and the evacuation.
 	found map[string]Verification
 	waits map[string]map[int]proofWait
-	// blockedSince has, by that key, since when the polls of Nova have failed.
+	// blockedSince has, by that key, since when the polls have failed.
 	blockedSince map[string]time.Time
 }
 
@@ -383,26 +383,34 @@ func (p *Prover) timeVerdict(host string, r Result, verdict disks.Verdict) disks
 	return disks.ProofUnanswered
 }
 
-// NotePoll takes the result of a poll of Nova for v's arrivals, including that of Prove. No host is asked while those
-// polls fail, and a guest may be writing to a blank disk meanwhile. So the waits run on, and Found has those that end.
+// NotePoll takes the result of a poll for v's arrivals, including that of Prove. No host is asked while Nova or the store
+// fails those polls, and a guest may be writing to a blank disk meanwhile. So the waits run on, and Found has those that
+// end.
 func (p *Prover) NotePoll(v Verification, err error) {
-	p.mu.Lock()
+	p.noteBlocked(v.Host, err != nil)
 	if err == nil {
-		delete(p.blockedSince, v.Host)
-	} else if p.blockedSince[v.Host].IsZero() {
-		if p.blockedSince == nil {
-			p.blockedSince = map[string]time.Time{}
-		}
-		p.blockedSince[v.Host] = p.Now()
+		return
 	}
-	p.mu.Unlock()
 	var waited []Result
 	for _, r := range v.Results {
-		if err != nil && r.Proof == disks.ProofAwaited {
+		if r.Proof == disks.ProofAwaited {
 			waited = append(waited, r.withProof(p.timeVerdict(v.Host, r, disks.Verdict{Proof: disks.ProofAwaited})))
 		}
 	}
 	p.remember(v, waited)
+}
+
+func (p *Prover) noteBlocked(host string, isBlocked bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !isBlocked {
+		delete(p.blockedSince, host)
+		return
+	}
+	if p.blockedSince == nil {
+		p.blockedSince = map[string]time.Time{}
+	}
+	p.blockedSince[host] = cmp.Or(p.blockedSince[host], p.Now())
 }
 
 // isInDoubt returns the value of disks.Arrival.WasInDoubt.
