@@ -28,6 +28,8 @@ type Attempt struct {
 	// NoGuest is the evacuation whose destination checked for a guest of the instance and found none. That also rules
 	// out guests of earlier evacuations to that host.
 	NoGuest history.Evacuation
+	// AllocatedSince is when placement first showed the instance on another host, although Nova has no evacuation of it.
+	AllocatedSince time.Time
 	// Stop is true if the instance has to be stopped once it has arrived.
 	Stop bool
 	// Finished is true once the result of the request is known.

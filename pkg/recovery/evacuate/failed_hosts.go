@@ -23,23 +23,26 @@ func (s Situation) failedHosts(inst history.Instance, dest string) []string {
 
 // findDomain returns one of Send.FailedHosts that has a domain of the instance, or "".
 func (e *Engine) findDomain(ctx context.Context, send Send) string {
-	if !e.AsksMonitors {
-		return ""
-	}
 	hasDomain := make([]bool, len(send.FailedHosts))
 	var asking sync.WaitGroup
 	for n, host := range send.FailedHosts {
-		asking.Go(func() {
-			report, _ := e.Monitors.Report(ctx, host) // without a report, the fault decides
-			isOld := slices.Contains(send.OldDomains, host)
-			hasDomain[n] = slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool {
-				return d.ID == send.ID && (d.IsActive() || !isOld)
-			})
-		})
+		asking.Go(func() { hasDomain[n] = e.hasDomain(ctx, host, send.ID, !slices.Contains(send.OldDomains, host)) })
 	}
 	asking.Wait()
 	if n := slices.Index(hasDomain, true); n >= 0 {
 		return send.FailedHosts[n]
 	}
 	return ""
+}
+
+// hasDomain reports whether a host's monitor shows an active domain of an instance, or one that is shut off if that
+// counts. It is false without a report.
+func (e *Engine) hasDomain(ctx context.Context, host, id string, countsShutOff bool) bool {
+	if !e.AsksMonitors {
+		return false
+	}
+	report, _ := e.Monitors.Report(ctx, host)
+	return slices.ContainsFunc(report.Domains, func(d instancemonitor.Domain) bool {
+		return d.ID == id && (d.IsActive() || countsShutOff)
+	})
 }

@@ -42,7 +42,9 @@ type reply struct {
 	dest    string // the destination that the request named, if any
 	request string // Nova's request id; empty if there was no response
 	guestOn string // the host whose domain of the instance has kept the request from being sent, if any
-	err     error
+	// isAllocated is true if an allocation that Nova does not explain has kept the request from being sent.
+	isAllocated bool
+	err         error
 }
 
 // NewLedger returns an empty ledger sized for p.MaxInFlight.
@@ -171,13 +173,21 @@ func (l *Ledger) next(rebuilding []string) (send Send, found bool) {
 // maySend reports whether this process knows of no open request for an instance.
 func (l *Ledger) maySend(id string) bool { return !l.attempts[id].open() }
 
+// mayHaveForgottenRebuild reports whether an instance's allocation on another host may belong to a rebuild in progress,
+// whose record a restore of Nova's database has lost. A leaked allocation looks the same, so the doubt ends when such a
+// rebuild would be overdue.
+func (l *Ledger) mayHaveForgottenRebuild(id string, now time.Time) bool {
+	return l.newest[id] == 0 && now.Sub(cmp.Or(l.attempts[id].AllocatedSince, now)) < history.MinOverdue
+}
+
 // send records that a request is being submitted; its response arrives on l.answers.
 func (l *Ledger) send(send Send, now time.Time) {
 	id, a := send.ID, l.attempts[send.ID]
 	l.attempts[id] = Attempt{Pending: true, Dest: send.Dest, LastRecord: l.newest[id], Failures: a.Failures,
 		Stop:     send.Stop || a.Stop,
 		Conflict: a.Conflict, RejectedHosts: a.RejectedHosts, GuestOn: a.GuestOn, NoGuest: a.NoGuest,
-		FirstSent: cmp.Or(a.FirstSent, now), Excused: a.Excused, Named: a.Named, Forbidden: a.Forbidden}
+		FirstSent: cmp.Or(a.FirstSent, now), Excused: a.Excused, Named: a.Named, Forbidden: a.Forbidden,
+		AllocatedSince: a.AllocatedSince}
 	l.slots[id], l.sent[id] = now, true
 	l.pending++
 }
@@ -188,6 +198,9 @@ func (l *Ledger) answered(response reply, p settings.Policy, now time.Time) {
 	a := l.attempts[response.id]
 	a.Pending, a.Answered, a.Forbidden = false, now, nova.IsEvacuationForbidden(response.err)
 	a.GuestOn = cmp.Or(response.guestOn, a.GuestOn)
+	if response.isAllocated {
+		a.AllocatedSince = cmp.Or(a.AllocatedSince, now)
+	}
 	switch {
 	case nova.HasLeftAPI(response.err):
 		l.leftAPI[response.id] = history.Answer{LastRecord: a.LastRecord, IsUndelivered: response.err != nil}

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/evacuate"
 	"github.com/nova-evac/nova-evac/test/novasim"
@@ -89,6 +90,40 @@ func TestAnInstanceThatARestoredDatabaseHasOnItsOldHostIsSentToItsGuest(t *testi
 			w.Errorf("%+v; the operator was told: %q", r, *seen)
 		}
 	})
+}
+
+func TestARebuildThatARestoredDatabaseHasForgottenGetsNoSecondRequest(t *testing.T) {
+	const rebuild = 4 * time.Minute
+	for name, c := range map[string]struct {
+		restoredAfter, runs time.Duration
+		monitors            bool
+		wantRequests        int
+	}{
+		"it is under way":           {0, rebuild - time.Minute, true, 1},
+		"a monitor shows its guest": {rebuild + time.Minute, 3 * time.Minute, true, 2},
+		"it would be overdue":       {rebuild + time.Minute, history.MinOverdue + 3*time.Minute, false, 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, func(w *world) {
+				restore := w.cloud.Backup()
+				hang := func(hangs bool) {
+					for _, host := range []string{"d1", "d2", "d3"} {
+						w.changeHost(host, novasim.HostChange{Hang: &hangs})
+					}
+				}
+				hang(true)
+				defer time.AfterFunc(rebuild, func() { hang(false) }).Stop()
+				w.takeOverAfter(10 * time.Second)
+				time.Sleep(c.restoredAfter)
+				restore()
+				w.engine.Monitors, w.engine.AsksMonitors = w.cloud.Monitors(), c.monitors
+				w.runFor(c.runs)
+				if r := w.cloud.Report(); len(r.Breaches) > 0 || min(r.MostAccepted, 2) != c.wantRequests {
+					w.Errorf("got %+v, want %d requests and no harm", r, c.wantRequests)
+				}
+			})
+		})
+	}
 }
 
 func TestWhoTakesOverSendsInstancesAlsoIfPlacementDoesNotAnswer(t *testing.T) {

@@ -63,11 +63,20 @@ func (e *Engine) send(send Send) {
 	}
 	e.Ledger.send(send, e.Now())
 	answers, log := e.Ledger.answers, e.log.about(send.ID)
+	mayRebuild := e.Ledger.mayHaveForgottenRebuild(send.ID, e.Now())
 	go func() {
 		ctx, cancel := context.WithTimeout(e.sending, e.Policy.APITimeout)
 		defer cancel()
 		if len(send.PreviousHosts) > 0 {
-			if previous := e.previousDestination(ctx, send, log); previous != "" {
+			switch previous := e.previousDestination(ctx, send, log); {
+			case previous == "":
+			case mayRebuild && !e.hasDomain(ctx, previous, send.ID, false):
+				answers <- reply{id: send.ID, isAllocated: true, err: notSent(send.ID, fmt.Errorf(
+					"placement has it on %s, where a rebuild that Nova has forgotten may still be under way", previous))}
+				return
+			default:
+				log.Warnf("the instance may already be running on %s, where placement has allocated it: "+
+					"it is evacuated to that host", previous)
 				send.Dest, send.IsBound = previous, true
 			}
 		}
@@ -94,8 +103,6 @@ func (e *Engine) previousDestination(ctx context.Context, send Send, log *logrus
 	}
 	for _, host := range hosts {
 		if slices.Contains(send.PreviousHosts, host) {
-			log.Warnf("the instance may already be running on %s, where placement has allocated it: "+
-				"it is evacuated to that host", host)
 			return host
 		}
 	}
