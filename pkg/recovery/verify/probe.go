@@ -32,7 +32,7 @@ const (
 )
 
 // Evidence is what one probe has found out about an instance. Each error invalidates the field before it. If ServerErr
-// is set, or the instance is not active and idle, nothing else was requested.
+// is set, or the instance is not active and idle, nothing else counts.
 type Evidence struct {
 	Server    nova.Server
 	ServerErr error
@@ -73,6 +73,14 @@ func Probe(ctx context.Context, cloud API, instances []string, now func() time.T
 		sources.Go(func() { listAttachments(ctx, cloud, active) })
 		sources.Wait()
 	}
+	// The guests of a host are read in turn, so somebody may have stopped one since its instance was fetched.
+	var off []string
+	for _, e := range active {
+		if e.GuestErr == nil && !e.Guest.Running {
+			off = append(off, e.Server.ID)
+		}
+	}
+	showServers(ctx, cloud, off, evidence)
 	return evidence
 }
 
