@@ -284,7 +284,7 @@ func TestASilentDestinationCallsAnOperatorAfterTwoMinutes(t *testing.T) {
 	}
 }
 
-// awayNova fails the request with which each poll of the arrivals begins.
+// awayNova fails the requests with which a poll of the arrivals begins.
 type awayNova struct {
 	supervisor.Nova
 	isAway *atomic.Bool
@@ -297,15 +297,44 @@ func (n awayNova) Evacuations(ctx context.Context, host string, since time.Time)
 	return n.Nova.Evacuations(ctx, host, since)
 }
 
-func TestTheAlertForAnUnprovenDiskDoesNotWaitForNova(t *testing.T) {
+func (n awayNova) Services(ctx context.Context) ([]nova.Service, error) {
+	if n.isAway.Load() {
+		return nil, nova.Refusal("list the services", http.StatusServiceUnavailable, nil)
+	}
+	return n.Nova.Services(ctx)
+}
+
+// simulateAwayNova is simulateWithStorage with a switch for Nova's API.
+func simulateAwayNova(t *testing.T, test func(w *world, isAway *atomic.Bool)) {
 	simulateWithStorage(t, instancemonitor.Files, func(w *world, _ *fakePower) {
-		var isAway atomic.Bool
-		options := w.options
-		w.options = func(o *fakes) { options(o); o.Nova = awayNova{o.Nova, &isAway} }
+		isAway, options := new(atomic.Bool), w.options
+		w.options = func(o *fakes) { options(o); o.Nova = awayNova{o.Nova, isAway} }
+		test(w, isAway)
+	})
+}
+
+func TestTheAlertForAnUnprovenDiskDoesNotWaitForNova(t *testing.T) {
+	simulateAwayNova(t, func(w *world, isAway *atomic.Bool) {
 		id := w.evacuateWhile(silenced)
 		time.Sleep(verify.ProofTimeout / 4)
 		isAway.Store(true)
 		time.Sleep(verify.ProofTimeout)
+		w.requireAlert(id)
+	})
+}
+
+func TestASupervisorThatStartsWithoutNovaCountsThatTimeTowardsAProof(t *testing.T) {
+	simulateAwayNova(t, func(w *world, isAway *atomic.Bool) {
+		id := w.evacuateWhile(silenced, func() {
+			isAway.Store(true)
+			for _, node := range []string{"ctl1", "ctl2"} {
+				w.killController(node)
+				w.start(node)
+			}
+		})
+		time.Sleep(verify.ProofTimeout)
+		isAway.Store(false)
+		time.Sleep(verify.ProofTimeout * 3 / 4)
 		w.requireAlert(id)
 	})
 }

@@ -293,7 +293,11 @@ func (v *Verifier) identify(ctx context.Context, hosts []string) ([]string, erro
 	services, err := v.Services(ctx)
 	directory := v.State.Directory(services)
 	for _, name := range hosts {
-		if err != nil || !untracked(name) {
+		if !untracked(name) {
+			continue
+		}
+		if err != nil { // a supervisor may start during an outage of Nova
+			v.Prover.NotePoll(verify.Verification{Host: name}, err)
 			continue
 		}
 		h := v.hosts[name]
