@@ -95,6 +95,7 @@ func (s *site) leave(h *siteHost, why cluster.Departure, then func()) (left bool
 		if left = h.power && h.computeStarted && !recorded && !isLeaving; !left {
 			return
 		}
+		s.expectEndedGuests(h) // a second command may cut a slow shutdown short
 		if !h.reachesController() || s.clusterDown {
 			s.faults["a host without a working connection shuts down"]++
 			if unanswered = s.packaged && h.isLinkSilent(); !unanswered {

@@ -81,6 +81,8 @@ type siteHost struct {
 	lostProbes int
 	// keepalives has siteKeepalive.isSilent of each connection to its monitor.
 	keepalives []chan struct{}
+	// endedGuests are those that a shutdown has ended, while the host has yet to leave.
+	endedGuests []string
 }
 
 func (h *siteHost) setLink(l link) {

@@ -86,6 +86,7 @@ func (s *site) endGuestsSlowly(about string, h *siteHost) (reset func()) {
 					s.halted.Store(i.ID, true) // until the host leaves, nothing tells them from guests that have done that
 				}
 			}
+			h.endedGuests = append(h.endedGuests, ended...)
 		})
 	}
 	if len(ended) > 0 {
@@ -94,9 +95,7 @@ func (s *site) endGuestsSlowly(about string, h *siteHost) (reset func()) {
 		s.pause("lingering "+about, time.Minute, 160*time.Second)
 		s.locked(func() { h.computeHasExited = h.computeStarted })
 		_ = s.cloud.ChangeHost(h.name, novasim.HostChange{Compute: "kill"})
-	}
-	for _, id := range ended {
-		s.halted.Delete(id)
+		s.locked(func() { s.expectEndedGuests(h) })
 	}
 	return func() {
 		s.locked(func() {
@@ -107,4 +106,12 @@ func (s *site) endGuestsSlowly(about string, h *siteHost) (reset func()) {
 			}
 		})
 	}
+}
+
+// expectEndedGuests has the guests that a host's shutdown has ended count as down. The caller has locked the site.
+func (s *site) expectEndedGuests(h *siteHost) {
+	for _, id := range h.endedGuests {
+		s.halted.Delete(id)
+	}
+	h.endedGuests = nil
 }
