@@ -58,6 +58,7 @@ func idleDetection(ctx context.Context, client *instancemonitor.Client, hosts []
 		return err
 	}
 	tell("guests", fmt.Sprintf("keepalive connections to %d idle hosts", len(hosts)),
-		fmt.Sprintf("%.2f%% of a CPU at both ends", 100*float64(used)/float64(period)), "under 1%")
+		fmt.Sprintf("%.2f%% of a CPU at both ends", 100*float64(used)/float64(period)),
+		fmt.Sprintf("under %d%%", len(hosts)/100))
 	return nil
 }

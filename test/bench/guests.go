@@ -142,10 +142,11 @@ func watchHosts(ctx context.Context, key string, hosts int, share bool) error {
 		fmt.Sprintf("%.0f ms of CPU at both ends (fetching alone: %.0f ms), %.1f MB; %d requests to Nova (first round: %d)",
 			ms(round), ms(baseline), memory/(1<<20), cloud.requests.Load(), first), "no request")
 	if share {
-		return errors.Join(judgeMarks(ctx, cloud.hosts, watcher.Findings().Marks, round),
-			idleDetection(ctx, client, cloud.hosts))
+		if err := judgeMarks(ctx, cloud.hosts, watcher.Findings().Marks, round); err != nil {
+			return err
+		}
 	}
-	return nil
+	return idleDetection(ctx, client, cloud.hosts)
 }
 
 // declaredPool is a Nova in which one aggregate declares all hosts. Any request about an instance panics.
