@@ -406,6 +406,8 @@ func (s *site) checkSilentHosts() {
 				})
 			}
 			switch {
+			case h.isSpared() && h.leftAt.IsZero() && pages(status.NoHook):
+				s.violateLocked(brokenRule, "%s is spared, and status has it as fenced", h.name)
 			case h.isSpared() && h.leftAt.IsZero() && pages(status.ShutDown):
 				s.violateLocked(brokenRule, "%s is spared, and status has it as shut down", h.name)
 			case pages(status.Unknown) && s.hasOnlyHadABlip(h):

@@ -58,6 +58,8 @@ func (h host) judgeUnrecorded() condition {
 		return h.judgeReset(f)
 	case fenced && f.MayRun && !f.Confirmed && h.probe.On(): // it was spared
 		return noFencingProblem
+	case fenced && !f.Confirmed && h.isOutOfService() && h.lastSparing.Equal(f.Completed): // its record follows its return
+		return noFencingProblem
 	case fenced && h.now.Sub(h.firstFencedAt()) < recordTime:
 		return awaited
 	case fenced && h.cover.RemoteWatchdog:
