@@ -37,7 +37,8 @@ func (s *site) checkNoOperatorIsBlamed() {
 	for _, p := range s.processes() {
 		for _, h := range p.supervisor.Status() {
 			isDisabled := s.serviceOf(h.Host).OperatorReason() == repairReason
-			if !isDisabled && strings.Contains(h.WaitingFor, "an operator has disabled") {
+			// Silent hosts share one message, which names the disabled one.
+			if !isDisabled && strings.Contains(h.WaitingFor, h.Host+", because an operator has disabled") {
 				s.violate("%s is left alone, although only its nova-compute has disabled it: %s", h.Host, h.WaitingFor)
 			}
 		}
