@@ -27,7 +27,7 @@ func TestEndOfADrainEnablesNoHostInMaintenance(t *testing.T) {
 			t.Fatal(err)
 		}
 		m := maintenance.Command{
-			Disarmings: &store.Memory{}, Nova: novasim.Direct{Cloud: cloud},
+			Disarmings: &store.Memory{}, Nova: novasim.Direct{Cloud: cloud}, Now: time.Now,
 			Coverage: func(context.Context) (cluster.Coverage, error) {
 				return cluster.Coverage{Nodes: map[string]cluster.Cover{"node-1": {Plug: "compute-1"}}}, nil
 			},
