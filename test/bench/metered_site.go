@@ -8,8 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -128,10 +126,9 @@ func (s *meteredSite) command(ctx context.Context, args ...string) (expense, err
 	if !slices.Contains([]string{"rehearse", "disarm", "arm"}, args[0]) { // these ask no supervisor
 		where = append(where, "--state-dir", filepath.Join(s.dir, "ctl1"))
 	}
-	// A child's peak memory would include that of this process, which has the cloud. GNU time gives its own.
-	peakFile := filepath.Join(s.dir, "peak")
-	timed := []string{"--quiet", "--format", "%M", "--output", peakFile, program}
-	cmd := exec.CommandContext(ctx, "/usr/bin/time", slices.Concat(timed, args[:1], where, args[1:])...)
+	peak := peakFileIn(s.dir)
+	words := peak.command(slices.Concat(args[:1], where, args[1:])...)
+	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
 	cmd.Env = append(os.Environ(), credentials(s.forCommands.URL)...)
 	began := time.Now()
 	e, err := s.measure(func() error {
@@ -148,12 +145,8 @@ func (s *meteredSite) command(ctx context.Context, args ...string) (expense, err
 		e.cpu = 0
 		e.requests, e.inARow = s.forCommands.since(began)
 	}
-	peak, err := os.ReadFile(peakFile)
-	if err != nil {
-		return e, err
-	}
-	kib, err := strconv.ParseFloat(strings.TrimSpace(string(peak)), 64)
-	e.cpu, e.memory = e.cpu+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), kib/1024
+	kib, err := peak.read()
+	e.cpu, e.memory = e.cpu+cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime(), float64(kib)/1024
 	return e, err
 }
 
