@@ -406,8 +406,6 @@ func (s *site) checkSilentHosts() {
 				})
 			}
 			switch {
-			case h.isSpared() && h.leftAt.IsZero() && pages(status.NoHook):
-				s.violateLocked(brokenRule, "%s is spared, and status has it as fenced", h.name)
 			case h.isSpared() && h.leftAt.IsZero() && pages(status.ShutDown):
 				s.violateLocked(brokenRule, "%s is spared, and status has it as shut down", h.name)
 			case pages(status.Unknown) && s.hasOnlyHadABlip(h):
@@ -422,6 +420,8 @@ func (s *site) checkSilentHosts() {
 				s.violateLocked(downUnsaid, "%s has been silent for two minutes without its page: %v", h.name, status.Named(entries, h.name))
 			case pages(status.Silent) && h.power && time.Since(h.kernelAt) > time.Minute && !h.wasCutOffWithin(time.Minute):
 				s.violateLocked(brokenRule, "%s is back, and still pages as silent", h.name)
+			case h.isSpared() && h.leftAt.IsZero() && pages(status.NoHook):
+				s.violateLocked(brokenRule, "%s is spared, and status has it as fenced", h.name)
 			}
 		}
 	})
