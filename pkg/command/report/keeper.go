@@ -131,12 +131,9 @@ func (k *Keeper) keepWatch(maxAge time.Duration) (err error) {
 	now := time.Now()
 	hasBegun := k.noteWatching(now.UTC())
 	if k.isUncopied.Swap(false) {
-		events, _, readErr := k.Dir.Journal(k.StateDir)
-		if len(events) > 0 {
-			err = k.Dir.SaveJournal(events)
-		}
-		k.isUncopied.CompareAndSwap(false, err != nil)
-		err = cmp.Or(err, readErr)
+		saveErr, readErr := k.Dir.CopyJournal(k.StateDir)
+		k.isUncopied.CompareAndSwap(false, saveErr != nil)
+		err = cmp.Or(saveErr, readErr)
 	} else if !hasBegun && now.Sub(k.written) < maxAge {
 		return k.Trouble()
 	}

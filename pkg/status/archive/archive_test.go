@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"testing"
 	"time"
-
-	"github.com/nova-evac/nova-evac/pkg/status/event"
 )
 
 var t0 = time.Date(2026, 3, 1, 3, 0, 0, 0, time.UTC)
@@ -73,7 +71,8 @@ func TestFileNamesKeepAnyEntry(t *testing.T) {
 func TestSaveReplacesEarlierVersionsAndIsPrivate(t *testing.T) {
 	d, open := newDir(t), Entry{Host: "compute-1", Key: "a.1", From: t0}
 	must(t, errors.Join(d.Save(open, "open"), d.Save(onDay(0), "first", open), d.Save(onDay(0), "second", onDay(0)),
-		d.SaveWatch(Watch{}), d.SaveJournal(nil)))
+		d.SaveWatch(Watch{})))
+	copyJournal(t, d, journalWith(t, eventsOn(1)...))
 	if got := contents(t, d); got != "second" {
 		t.Errorf("got %q, want only the last version", got)
 	}
@@ -173,34 +172,5 @@ func TestMissedIsWhatNoPeriodCovers(t *testing.T) {
 		if got := Missed(Span{day(10), day(20)}, c.watched); !slices.Equal(got, c.want) {
 			t.Errorf("%v: got %v, want %v", c.watched, got, c.want)
 		}
-	}
-}
-
-func TestJournalContinuesItsCopy(t *testing.T) {
-	on := func(days ...int) (events []event.Event) {
-		for _, n := range days {
-			events = append(events, event.Event{Time: day(n), Name: event.Fenced})
-		}
-		return events
-	}
-	for _, c := range []struct {
-		name               string
-		copied, live, want []event.Event
-	}{
-		{"in the same boot", on(1, 2), on(1, 2, 3), on(1, 2, 3)},
-		{"just after a reboot", on(1, 2), nil, on(1, 2)},
-		{"later", on(1, 2, 3), on(3, 4), on(1, 2, 3, 4)},
-		{"without its old events", on(1, 2, 32), nil, on(2, 32)},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			stateDir := t.TempDir()
-			must(t, Of(stateDir).SaveJournal(c.copied))
-			for _, e := range c.live {
-				must(t, event.Journal{Dir: stateDir}.Append(e))
-			}
-			if got, _, err := Of(stateDir).Journal(stateDir); !slices.Equal(got, c.want) || err != nil {
-				t.Errorf("got %d events, %v; want %d", len(got), err, len(c.want))
-			}
-		})
 	}
 }

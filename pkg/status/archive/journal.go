@@ -1,7 +1,6 @@
 package archive
 
 import (
-	"encoding/json"
 	"errors"
 	"slices"
 	"strings"
@@ -21,40 +20,63 @@ const (
 // Journal returns the events of a state_dir, preceded by the earlier ones of which the history has a copy. malformed
 // counts the lines that could not be parsed. If one of the two cannot be read, the other is returned with the error.
 func (d Dir) Journal(stateDir string) (events []event.Event, malformed int, err error) {
-	read := func(dir string) (events []event.Event, failure error) {
-		if failure = safefile.CheckOwned(dir); failure != nil {
-			return nil, failure
+	lines, err := d.journalLines(stateDir)
+	events, malformed = event.ParseLines(lines)
+	return events, malformed, err
+}
+
+// CopyJournal replaces the copy of the journal by the end of what Journal reads, even if that fails in part. It parses
+// only the lines at both ends: a mass failure fills the journal, and has it copied every few seconds.
+func (d Dir) CopyJournal(stateDir string) (saveErr, readErr error) {
+	lines, readErr := d.journalLines(stateDir)
+	lines = slices.DeleteFunc(lines, func(l event.Line) bool { return !strings.HasSuffix(string(l), "\n") })
+	lines = recent(lines)
+	if len(lines) == 0 {
+		return nil, readErr
+	}
+	size := 0
+	for _, line := range lines {
+		size += len(line)
+	}
+	for ; size > maxJournalSize; lines = lines[1:] {
+		size -= len(lines[0])
+	}
+	var text strings.Builder
+	text.Grow(size)
+	for _, line := range lines {
+		text.WriteString(string(line))
+	}
+	return d.replace(text.String(), event.JournalName), readErr
+}
+
+// journalLines returns the lines of a state_dir's journal, preceded by those that only the copy has. Their times do not
+// tell which those are, because the clock may have been set back.
+func (d Dir) journalLines(stateDir string) ([]event.Line, error) {
+	read := func(dir string) ([]event.Line, error) {
+		if err := safefile.CheckOwned(dir); err != nil {
+			return nil, err
 		}
-		events, n, failure := event.ReadJournal(dir)
-		malformed += n
-		return events, failure
+		return event.ReadLines(dir)
 	}
 	live, liveErr := read(stateDir)
 	saved, savedErr := read(string(d))
-	if len(live) > 0 {
-		saved = slices.DeleteFunc(saved, func(e event.Event) bool { return !e.Time.Before(live[0].Time) })
+	isLive := make(map[event.Line]bool, len(live))
+	for _, line := range live {
+		isLive[line] = true
 	}
-	if len(saved) > 0 {
-		live = slices.Concat(saved, live)
-	}
-	return live, malformed, errors.Join(liveErr, savedErr)
+	saved = slices.DeleteFunc(saved, func(l event.Line) bool { return isLive[l] })
+	return append(saved, live...), errors.Join(liveErr, savedErr)
 }
 
-// SaveJournal replaces the copy of the journal by the end of events.
-func (d Dir) SaveJournal(events []event.Event) error {
-	var lines []string
-	size := 0
-	for _, e := range slices.Backward(events) {
-		line, err := json.Marshal(e)
-		if err != nil {
-			return err
+// recent returns the lines from the first event on that is at most maxJournalAge older than the last one.
+func recent(lines []event.Line) []event.Line {
+	for _, line := range slices.Backward(lines) {
+		if last, ok := line.Parse(); ok {
+			return lines[slices.IndexFunc(lines, func(l event.Line) bool {
+				e, ok := l.Parse()
+				return ok && last.Time.Sub(e.Time) <= maxJournalAge
+			}):]
 		}
-		size += len(line) + 1
-		if size > maxJournalSize || events[len(events)-1].Time.Sub(e.Time) > maxJournalAge {
-			break
-		}
-		lines = append(lines, string(line)+"\n")
 	}
-	slices.Reverse(lines)
-	return d.replace(strings.Join(lines, ""), event.JournalName)
+	return nil
 }

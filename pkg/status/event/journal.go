@@ -1,7 +1,6 @@
 package event
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -10,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/nova-evac/nova-evac/pkg/util/safefile"
 )
@@ -21,8 +21,6 @@ const (
 	rotatedName = JournalName + ".1"
 	// maxJournalSize limits each of the two files, because /run is a tmpfs. It holds about ten thousand events.
 	maxJournalSize = 4 << 20
-	// maxLineSize exceeds any file, even one that a power cut has filled with zeros.
-	maxLineSize = 2 * maxJournalSize
 )
 
 // Journal is the file of events that `nova-evac report` reads. Only one process writes it at a time.
@@ -32,8 +30,8 @@ type Journal struct {
 	size int64 // 0 means maxJournalSize
 }
 
-// journalLine is the stored form of an event.
-type journalLine struct {
+// storedEvent is the stored form of an event.
+type storedEvent struct {
 	Event
 	// BMCOf takes the place of Host for BMCLogged, which may follow the end of its fencing. Release 0.9.0 skips a line
 	// without a host. With one, its report would take the event for the return of a lost record.
@@ -45,7 +43,7 @@ func (j Journal) Append(e Event) error {
 	if e.Name == GuestHung { // no report needs it, and that of 0.9.0 would take it for a fencing
 		return nil
 	}
-	stored := journalLine{Event: e}
+	stored := storedEvent{Event: e}
 	if e.Name == BMCLogged {
 		stored.Host, stored.BMCOf = "", e.Host
 	}
@@ -76,31 +74,50 @@ func (j Journal) Append(e Event) error {
 // ReadJournal returns the events in a state_dir, oldest first, and the number of lines that could not be parsed. A
 // missing journal is not an error. Given any names, it returns only the events with those.
 func ReadJournal(dir string, only ...Name) (events []Event, malformed int, err error) {
+	lines, err := ReadLines(dir)
+	events, malformed = ParseLines(lines, only...)
+	return events, malformed, err
+}
+
+// Line is an event as the journal stores it. It ends with a newline, unless it is being written or was cut off.
+type Line string
+
+// ReadLines returns the lines of the journal in a state_dir, oldest first. A missing journal is not an error.
+func ReadLines(dir string) (lines []Line, err error) {
 	for _, name := range []string{rotatedName, JournalName} {
-		file, err := os.Open(filepath.Join(dir, name))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
+		text, err := os.ReadFile(filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("journal: %w", err)
 		}
-		if err != nil {
-			return nil, 0, fmt.Errorf("journal: %w", err)
-		}
-		defer file.Close()
-		lines := bufio.NewScanner(file)
-		lines.Buffer(nil, maxLineSize)
-		for lines.Scan() {
-			var e journalLine
-			if json.Unmarshal(lines.Bytes(), &e) != nil || e.Name == "" {
-				malformed++ // a supervisor died while it wrote, or the disk was full
-				continue
-			}
-			e.Host = cmp.Or(e.Host, e.BMCOf)
-			if len(only) == 0 || slices.Contains(only, e.Name) {
-				events = append(events, e.Event)
-			}
-		}
-		if err := lines.Err(); err != nil {
-			return nil, 0, fmt.Errorf("journal: %s: %w", file.Name(), err)
+		for line := range strings.Lines(string(text)) {
+			lines = append(lines, Line(line))
 		}
 	}
-	return events, malformed, nil
+	return lines, nil
+}
+
+// Parse returns the line's event, or false if it has none: a supervisor died while it wrote, or the disk was full.
+func (l Line) Parse() (Event, bool) {
+	var e storedEvent
+	if json.Unmarshal([]byte(l), &e) != nil || e.Name == "" {
+		return Event{}, false
+	}
+	e.Host = cmp.Or(e.Host, e.BMCOf)
+	return e.Event, true
+}
+
+// ParseLines returns the events of lines, and the number of lines that have none. Given any names, it returns only the
+// events with those.
+func ParseLines(lines []Line, only ...Name) (events []Event, malformed int) {
+	if len(only) == 0 {
+		events = slices.Grow(events, len(lines))
+	}
+	for _, line := range lines {
+		if e, ok := line.Parse(); !ok {
+			malformed++
+		} else if len(only) == 0 || slices.Contains(only, e.Name) {
+			events = append(events, e)
+		}
+	}
+	return events, malformed
 }
