@@ -66,6 +66,9 @@ type Site struct {
 	// events and records are those of Sources, by the hosts' names in Nova, or else by their own.
 	events  map[string][]event.Event
 	records map[string]*record.Record
+	// journalBegan is the time of the journal's first event, or zero. Journal itself is dropped: a full one takes 12 MB,
+	// and a Keeper has its Site for minutes.
+	journalBegan time.Time
 	// names and fencings are the values for Facts.ProjectNames and Facts.Fencings.
 	names    map[string]string
 	fencings map[string][]time.Time
@@ -83,7 +86,10 @@ type Site struct {
 func NewSite(ctx context.Context, from Sources, project string) (*Site, error) {
 	s := &Site{Sources: from, events: map[string][]event.Event{}, records: map[string]*record.Record{},
 		fencings: map[string][]time.Time{}, concurrency: maxConcurrentRequests}
-	s.Gaps = slices.Clone(s.Gaps)
+	s.Gaps, s.Journal = slices.Clone(s.Gaps), nil
+	if len(from.Journal) > 0 {
+		s.journalBegan = from.Journal[0].Time
+	}
 	hosts := map[string]string{} // by the name of their record
 	for _, r := range s.Records {
 		if r.Err == nil {
@@ -92,7 +98,7 @@ func NewSite(ctx context.Context, from Sources, project string) (*Site, error) {
 			s.fencings[hosts[r.Host]] = []time.Time{r.Since}
 		}
 	}
-	for _, e := range s.Journal {
+	for _, e := range from.Journal {
 		if hosts[e.Host] == "" {
 			hosts[e.Host] = e.Host
 			if m := s.Directory.Named(e.Host); m.State == hostname.Unique {
@@ -113,16 +119,16 @@ func NewSite(ctx context.Context, from Sources, project string) (*Site, error) {
 		s.Gaps = append(s.Gaps, fmt.Sprintf(gapNames, err))
 	}
 	if project != "" {
-		s.project, err = s.findProject(project, err)
+		s.project, err = s.findProject(project, from.Journal, err)
 		return s, err
 	}
 	return s, nil
 }
 
 // findProject returns the ID that the value of --project stands for. namesErr is the error of listing the projects.
-func (s *Site) findProject(wanted string, namesErr error) (string, error) {
+func (s *Site) findProject(wanted string, journal []event.Event, namesErr error) (string, error) {
 	known := map[string]string{}
-	for _, e := range s.Journal { // it also has those that were deleted since
+	for _, e := range journal { // it also has those that were deleted since
 		if e.Project != "" {
 			known[e.Project] = cmp.Or(e.ProjectName, known[e.Project])
 		}
@@ -326,11 +332,11 @@ func (s *Site) noteMissed(p *Period) {
 		times = append(times, "from "+m.From.UTC().Format(time.RFC3339)+" to "+m.To.UTC().Format(time.RFC3339))
 	}
 	switch {
-	case len(periods) == 0 && len(s.Journal) == 0:
+	case len(periods) == 0 && s.journalBegan.IsZero():
 		p.Gaps = append(p.Gaps, fmt.Sprintf(gapShort, "", "is empty"))
-	case len(times) == 0, len(periods) == 0 && !s.Journal[0].Time.After(p.Since):
+	case len(times) == 0, len(periods) == 0 && !s.journalBegan.After(p.Since):
 	case len(periods) == 0:
-		p.Gaps = append(p.Gaps, fmt.Sprintf(gapShort, " before "+s.Journal[0].Time.UTC().Format(time.RFC3339),
+		p.Gaps = append(p.Gaps, fmt.Sprintf(gapShort, " before "+s.journalBegan.UTC().Format(time.RFC3339),
 			"begins then, and it has no history"))
 	case len(controllers) == 1:
 		p.Gaps = append(p.Gaps, fmt.Sprintf(gapMissed, hostname.Abridged(times, maxMissedInText), controllers[0]+" was"))
