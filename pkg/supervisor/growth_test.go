@@ -92,6 +92,38 @@ func TestTheReturnAfterAMassFailureGrowsOnlyWithItsHosts(t *testing.T) {
 	}
 }
 
+func TestTheReturnOfEvacuatedHostsGrowsOnlyWithTheirNumber(t *testing.T) {
+	perHost := func(hosts int) (queries int64) {
+		simulate(t, 0, func(w *world) {
+			meter := w.meterQueries()
+			dead := w.startWithHosts(hosts)
+			w.killHosts(dead)
+			time.Sleep(5 * time.Minute)
+			if r := w.cloud.Report(); r.Evacuated != 2*hosts {
+				w.Fatalf("not all are evacuated: %+v", r)
+			}
+			meter.Store(0)
+			for _, host := range dead {
+				w.must(w.cloud.ChangeHost(host, novasim.HostChange{Power: "on"}))
+			}
+			for began := time.Now(); ; time.Sleep(time.Second) {
+				left, err := w.records.Query(w.Context())
+				if w.must(err); len(left) == 0 {
+					break
+				}
+				if time.Since(began) > time.Hour {
+					w.Fatalf("these hosts have not returned: %+v", left)
+				}
+			}
+			queries = meter.Load() / int64(hosts)
+		})
+		return queries
+	}
+	if few, many := perHost(5), perHost(25); many > few*3/2 {
+		t.Errorf("each of 5 hosts takes %d queries, and each of 25 takes %d", few, many)
+	}
+}
+
 // listCounter counts the lists of services.
 type listCounter struct {
 	supervisor.Nova

@@ -7,6 +7,7 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/recovery/lifecycle"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file lets the nova-compute of an evacuated host start, once package lifecycle has decided that it may.
@@ -19,7 +20,7 @@ func (e *evacuator) isQueueHarmless(host string) bool {
 		return false
 	}
 	directory, r := e.s.facts.Directory(services), e.current()
-	cause, _, err := e.s.inbound.QueuedRebuild(e.ctx, host, directory)
+	cause, _, err := e.s.inbound.QueuedRebuild(e.ctx, host, facts.Snapshot{Directory: directory})
 	if err == nil && cause.IsZero() && !e.purged {
 		cause, err = e.s.queues.QueuedRPC(e.ctx, r, directory.Of(r).Service, new(nova.Migration))
 	}

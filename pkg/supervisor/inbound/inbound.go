@@ -11,7 +11,6 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
@@ -75,9 +74,10 @@ func (f *Finder) Migration(ctx context.Context, host string) (record.Message, er
 //
 // Nova never ends such an evacuation automatically. While host is forced down, every owner knows that and retries
 // elsewhere. Once host has returned to service, the evacuation appears to be in progress until it is overdue.
-func (f *Finder) Evacuation(ctx context.Context, host string,
-	directory hostname.Directory) (found record.Message, active bool, err error) {
-	sources := f.sourcesFor(host, directory)
+func (f *Finder) Evacuation(
+	ctx context.Context, host string, listed facts.Snapshot,
+) (found record.Message, active bool, err error) {
+	sources := f.sourcesFor(host, listed)
 	if len(sources) > fewSources && f.holdsOnlyItsOwn(ctx, host) && f.isNoDestination(ctx, host) {
 		return record.Message{}, false, nil
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
 	"github.com/nova-evac/nova-evac/pkg/record"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
 // This file finds the rebuild requests that other hosts' evacuations have left in a fenced host's RPC queue. The host
@@ -15,9 +15,9 @@ import (
 // QueuedRebuild returns a blocker if host's RPC queue may contain a request to rebuild an instance of another host.
 // retried is as in nova.QueuedRebuild.
 func (f *Finder) QueuedRebuild(
-	ctx context.Context, host string, directory hostname.Directory,
+	ctx context.Context, host string, listed facts.Snapshot,
 ) (found record.Message, retried bool, err error) {
-	sources := f.sourcesFor(host, directory)
+	sources := f.sourcesFor(host, listed)
 	if len(sources) > fewSources && f.holdsOnlyItsOwn(ctx, host) {
 		return record.Message{}, false, nil
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
-	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
+	"github.com/nova-evac/nova-evac/pkg/record"
 	"github.com/nova-evac/nova-evac/pkg/supervisor/facts"
 )
 
@@ -27,9 +27,9 @@ type source struct {
 // those that are forced down without a record here, which another cluster or an operator evacuates. Hosts unknown to
 // Nova are omitted, since no evacuation from them can have been requested. So are those of another cell that is down:
 // no evacuation leaves its cell, and Nova would fail every query about them.
-func (f *Finder) sourcesFor(host string, directory hostname.Directory) []source {
+func (f *Finder) sourcesFor(host string, listed facts.Snapshot) []source {
 	var all []source
-	recorded := map[string]bool{}
+	directory, recorded := listed.Directory, map[string]bool{}
 	own, _ := history.ServiceOf(directory.Services, host)
 	for _, r := range f.Facts.CachedRecords() {
 		for _, service := range facts.ServicesOf(directory, r.Record) {
@@ -40,11 +40,18 @@ func (f *Finder) sourcesFor(host string, directory hostname.Directory) []source 
 		}
 	}
 	for _, service := range directory.Services {
-		if service.ForcedDown && !recorded[service.Host] {
+		if service.ForcedDown && !recorded[service.Host] && !wasFinished(listed.ByHost[service.Host]) {
 			all = append(all, source{service.Host, service.Host, !service.Fenced()})
 		}
 	}
 	return all
+}
+
+// wasFinished reports whether a host had records when the services were listed, and none of an evacuation in progress.
+// It may have returned since. If each such host counted as a source, the return of many would take quadratic time.
+func wasFinished(records []record.Stored) bool {
+	isInProgress := func(r record.Stored) bool { return r.Err != nil || r.Unfinished() }
+	return len(records) > 0 && !slices.ContainsFunc(records, isInProgress)
 }
 
 // holdsOnlyItsOwn reports whether placement shows that the scheduler has chosen host for no instance of another host.
