@@ -96,7 +96,7 @@ func (c *Cloud) Report() Report {
 // Advance.
 func (c *Cloud) Wait(ctx context.Context, reached func(Report) bool) (Report, bool) {
 	for {
-		unlock := c.look()
+		unlock, began := c.look(), time.Now()
 		report, wake, next := c.report(), c.wake, time.Hour
 		if len(c.due) > 0 {
 			next = c.due[0].at.Sub(c.now)
@@ -105,6 +105,7 @@ func (c *Cloud) Wait(ctx context.Context, reached func(Report) bool) (Report, bo
 		if reached(report) {
 			return report, true
 		}
+		time.Sleep(9 * time.Since(began)) // the reports of a large and busy cloud would otherwise take a whole CPU
 		due := time.NewTimer(max(next, time.Millisecond))
 		select {
 		case <-wake:
@@ -119,8 +120,10 @@ func (c *Cloud) Wait(ctx context.Context, reached func(Report) bool) (Report, bo
 
 func (c *Cloud) report() Report {
 	r := Report{Breaches: append([]Breach{}, c.breaches...), OnHost: map[string]int{}}
+	hasGuest := map[string]bool{} // guestsOf for each instance would keep a large cloud locked for most of a Wait
 	for _, h := range c.hosts {
 		for id := range h.guests {
+			hasGuest[id] = true
 			if c.byID[id].deleted {
 				r.Orphans++
 			} else {
@@ -135,7 +138,7 @@ func (c *Cloud) report() Report {
 		}
 		r.Instances++
 		r.MostAccepted = max(r.MostAccepted, len(i.attempts))
-		is := c.condition(i)
+		is := c.condition(i, hasGuest[i.id])
 		are[is]++
 		if is == "running" && i.arrivals > 0 {
 			r.Evacuated++
@@ -150,15 +153,15 @@ func (c *Cloud) report() Report {
 	return r
 }
 
-// condition is the true state of an instance, whatever Nova believes.
-func (c *Cloud) condition(i *instance) string {
+// condition is the true state of an instance, whatever Nova believes. hasGuest is true if it runs on any host.
+func (c *Cloud) condition(i *instance, hasGuest bool) string {
 	h := c.host(i.host)
 	switch {
 	case slices.ContainsFunc(i.attempts, (*attempt).canProceed):
 		return "in_progress"
 	case h != nil && h.guests[i.id]:
 		return "running"
-	case len(c.guestsOf(i)) > 0:
+	case hasGuest:
 		return "astray"
 	case h == nil:
 		return "off"
@@ -280,7 +283,7 @@ func (c *Cloud) instanceState(i *instance) InstanceState {
 	inUse := c.contentInUse(i)
 	return InstanceState{
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
-		Deleted: i.deleted, Condition: c.condition(i), Accepted: len(i.attempts), Down: i.down, Up: i.up,
+		Deleted: i.deleted, Condition: c.condition(i, len(c.guestsOf(i)) > 0), Accepted: len(i.attempts), Down: i.down, Up: i.up,
 		GuestsOn: c.guestsOf(i), DomainsOn: c.domainsOf(i), RanOn: append([]string{}, i.ranOn...),
 		HasHostDisk: i.hasHostDisk(), Blank: inUse != usersData, Stale: inUse == staleData, ArrivedOff: i.arrivedOff,
 		CrashStopped: i.crashStopped && i.vmState == "stopped",
