@@ -3,6 +3,7 @@ package status
 import (
 	"slices"
 
+	"github.com/nova-evac/nova-evac/pkg/recovery/hostname"
 	"github.com/nova-evac/nova-evac/pkg/recovery/verify"
 	"github.com/nova-evac/nova-evac/pkg/util/lists"
 )
@@ -12,7 +13,12 @@ import (
 
 // failedAgain corrects the arrivals of each entry. It removes an entry of the phase Verifying that has nothing left.
 func (s Sources) failedAgain(hosts []Host) []Host {
-	off := lists.Without(hosts, func(h Host) bool { return !h.HasRecord() || h.Power != "off" })
+	var off []*Host // a Host is large, and each entry gets a list of the others
+	for n, h := range hosts {
+		if h.HasRecord() && h.Power == "off" {
+			off = append(off, &hosts[n])
+		}
+	}
 	if len(off) == 0 {
 		return hosts
 	}
@@ -21,10 +27,10 @@ func (s Sources) failedAgain(hosts []Host) []Host {
 		if h.Arrivals.IsZero() {
 			continue
 		}
-		others := lists.Without(off, func(other Host) bool { return other.Host == h.Host })
+		others := lists.Without(off, func(other *Host) bool { return other.Host == h.Host })
 		h.Arrivals = h.Arrivals.withoutFindingsOn(others)
-		h.Arrivals.MayBeOutdated = slices.ContainsFunc(others, func(other Host) bool {
-			return other.isUnfinished() && other.Since.After(h.Since)
+		h.Arrivals.MayBeOutdated = slices.ContainsFunc(others, func(other *Host) bool {
+			return other.Since.After(h.Since) && other.isUnfinished()
 		})
 		if h.Phase == Verifying {
 			h.Reason = h.Arrivals.Reason()
@@ -34,10 +40,16 @@ func (s Sources) failedAgain(hosts []Host) []Host {
 }
 
 // withoutFindingsOn counts the findings on some hosts as OnFailedHosts. A second guest runs elsewhere, so that one stays.
-func (a Arrivals) withoutFindingsOn(off []Host) Arrivals {
+func (a Arrivals) withoutFindingsOn(off []*Host) Arrivals {
+	var names []hostname.Names
+	if len(a.Findings) > 0 {
+		for _, h := range off {
+			names = append(names, hostname.Names{Host: h.Host, Node: h.Node})
+		}
+	}
 	var kept []Finding
 	for _, f := range a.Findings {
-		if f.Cause == verify.SecondGuest || f.On == "" || len(Named(off, f.On)) == 0 {
+		if f.Cause == verify.SecondGuest || f.On == "" || len(hostname.Pick(names, f.On)) == 0 {
 			kept = append(kept, f)
 			continue
 		}
