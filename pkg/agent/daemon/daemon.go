@@ -29,10 +29,10 @@ import (
 	"github.com/nova-evac/nova-evac/pkg/supervisor/reconnect"
 )
 
-// memoryLimit is the soft limit of the Go runtime. A supervisor shares its controller with other services:
-// together with the program's file, it should stay within 100 MB. The limit has to leave room above what 200 concurrent
-// evacuations need, or the garbage collector runs almost continuously. `make bench PARTS=engine` shows both effects.
-const memoryLimit = 64 << 20
+// memoryLimit is the soft limit of the Go runtime. A supervisor shares its controller with other services. The limit
+// has to leave room above what 200 concurrent evacuations and a copy of the journal need: at 64 MiB, the garbage
+// collector takes half of the supervisor's CPU time. `make bench PARTS=engine` shows both effects.
+const memoryLimit = 96 << 20
 
 // Daemon describes the supervisor process of one node.
 type Daemon struct {
