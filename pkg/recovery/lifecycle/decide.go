@@ -83,11 +83,11 @@ func (h *State) nextAfterEvacuation() Step {
 		return h.reopenForArrivals()
 	case h.isLeftAlone():
 		return h.wait(leftAlone(h.Record, h.vetoes().Against(h.fencingAction())))
-	case h.mayFenceForNoBoot() && h.isBootOverdue():
+	case h.mayFenceForNoBoot() && h.isBootOverdue() && !h.isLive():
 		return h.planNoBoot()
 	case h.needsLatePowerOn():
 		return h.planLatePowerOn()
-	case h.mayFenceForNoBoot():
+	case h.mayFenceForNoBoot() && !h.isLive():
 		return h.wait(awaitsBoot(h.Record, h.BootTimeout()))
 	}
 	return h.planReturn()

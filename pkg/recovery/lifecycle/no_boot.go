@@ -16,18 +16,24 @@ import (
 const NoBootRetryInterval = 5 * time.Minute
 
 // showsNoLife reports whether nova-evac has powered the host on for its instances, and nothing shows that it is on.
+// Pacemaker shows a remote node as online during each attempt to connect. That must not restart the boot time.
 func (h *State) showsNoLife() bool {
-	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.IsSilentAfterPowerOn()
+	isLiveMember := h.isLive() && !h.View.Nodes[h.NodeName()].Remote
+	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.isUnheardAfterPowerOn() && !isLiveMember
 }
 
 // IsSilentAfterPowerOn reports whether the host is recorded as powered on, and neither the probes, the cluster nor Nova
-// hear from it. Nova must hear other hosts, or its silence about this one means nothing.
-func (h *State) IsSilentAfterPowerOn() bool {
+// hear from it.
+func (h *State) IsSilentAfterPowerOn() bool { return h.isUnheardAfterPowerOn() && !h.isLive() }
+
+// isUnheardAfterPowerOn is IsSilentAfterPowerOn without the cluster. Nova must hear other hosts, or its silence about
+// this one means nothing.
+func (h *State) isUnheardAfterPowerOn() bool {
 	heard := func(s nova.Service) bool { return s.Up && !s.ForcedDown && s.Host != h.Match.Service.Host }
 	// At a cold start the hook rarely reaches Nova.
 	down := h.Match.Service.ForcedDown || h.IsColdStart() && !h.Match.Service.Up
 	return h.Power == record.PowerOn && !h.UnreachableSince.IsZero() &&
-		h.ComputeSilent && down && !h.isLive() && slices.ContainsFunc(h.Services, heard)
+		h.ComputeSilent && down && slices.ContainsFunc(h.Services, heard)
 }
 
 // mayFenceForNoBoot reports whether the host is to be fenced again once its boot time is over. Somebody may be working on
