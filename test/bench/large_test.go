@@ -5,8 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nova-evac/nova-evac/pkg/config/rules"
-	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/test/novasim"
 )
 
@@ -15,8 +13,7 @@ import (
 // compare empties the host with a plain loop, with 16 slots, and with the default policy.
 func (h failedHost) compare(t *testing.T) (loop, sixteen, ours outcome) {
 	t.Helper()
-	h.policy = settings.DefaultPolicy
-	h.policy.Rules.LocalDisks = rules.Evacuate
+	h.policy = movingAll()
 	loop, ours = h.empty(t, senders.plainLoop), h.empty(t, senders.engineAlone)
 	h.policy.MaxInFlight = 16
 	return loop, h.empty(t, senders.engineAlone), ours

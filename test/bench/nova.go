@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nova-evac/nova-evac/pkg/config/rules"
 	"github.com/nova-evac/nova-evac/pkg/config/settings"
 	"github.com/nova-evac/nova-evac/pkg/openstack/history"
 	"github.com/nova-evac/nova-evac/pkg/openstack/nova"
@@ -47,6 +48,13 @@ type novaBench struct {
 type senders struct {
 	client *nova.Client
 	policy settings.Policy
+}
+
+// movingAll returns the default policy, except that it also evacuates instances with local disks, as the plain loop does.
+func movingAll() settings.Policy {
+	p := settings.DefaultPolicy
+	p.Rules.LocalDisks = rules.Evacuate
+	return p
 }
 
 // sender empties the dead host. It returns when it has nothing more to ask of Nova.
@@ -93,7 +101,7 @@ func newNovaBench(ctx context.Context, l *lab.Lab, destinations int) (novaBench,
 	if err != nil {
 		return novaBench{}, err
 	}
-	b := novaBench{senders{client, settings.DefaultPolicy}, l, destinationNames(destinations)}
+	b := novaBench{senders{client, movingAll()}, l, destinationNames(destinations)}
 	if err := b.setRebuildTime(novaSpawn); err != nil {
 		return b, err
 	}
