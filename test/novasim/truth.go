@@ -280,11 +280,11 @@ func (c *Cloud) Instance(id string) InstanceState {
 }
 
 func (c *Cloud) instanceState(i *instance) InstanceState {
-	inUse := c.contentInUse(i)
+	inUse, guestsOn := c.contentInUse(i), c.guestsOf(i)
 	return InstanceState{
 		ID: i.id, Name: i.name, Host: i.host, VMState: i.vmState, TaskState: i.taskState, Status: i.status(),
-		Deleted: i.deleted, Condition: c.condition(i, len(c.guestsOf(i)) > 0), Accepted: len(i.attempts), Down: i.down, Up: i.up,
-		GuestsOn: c.guestsOf(i), DomainsOn: c.domainsOf(i), RanOn: append([]string{}, i.ranOn...),
+		Deleted: i.deleted, Condition: c.condition(i, len(guestsOn) > 0), Accepted: len(i.attempts), Down: i.down, Up: i.up,
+		GuestsOn: guestsOn, DomainsOn: c.domainsOf(i), RanOn: append([]string{}, i.ranOn...),
 		HasHostDisk: i.hasHostDisk(), Blank: inUse != usersData, Stale: inUse == staleData, ArrivedOff: i.arrivedOff,
 		CrashStopped: i.crashStopped && i.vmState == "stopped",
 		Unplugged:    i.portOn != i.host || i.volumesOn != i.host && len(i.volumes()) > 0,

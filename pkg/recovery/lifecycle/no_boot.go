@@ -16,10 +16,14 @@ import (
 const NoBootRetryInterval = 5 * time.Minute
 
 // showsNoLife reports whether nova-evac has powered the host on for its instances, and nothing shows that it is on.
-// Pacemaker shows a remote node as online during each attempt to connect. That must not restart the boot time.
 func (h *State) showsNoLife() bool {
-	isLiveMember := h.isLive() && !h.View.Nodes[h.NodeName()].Remote
-	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.isUnheardAfterPowerOn() && !isLiveMember
+	return h.InstancesWait() && h.PoweredOnIn == h.Gen && h.isUnheardAfterPowerOn() && !h.isHeardByCluster()
+}
+
+// isHeardByCluster is isLive without the attempts to connect, during which Pacemaker shows a remote node as online too.
+// They must not restart the boot time.
+func (h *State) isHeardByCluster() bool {
+	return h.isLive() && (!h.View.Nodes[h.NodeName()].Remote || h.isConnected())
 }
 
 // IsSilentAfterPowerOn reports whether the host is recorded as powered on, and neither the probes, the cluster nor Nova
@@ -40,7 +44,7 @@ func (h *State) isUnheardAfterPowerOn() bool {
 // the machine, so each way in which an operator can say so prevents it.
 func (h *State) mayFenceForNoBoot() bool {
 	hasTimeout := !h.IsColdStart() || h.Settings.AbsenceTimeout > 0
-	return h.showsNoLife() && hasTimeout && h.HasPower && !h.FailedToBoot() && h.Request == "" &&
+	return h.HasPower && h.showsNoLife() && hasTimeout && !h.FailedToBoot() && h.Request == "" &&
 		h.vetoes().Allow(h.fencingAction()) && h.stranded().Movable > 0
 }
 

@@ -35,6 +35,7 @@ const (
 	QueryComputeSilent       Query = "compute silent"       // whether nova-compute has no heartbeats long after admit
 	QueryComputeOverdue      Query = "compute overdue"      // the same, long after the host has joined the cluster
 	QueryStranded            Query = "stranded"             // the instances that wait for the host, and whether they could move
+	QueryConnected           Query = "connected"            // whether the cluster's connection to a remote node is established
 	QueryBootOverdue         Query = "boot overdue"         // whether the host has shown no sign of life for its whole boot time
 	QueryColdStart           Query = "cold start"           // whether a held host can be powered on with all its instances
 	QueryGatedMember         Query = "gated member"         // whether the host, a full member, had a gate when it last ran
@@ -83,6 +84,7 @@ func (h *State) hasLateArrivals() bool       { return h.resultOf(QueryLateArriva
 func (h *State) healthyDelayPending() bool   { return h.resultOf(QueryHealthyDelay).OK }
 func (h *State) isSilentAfterAdmit() bool    { return h.resultOf(QueryComputeSilent).OK }
 func (h *State) isComputeOverdue() bool      { return h.resultOf(QueryComputeOverdue).OK }
+func (h *State) isConnected() bool           { return h.resultOf(QueryConnected).OK }
 func (h *State) isBootOverdue() bool         { return h.resultOf(QueryBootOverdue).OK }
 func (h *State) canKeepInstances() bool      { return h.resultOf(QueryColdStart).OK }
 func (h *State) isGatedMember() bool         { return h.resultOf(QueryGatedMember).OK }
